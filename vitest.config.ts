@@ -1,5 +1,5 @@
 import { defineConfig } from 'vitest/config';
-import { testFilesOf } from './scripts/test-suites.ts';
+import { listSuiteTestFiles } from './scripts/test-suites.ts';
 
 /** Tests that start no nodes and change no shared state, so modules can be loaded once per worker. */
 const nonIsolatedTests = [
@@ -24,7 +24,7 @@ const sharedFolders = [
   'test/integration/snapshots',
   'test/integration/wrapping',
 ];
-const sharedServer = testFilesOf(['integration']).filter((file) =>
+const sharedServer = listSuiteTestFiles(['integration']).filter((file) =>
   sharedFolders.some((folder) => file.startsWith(`${folder}/`)),
 );
 

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { writeGeneratedModules } from './generate-protos.ts';
+import { writeProtoModules } from './generate-protos.ts';
 import {
   findBreakingChanges,
   describeProtos,
@@ -21,7 +21,7 @@ process.exitCode = main();
 
 function main(): number {
   const files = process.argv.slice(2);
-  writeGeneratedModules();
+  writeProtoModules();
   // The linter resolves imports through `exports`, so update them first.
   updateExports();
   const linted = run('oxlint', ['--type-aware', '-c', 'oxlint.json', '--fix', ...files]);

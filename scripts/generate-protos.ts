@@ -42,25 +42,25 @@ const scalars: { readonly [type: string]: readonly [string, string] } = {
 /** Records that the generated module needs `names` from the file at `path`. */
 type AddImport = (path: string, names: string) => void;
 
-export function writeGeneratedModules(): void {
-  for (const [path, source] of generateModules()) writeFileSync(join(repositoryRoot, path), source);
+export function writeProtoModules(): void {
+  for (const [path, source] of generateProtoModules()) writeFileSync(join(repositoryRoot, path), source);
 }
 
 /** Returns the source of one module per proto package, by path from the repository root. */
-export function generateModules(): ReadonlyMap<string, string> {
+export function generateProtoModules(): ReadonlyMap<string, string> {
   const files = listProtoFiles().filter((file) => /^lockstep\/(facts|log)\//.test(file));
   const loaded = loadProtos(files.toSorted());
   return new Map(
     [...new Set(files.map((file) => posix.dirname(file)))].map((folder) => {
       const scope = loaded.lookup(folder.split('/'));
       if (!(scope instanceof protobuf.Namespace)) throw new Error(`${folder}: the package must match the folder`);
-      return [outputPath(scope), generateModule(scope)];
+      return [outputPath(scope), generateProtoModule(scope)];
     }),
   );
 }
 
 /** Returns the source for one proto package. Throws if a message uses a feature that the codec does not support. */
-export function generateModule(scope: protobuf.Namespace): string {
+export function generateProtoModule(scope: protobuf.Namespace): string {
   const path = outputPath(scope);
   const imports = new Set([`import * as wire from '${specifier(path, 'packages/contract/src/wire.ts')}';`]);
   const addImport: AddImport = (target, names) => {
@@ -188,4 +188,4 @@ const codecName = (type: protobuf.Type): string => `${lowerFirst(type.name)}Code
 const lowerFirst = (name: string): string => name.charAt(0).toLowerCase() + name.slice(1);
 const camelCase = (name: string): string => name.replaceAll(/_./g, (match) => match.charAt(1).toUpperCase());
 
-if (import.meta.main) writeGeneratedModules();
+if (import.meta.main) writeProtoModules();

@@ -28,7 +28,7 @@ export interface TextInsertion {
   readonly text: string;
 }
 
-export function listEngineInsertions(name: string): readonly TextInsertion[] {
+export function listEngineRegistrationEdits(name: string): readonly TextInsertion[] {
   const member = `packages/engine-${name}`;
   return [
     {

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { renderEngineFiles, listEngineInsertions } from './new-engine.ts';
+import { renderEngineFiles, listEngineRegistrationEdits } from './new-engine.ts';
 import { repositoryRoot } from './source-tree.ts';
 
 const usage = 'usage: npm run generate -- engine NAME      (one word in lower case, as in `secrets enable NAME`)';
@@ -21,7 +21,7 @@ function main([kind, name = '']: readonly string[]): number {
     writeFileSync(join(repositoryRoot, path), text);
     console.log(`wrote    ${path}`);
   }
-  for (const { path, before, text } of listEngineInsertions(name)) {
+  for (const { path, before, text } of listEngineRegistrationEdits(name)) {
     const content = readFileSync(join(repositoryRoot, path), 'utf8');
     if (!content.includes(before))
       throw new Error(`${path} has no line ${before.trim()}; register the engine there manually`);

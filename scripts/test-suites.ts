@@ -75,7 +75,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
 const isRoot = process.getuid?.() === 0;
 
 /** The number of tests that each file may skip in CI, with the reason. Any other skip fails `.ci/run`. */
-export const allowedSkips: { readonly [file: string]: number } = {
+export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   // Redis accounts cannot authenticate with a certificate.
   'packages/engine-database/src/tls.test.ts': 1,
   // CI does not install SeaweedFS. The same tests run against moto.
@@ -93,11 +93,11 @@ export const allowedSkips: { readonly [file: string]: number } = {
 };
 
 /** Returns the test files of the suites, relative to the repository root. */
-export function testFilesOf(suites: readonly string[]): readonly string[] {
-  return listFilesByExtension(['.test.ts']).filter((file) => suites.includes(suiteOf(file)));
+export function listSuiteTestFiles(suites: readonly string[]): readonly string[] {
+  return listFilesByExtension(['.test.ts']).filter((file) => suites.includes(getSuiteName(file)));
 }
 
-function suiteOf(file: string): string {
+function getSuiteName(file: string): string {
   const matches = Object.entries(suitePaths).flatMap(([suite, paths]) =>
     paths.filter((path) => `${file}/`.startsWith(`${path}/`)).map(({ length }) => ({ suite, length })),
   );

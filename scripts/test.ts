@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { runStep, type CommandStep, type StepResult, stopSteps } from './run-step.ts';
-import { allowedSkips, suitePaths, testFilesOf } from './test-suites.ts';
+import { allowedSkipCountsByFile, suitePaths, listSuiteTestFiles } from './test-suites.ts';
 import type { UnitTestCounts } from './unit-tests.ts';
 
 const root = join(import.meta.dirname, '..');
@@ -90,7 +90,7 @@ function stopOnSignal(temporary: string): void {
 /** Prints one line per skipped test. `.ci/run` counts the lines that are marked as allowed. */
 function printSkips(lines: readonly string[]): void {
   for (const [file, skips] of Map.groupBy(lines, (line) => line.slice(0, line.indexOf(' > ')))) {
-    const label = skips.length <= (allowedSkips[file] ?? 0) ? 'skipped (allowed)' : 'skipped';
+    const label = skips.length <= (allowedSkipCountsByFile[file] ?? 0) ? 'skipped (allowed)' : 'skipped';
     for (const line of skips) console.log(`${label}  ${line}`);
   }
 }
@@ -105,7 +105,7 @@ function parseCommandLine(): { readonly hasChecks: boolean; readonly runnerArgs:
     const suites = values.suite ?? ['unit', 'integration'];
     const unknown = suites.find((suite) => !Object.hasOwn(suitePaths, suite));
     if (unknown !== undefined) throw new Error(`unknown suite "${unknown}"`);
-    const paths = positionals.length > 0 ? positionals : testFilesOf(suites);
+    const paths = positionals.length > 0 ? positionals : listSuiteTestFiles(suites);
     return {
       hasChecks: values.suite === undefined,
       runnerArgs: values.coverage === true ? ['--coverage', ...paths] : paths,

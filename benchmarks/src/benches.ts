@@ -1,5 +1,5 @@
 import { tmpdir } from 'node:os';
-import { benchAccounts } from './database/bench-accounts.ts';
+import { benchDatabaseUsers } from './database/bench-accounts.ts';
 import type { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';
 import { benchLeases } from './leases/bench-leases.ts';
 import { transports } from '@lockstep/test/support/pki-cluster';
@@ -36,7 +36,7 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
 `,
     options: ['seconds', 'concurrency', 'transport'],
     run: (args, report) =>
-      benchAccounts(
+      benchDatabaseUsers(
         {
           seconds: args.count('seconds', 20, secondsMax),
           concurrency: args.count('concurrency', 32, 1_024),

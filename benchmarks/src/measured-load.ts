@@ -2,7 +2,7 @@ import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { readCpuSeconds, readThreadCpuSeconds } from '@lockstep/test/support/cpu-time';
 import type { LoadResult } from './load.ts';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
-import { sumByCategory } from './profile/sum-by-category.ts';
+import { sumCpuTimeByCategory } from './profile/sum-by-category.ts';
 import { startProfiles, type CpuProfiles } from './profile/take-profiles.ts';
 import { computeCpuBreakdown } from './profile/cpu-breakdown.ts';
 
@@ -68,7 +68,7 @@ function attributeCpuTime(options: {
   readonly profiles: CpuProfiles;
   readonly requests: number;
 }): object {
-  const shares = [...options.profiles.nodes, options.profiles.own].map(sumByCategory);
+  const shares = [...options.profiles.nodes, options.profiles.own].map(sumCpuTimeByCategory);
   return computeCpuBreakdown(
     options.names.map((name, at) => ({
       name,

@@ -2,7 +2,7 @@
 const ratioMax = 1.5;
 
 /** Returns the ratio of two clusters' measurements for each round in which both have a value. */
-export function computeRoundRatios<T>(
+export function computePerRoundRatios<T>(
   numerators: readonly T[] = [],
   denominators: readonly T[] = [],
   figure: (round: T) => number,

@@ -1,8 +1,8 @@
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import type { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import { AccountLoad } from '@lockstep/test/faults/database/account-load';
-import { checkAccounts } from '@lockstep/test/faults/database/check-accounts';
-import { enableAccounts } from '@lockstep/test/faults/database/enable-accounts';
+import { DatabaseAccountWorkload } from '@lockstep/test/faults/database/account-load';
+import { checkAccountsMatchLeases } from '@lockstep/test/faults/database/check-accounts';
+import { setUpDatabaseCredentials } from '@lockstep/test/faults/database/enable-accounts';
 import { wrapDevPostgresql } from '@lockstep/test/faults/database/external-database';
 
 /** Pause between account requests, so that they do not slow down the certificate load. */
@@ -10,7 +10,7 @@ const thinkTimeMs = 250;
 /** Lease TTL of the database users, short enough that some expire before the demo's final checks. */
 const shortTtlSeconds = 3;
 
-export interface DatabaseUsers {
+export interface DatabaseUserWorkload {
   readonly stop: () => Promise<void>;
   /** Verifies the users and returns rows for the demo's result table. Call after `stop`. */
   readonly check: () => Promise<{
@@ -22,24 +22,24 @@ export interface DatabaseUsers {
 /**
  * Starts services that log in with AppRole and request PostgreSQL users. Does nothing if PostgreSQL failed to start.
  */
-export async function startDatabaseUsers(
+export async function startDatabaseUserWorkload(
   cluster: DevCluster,
   starting: ReturnType<typeof startDevPostgresql>,
   { random, report }: { readonly random: () => number; readonly report: (line: string) => void },
-): Promise<DatabaseUsers> {
+): Promise<DatabaseUserWorkload> {
   const postgresql = await starting;
   if (!('port' in postgresql)) {
     report(`continuing without PostgreSQL: ${postgresql.missing}`);
     const rows = [['PostgreSQL users', 'none: it could not be started here']] as const;
     return { stop: () => Promise.resolve(), check: () => Promise.resolve({ rows, failures: [] }) };
   }
-  const login = await enableAccounts(cluster, postgresql, shortTtlSeconds);
+  const login = await setUpDatabaseCredentials(cluster, postgresql, shortTtlSeconds);
   const databases = [wrapDevPostgresql(postgresql)];
-  const load = new AccountLoad(cluster, { login, databases, random, thinkTimeMs, shortTtlSeconds });
+  const load = new DatabaseAccountWorkload(cluster, { login, databases, random, thinkTimeMs, shortTtlSeconds });
   return {
     stop: () => load.stop(),
     check: async () => {
-      const { violations, alive, ended } = await checkAccounts({ cluster, databases }, load.accounts);
+      const { violations, alive, ended } = await checkAccountsMatchLeases({ cluster, databases }, load.accounts);
       const isValid = violations.length === 0;
       return {
         failures: [...load.violations, ...violations].slice(0, 5),

@@ -2,7 +2,7 @@ import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import type { CertificateLedger } from '@lockstep/test/faults/chaos/ledger';
 
-export interface KillRound {
+export interface LeaderKillResult {
   readonly leaderBefore: string;
   readonly leaderAfter: string;
   /** Time from the kill until a write sent after it is acknowledged, or undefined on timeout. */
@@ -30,7 +30,7 @@ export async function killLeader(
   cluster: DevCluster,
   ledger: CertificateLedger,
   report: (line: string) => void,
-): Promise<KillRound> {
+): Promise<LeaderKillResult> {
   const leader = await cluster.waitForLeader();
   await leader.process.kill();
   ledger.sinceKill = 0;

@@ -4,9 +4,9 @@ import { Histogram } from '@lockstep/test/support/histogram';
 import { setUpPki } from '@lockstep/test/support/pki-cluster';
 import { createSeededRandom } from '@lockstep/test/support/random';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import { startDatabaseUsers } from './database-users.ts';
+import { startDatabaseUserWorkload } from './database-users.ts';
 import { IssuanceLoad } from './issuance-load.ts';
-import { type KillRound, killLeader, failoverTimeoutMs } from './kill-round.ts';
+import { type LeaderKillResult, killLeader, failoverTimeoutMs } from './kill-round.ts';
 import { CertificateLedger } from '@lockstep/test/faults/chaos/ledger';
 import { findLostCertificates } from '@lockstep/test/faults/chaos/read-back';
 import { verifyCertificates } from './verify-certificates.ts';
@@ -44,7 +44,7 @@ export async function runDemo(options: DemoOptions, report: (line: string) => vo
   try {
     const [caCertificate, users] = await Promise.all([
       setUpPki(cluster),
-      startDatabaseUsers(cluster, postgresql, { random: createSeededRandom(options.seed + 1), report }),
+      startDatabaseUserWorkload(cluster, postgresql, { random: createSeededRandom(options.seed + 1), report }),
     ]);
     const ledger = new CertificateLedger();
     const latencies = new Histogram();
@@ -89,7 +89,7 @@ export async function runDemo(options: DemoOptions, report: (line: string) => vo
 }
 
 interface KillResults {
-  readonly rounds: readonly KillRound[];
+  readonly rounds: readonly LeaderKillResult[];
   /** Certificates acknowledged after each kill. */
   readonly afterKill: readonly number[];
   /** Certificates per second before the first kill. */
@@ -107,7 +107,7 @@ async function runKillRounds(
 ): Promise<KillResults> {
   const random = createSeededRandom(options.seed);
   let steadyRate: number | undefined;
-  const rounds: KillRound[] = [];
+  const rounds: LeaderKillResult[] = [];
   const afterKill: number[] = [];
   for (let round = 1; round <= options.rounds; round++) {
     if (options.rounds > 1) report(`round ${round} of ${options.rounds}`);
@@ -122,7 +122,7 @@ async function runKillRounds(
 
 function listFailoverFailures(
   ledger: CertificateLedger,
-  rounds: readonly KillRound[],
+  rounds: readonly LeaderKillResult[],
   afterKill: readonly number[],
 ): readonly string[] {
   const failures: string[] = [];
@@ -157,7 +157,7 @@ function listCertificateFailures(
 interface Measurements {
   readonly ledger: CertificateLedger;
   readonly latencies: Histogram;
-  readonly rounds: readonly KillRound[];
+  readonly rounds: readonly LeaderKillResult[];
   /** Certificates per second before the first kill. */
   readonly steadyRate: number;
   readonly lost: number;

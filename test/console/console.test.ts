@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { type DevPostgresql, enableDatabase, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
+import { type DevPostgresql, enableDatabaseEngine, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -32,7 +32,7 @@ beforeAll(async () => {
   // The database test is skipped if PostgreSQL cannot start, for example because of directory permissions.
   if (!('missing' in started)) {
     database = started;
-    await enableDatabase(cluster, started);
+    await enableDatabaseEngine(cluster, started);
   }
   const leader = await cluster.waitForLeader();
   consoleNode = cluster.nodes.find((node) => node !== leader) ?? leader;

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { enableDatabase, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
+import { enableDatabaseEngine, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import type { Browser, Page } from 'playwright-core';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -35,7 +35,7 @@ const browser = await openBrowser(executable);
 try {
   await seedCluster(cluster);
   if ('missing' in database) throw new Error(database.missing);
-  await enableDatabase(cluster, database);
+  await enableDatabaseEngine(cluster, database);
   mkdirSync(folder, { recursive: true });
   for (const colorScheme of ['light', 'dark'] as const) await takeScreenshots(browser, colorScheme);
 } finally {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { readConfig } from '@lockstep/server/node/config';
-import { type AdminResponse, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { type ClusterFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { type RunningNode, openNode } from '@lockstep/server/node/open-node';
@@ -26,7 +26,7 @@ let rootToken: string;
 async function call(method: string, path: string, body?: { readonly [name: string]: unknown }): Promise<AdminResponse> {
   const token = rootToken === undefined ? {} : { token: rootToken };
   const address = files.nodes[0]?.http ?? '';
-  return await adminCall({ address, caFile: files.caFile, method, path, ...token, ...(body && { body }) });
+  return await sendAdminRequest({ address, caFile: files.caFile, method, path, ...token, ...(body && { body }) });
 }
 
 async function waitUntil(condition: () => Promise<boolean>): Promise<void> {

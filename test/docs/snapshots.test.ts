@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { readConfig } from '@lockstep/server/node/config';
-import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { type ClusterFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { type RunningNode, openNode } from '@lockstep/server/node/open-node';
@@ -47,7 +47,14 @@ async function call(
 ): Promise<{ readonly [name: string]: unknown }> {
   const address = files.nodes[0]?.http ?? '';
   const token = rootToken === undefined ? {} : { token: rootToken };
-  const response = await adminCall({ address, caFile: files.caFile, method, path, ...token, ...(body && { body }) });
+  const response = await sendAdminRequest({
+    address,
+    caFile: files.caFile,
+    method,
+    path,
+    ...token,
+    ...(body && { body }),
+  });
   if (response.status > 204) throw new Error(`${method} ${path}: ${response.status} ${response.text}`);
   return response.body;
 }

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { renderEngineFiles, listEngineInsertions } from '../../scripts/new-engine.ts';
+import { renderEngineFiles, listEngineRegistrationEdits } from '../../scripts/new-engine.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 it('each insertion point for a new engine occurs exactly once', () => {
-  for (const { path, before } of listEngineInsertions('greeting'))
+  for (const { path, before } of listEngineRegistrationEdits('greeting'))
     expect([path, readFileSync(join(repositoryRoot, path), 'utf8').split(before).length]).toEqual([path, 2]);
 });
 

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { generateModule, generateModules } from '../../scripts/generate-protos.ts';
+import { generateProtoModule, generateProtoModules } from '../../scripts/generate-protos.ts';
 import {
   findBreakingChanges,
   describeProtos,
@@ -88,7 +88,7 @@ describe('proto lock file', () => {
 });
 
 describe('generated codecs', () => {
-  const modules = generateModules();
+  const modules = generateProtoModules();
 
   it.each([...modules.keys()])('%s is current (npm run generate -- protos)', (path) => {
     expect(readFileSync(join(repositoryRoot, path), 'utf8')).toBe(modules.get(path));
@@ -114,6 +114,6 @@ describe('generated codecs', () => {
   ])('reject the declaration %s', (declaration, error) => {
     const parsed = protobuf.parse(`syntax = "proto3"; package lockstep.facts.a.v1; message M { ${declaration} }`).root;
     parsed.resolveAll();
-    expect(() => generateModule(parsed.define('lockstep.facts.a.v1'))).toThrow(error);
+    expect(() => generateProtoModule(parsed.define('lockstep.facts.a.v1'))).toThrow(error);
   });
 });

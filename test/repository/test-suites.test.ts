@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { listFilesByExtension } from '../../scripts/source-tree.ts';
 import { systemTests } from '../../scripts/tasks.ts';
-import { allowedSkips, suitePaths, testFilesOf } from '../../scripts/test-suites.ts';
+import { allowedSkipCountsByFile, suitePaths, listSuiteTestFiles } from '../../scripts/test-suites.ts';
 
 const files = listFilesByExtension(['.test.ts']);
 const paths = Object.values(suitePaths).flat();
 
 test('every listed path matches a test file', () => {
-  const listed = [...paths, ...Object.keys(allowedSkips)];
+  const listed = [...paths, ...Object.keys(allowedSkipCountsByFile)];
   expect(listed.filter((path) => !files.some((file) => `${file}/`.startsWith(`${path}/`)))).toEqual([]);
 });
 
@@ -18,5 +18,5 @@ test('no path is listed twice', () => {
 test('CI runs every test file exactly once', () => {
   const args = ['suites', 'install'].flatMap((name) => systemTests[name]?.args ?? []);
   const suites = ['unit', 'integration', ...args.map((arg) => arg.replace('--suite=', ''))];
-  expect(suites.flatMap((suite) => testFilesOf([suite])).sort()).toEqual(files);
+  expect(suites.flatMap((suite) => listSuiteTestFiles([suite])).sort()).toEqual(files);
 });

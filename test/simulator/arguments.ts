@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { freshSeedMax } from './limits.ts';
+import { generatedSeedMax } from './limits.ts';
 
 /** Parses a command-line option. Throws `invalid-input` unless it is an integer within `range`. */
 export function parseIntegerOption(
@@ -17,7 +17,7 @@ export function parseIntegerOption(
 }
 
 export function generateSeed(): string {
-  return String(randomInt(freshSeedMax));
+  return String(randomInt(generatedSeedMax));
 }
 
 /** Runs `main` and sets the exit code. Invalid arguments print the usage and set code 2. */

@@ -1,12 +1,12 @@
 import type { EventScheduler } from './event-scheduler.ts';
 import type { ClientOperation } from './history.ts';
 import type { WriteOutcome } from './key-value.ts';
-import { clientTimeoutMs, retriesMax } from './limits.ts';
+import { clientTimeoutMs, clientWriteRetriesMax } from './limits.ts';
 import type { Transaction } from './machine-entry.ts';
 import type { SeededRandom } from './random.ts';
 import type { ReadResult, SimulatedServers, WriteResult } from './servers.ts';
 import type { SimulatedNode } from './simulated-node.ts';
-import type { SwarmConfig } from './swarm.ts';
+import type { FaultAndLoadConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
 import type { RegisterInput, RegisterOutput } from './versioned-register.ts';
 
@@ -51,7 +51,7 @@ export class SimulatedClients {
     return [...this.#operations.values()];
   }
 
-  start(swarm: SwarmConfig, isOver: () => boolean): void {
+  start(swarm: FaultAndLoadConfig, isOver: () => boolean): void {
     for (let client = 0; client < swarm.clients; client++) this.#runClient(`c${client}`, swarm, isOver);
   }
 
@@ -88,7 +88,7 @@ export class SimulatedClients {
     servers.restore(node, writes);
   }
 
-  #runClient(client: string, swarm: SwarmConfig, isOver: () => boolean): void {
+  #runClient(client: string, swarm: FaultAndLoadConfig, isOver: () => boolean): void {
     const { scheduler, random } = this.#options;
     let requests = 0;
     const next = (): void => {
@@ -101,7 +101,7 @@ export class SimulatedClients {
         if (node === undefined) return;
         if (random.chance(swarm.readProbability)) return this.#read(client, { node, keys: swarm.keys }, onResponse);
         // Only clients that wait for responses can retry, because deduplication requires sequential requests.
-        const retries = waitsForResponse && random.chance(swarm.retryProbability) ? retriesMax : 0;
+        const retries = waitsForResponse && random.chance(swarm.retryProbability) ? clientWriteRetriesMax : 0;
         const request = retries > 0 ? ++requests : 0;
         this.#writeWithRetries(this.#newWrite(client, request, swarm.keys), retries, { node, onResponse });
       });

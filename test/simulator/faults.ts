@@ -3,7 +3,7 @@ import type { MemoryNetwork } from '@lockstep/core/peers/memory-peers.fixture';
 import type { EventScheduler } from './event-scheduler.ts';
 import type { SeededRandom } from './random.ts';
 import type { SimulatedNode } from './simulated-node.ts';
-import type { SwarmConfig } from './swarm.ts';
+import type { FaultAndLoadConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
 import type { NetworkLinks } from './network-links.ts';
 
@@ -17,10 +17,10 @@ export interface FaultInjectorOptions {
   readonly nodes: () => readonly SimulatedNode[];
   readonly links: NetworkLinks;
   readonly network: MemoryNetwork;
-  readonly swarm: SwarmConfig;
+  readonly swarm: FaultAndLoadConfig;
 }
 
-type FaultKind = keyof SwarmConfig['every'];
+type FaultKind = keyof FaultAndLoadConfig['every'];
 
 /** Injects each kind of fault at its own rate until stopped, and schedules the recovery from each. */
 export class FaultInjector {

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { checkHistory, type ClientOperation, type ObjectModel } from './history.ts';
+import { checkHistoryLinearizability, type ClientOperation, type SequentialObjectModel } from './history.ts';
 import { type RegisterInput, type RegisterOutput, uniqueValueRegisterModel } from './versioned-register.ts';
 
 type Input = { readonly kind: 'read' } | { readonly kind: 'write'; readonly value: string };
 type Operation = ClientOperation<Input, string>;
 
 /** Model of a register whose reads return the last written value. */
-const register: ObjectModel<Input, string, string> = {
+const register: SequentialObjectModel<Input, string, string> = {
   initial: '',
   step: (state, input, output) => {
     if (input.kind === 'write') return input.value;
@@ -27,7 +27,7 @@ function read(key: string, value: string, at: readonly [number, number]): Operat
 test('reports a stale read and its key', () => {
   const stale = read('a', '1', [6, 7]);
   const history = [write('a', '1', [0, 1]), write('a', '2', [2, 3]), read('b', '', [4, 5]), stale];
-  expect(checkHistory(history, register)).toEqual({
+  expect(checkHistoryLinearizability(history, register)).toEqual({
     keys: 2,
     operations: 4,
     unknown: 0,
@@ -38,20 +38,20 @@ test('reports a stale read and its key', () => {
 
 test('checks each key independently', () => {
   const history = [write('a', '1', [0, 1]), read('b', '', [2, 3]), write('b', '1', [4, 5]), read('a', '1', [6, 7])];
-  expect(checkHistory(history, register)).toMatchObject({ keys: 2, violations: [], undecided: [] });
+  expect(checkHistoryLinearizability(history, register)).toMatchObject({ keys: 2, violations: [], undecided: [] });
 });
 
 test('lets a write with an unknown outcome appear late but never disappear', () => {
   const lost = write('a', '1', [0]);
   const seen = [lost, read('a', '', [5, 6]), read('a', '1', [100, 101])];
-  expect(checkHistory(seen, register)).toMatchObject({ unknown: 1, violations: [] });
+  expect(checkHistoryLinearizability(seen, register)).toMatchObject({ unknown: 1, violations: [] });
   const unseen = read('a', '', [102, 103]);
-  expect(checkHistory([...seen, unseen], register).violations).toEqual([{ key: 'a', stuckAt: unseen }]);
+  expect(checkHistoryLinearizability([...seen, unseen], register).violations).toEqual([{ key: 'a', stuckAt: unseen }]);
 });
 
 test('reports a key as undecided at the step limit', () => {
   const open = Array.from({ length: 30 }, (_, n) => write('a', `${n}`, [n]));
-  const { undecided } = checkHistory([...open, read('a', 'nobody wrote it', [100, 101])], register, 50);
+  const { undecided } = checkHistoryLinearizability([...open, read('a', 'nobody wrote it', [100, 101])], register, 50);
   expect(undecided).toEqual(['a']);
 });
 
@@ -78,7 +78,7 @@ function longHistory(count: number): readonly RegisterStep[] {
 
 test('decides long valid and invalid histories with 10% unknown outcomes', () => {
   const history = longHistory(3000);
-  expect(checkHistory(history, uniqueValueRegisterModel, 20_000)).toMatchObject({
+  expect(checkHistoryLinearizability(history, uniqueValueRegisterModel, 20_000)).toMatchObject({
     unknown: 300,
     violations: [],
     undecided: [],
@@ -91,7 +91,7 @@ test('decides long valid and invalid histories with 10% unknown outcomes', () =>
     input: { kind: 'read' },
     output: { kind: 'found', version: 1, value: 'v1' },
   };
-  expect(checkHistory([...history, stale], uniqueValueRegisterModel, 500_000).violations).toEqual([
+  expect(checkHistoryLinearizability([...history, stale], uniqueValueRegisterModel, 500_000).violations).toEqual([
     { key: 'k', stuckAt: stale },
   ]);
 });
@@ -114,8 +114,8 @@ test('rejects two observed check-and-set writes with the same expected version',
     output: { kind: 'found', version: 1, value },
   });
   const both = [cas('a', 'x'), cas('b', 'y'), found('x', 2)];
-  expect(checkHistory(both, uniqueValueRegisterModel).violations).toEqual([]);
-  expect(checkHistory([...both, found('y', 4)], uniqueValueRegisterModel).violations).toHaveLength(1);
+  expect(checkHistoryLinearizability(both, uniqueValueRegisterModel).violations).toEqual([]);
+  expect(checkHistoryLinearizability([...both, found('y', 4)], uniqueValueRegisterModel).violations).toHaveLength(1);
 });
 
 test.each<[string, RegisterInput, RegisterOutput]>([
@@ -124,5 +124,5 @@ test.each<[string, RegisterInput, RegisterOutput]>([
   ['an unconditional write with a version mismatch', { kind: 'write', value: 'x' }, { kind: 'mismatch' }],
 ])('rejects %s', (_name, input, output) => {
   const history = [{ client: 'a', key: 'k', calledAt: 0, returnedAt: 1, input, output }];
-  expect(checkHistory(history, uniqueValueRegisterModel).violations).toHaveLength(1);
+  expect(checkHistoryLinearizability(history, uniqueValueRegisterModel).violations).toHaveLength(1);
 });

@@ -14,7 +14,7 @@ export interface ClientOperation<Input, Output> {
 }
 
 /** Sequential specification of an object. */
-export interface ObjectModel<Input, Output, State> {
+export interface SequentialObjectModel<Input, Output, State> {
   readonly initial: State;
   /** Returns the next state, or undefined if `output` is impossible in `state`. An unknown output fits every state. */
   readonly step: (state: State, input: Input, output: Output | undefined) => State | undefined;
@@ -23,10 +23,10 @@ export interface ObjectModel<Input, Output, State> {
   /** Optional pruning hint. Returns true if the operation is impossible in this state and all later ones. */
   readonly isPast?: (state: State, input: Input, output: Output | undefined) => boolean;
   /** Speeds up the search if every write to a key has a unique value. */
-  readonly unique?: UniqueWrites<Input, Output>;
+  readonly unique?: UniqueWriteHints<Input, Output>;
 }
 
-export interface UniqueWrites<Input, Output> {
+export interface UniqueWriteHints<Input, Output> {
   /** Returns the unique value that the operation writes, or undefined if it is not a write. */
   readonly getToken: (input: Input) => string | undefined;
   /** Returns the write observed by this output, with the output that the write must have produced. */
@@ -38,7 +38,7 @@ export interface UniqueWrites<Input, Output> {
   readonly isUnconditional: (input: Input) => boolean;
 }
 
-export interface HistoryReport<Input, Output> {
+export interface LinearizabilityReport<Input, Output> {
   readonly keys: number;
   readonly operations: number;
   readonly unknown: number;
@@ -54,11 +54,11 @@ export interface HistoryReport<Input, Output> {
  *
  * @param stepsMax - Maximum search steps per key.
  */
-export function checkHistory<Input, Output, State>(
+export function checkHistoryLinearizability<Input, Output, State>(
   history: readonly ClientOperation<Input, Output>[],
-  model: ObjectModel<Input, Output, State>,
+  model: SequentialObjectModel<Input, Output, State>,
   stepsMax: number = linearizabilityStepsMax,
-): HistoryReport<Input, Output> {
+): LinearizabilityReport<Input, Output> {
   const violations: { key: string; stuckAt: ClientOperation<Input, Output> }[] = [];
   const undecided: string[] = [];
   const { unique, isPast } = model;
@@ -88,7 +88,7 @@ export function checkHistory<Input, Output, State>(
  */
 function resolveObservedWrites<Input, Output>(
   operations: readonly ClientOperation<Input, Output>[],
-  unique: UniqueWrites<Input, Output>,
+  unique: UniqueWriteHints<Input, Output>,
 ): readonly ClientOperation<Input, Output>[] {
   const seen = new Map<string, { readonly returnedAt: number; readonly output: Output }>();
   for (const { input, output, returnedAt } of operations) {

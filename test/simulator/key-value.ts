@@ -84,7 +84,7 @@ function writeValue(state: KeyValueState, { key, expected, value }: Transaction)
 }
 
 /** Hashes the values and sessions, independently of insertion order. */
-export function hashContents({ values, sessions }: KeyValueState): number {
+export function hashKeyValueState({ values, sessions }: KeyValueState): number {
   let hash = 0;
   for (const [key, { version, value }] of values) hash ^= hashNumbers(hashText(key), version, hashText(value));
   for (const [client, { request, outcome }] of sessions)
@@ -92,14 +92,14 @@ export function hashContents({ values, sessions }: KeyValueState): number {
   return hash;
 }
 
-export function encodeKeyValue(state: KeyValueState): Uint8Array {
+export function encodeKeyValueState(state: KeyValueState): Uint8Array {
   const values = [...state.values];
   const sessions = [...state.sessions];
   return Buffer.from(JSON.stringify({ ...state, values, sessions }));
 }
 
 /** Decodes a snapshot. Returns undefined if it is truncated. */
-export function decodeKeyValue(bytes: Uint8Array): KeyValueState | undefined {
+export function decodeKeyValueState(bytes: Uint8Array): KeyValueState | undefined {
   const text = Buffer.from(bytes).toString();
   if (!text.endsWith('}')) return undefined;
   const { values, sessions, ...rest } = JSON.parse(text) as Omit<KeyValueState, 'values' | 'sessions'> & {

@@ -2,16 +2,16 @@
 export const snapshotChunkBytes = 200;
 
 /** Snapshots retained per node: the one being transferred and one newer. */
-export const snapshotsRetained = 2;
+export const retainedSnapshotsMax = 2;
 
 /** Maximum events per run, about 100 times a typical simulated minute. Exceeding it indicates a livelock. */
-export const eventsMax = 20_000_000;
+export const eventsPerSimulationMax = 20_000_000;
 
 /** Simulated time within which the cluster must converge after faults stop. */
 export const convergenceTimeoutSeconds = 120;
 
 /** Maximum election timeouts until a leader is elected after faults stop. */
-export const leaderTimeoutsMax = 20;
+export const electionTimeoutsUntilLeaderMax = 20;
 
 /** Number of writes, and of reads, that must succeed after faults stop. */
 export const livenessOperationCount = 10;
@@ -20,34 +20,34 @@ export const livenessOperationCount = 10;
 export const clientTimeoutMs = 1_000;
 
 /** Maximum backups that the simulated operator retains for restores. */
-export const savedStatesMax = 3;
+export const retainedBackupsMax = 3;
 
 /** Maximum retries of a write with an unknown outcome. */
-export const retriesMax = 8;
+export const clientWriteRetriesMax = 8;
 
 /** Maximum random seeds simulated to detect one mutant (a deliberately injected bug). */
-export const mutantSeedsMax = 500;
+export const seedsPerMutantMax = 500;
 
 /** Minimum number of the 30 scored mutants (deliberately injected bugs) that the simulator must detect. */
-export const mutantScoreMin = 28;
+export const detectedMutantsMin = 28;
 
 /**
  * Simulated seconds per seed in mutation tests. Most injected bugs show up early, so many short runs work better than a
  * few long ones.
  */
-export const mutantSeconds = 20;
+export const mutantSimulationSeconds = 20;
 
 /** Interval between progress reports. */
-export const progressIntervalMs = 5_000;
+export const progressReportIntervalMs = 5_000;
 
 /** Maximum value of `--seed`. */
 export const seedMax: number = 2 ** 32;
 
 /** Upper bound for generated seeds, to keep them easy to type. */
-export const freshSeedMax = 1_000_000_000;
+export const generatedSeedMax = 1_000_000_000;
 
 /** Maximum simulations used to minimize one failure. */
-export const minimiseRunsMax = 300;
+export const failureMinimizationRunsMax = 300;
 
 /** Default number of trailing trace lines to print. */
 export const traceLinesDefault = 60;
@@ -56,4 +56,4 @@ export const traceLinesDefault = 60;
 export const linearizabilityStepsMax = 1_000_000;
 
 /** Maximum nodes created per run, including removed ones. Enough to replace a five-node cluster. */
-export const nodesMax = 12;
+export const simulatedNodesMax = 12;

@@ -4,7 +4,7 @@ import { emptyTotals, type SimulationTotals, addToTotals } from './totals.ts';
 import type { SimulationResult } from './simulate.ts';
 
 /** Parameters of a multi-seed run. They must not change when the run is resumed. */
-export interface RunPlan {
+export interface SimulationRunPlan {
   readonly seed: number;
   readonly seeds: number;
   readonly seconds: number;
@@ -12,7 +12,7 @@ export interface RunPlan {
 }
 
 /** Saved progress: all seeds below `next` are complete, as are those in `doneBeyond`. */
-export interface RunCheckpoint extends RunPlan {
+export interface SimulationRunCheckpoint extends SimulationRunPlan {
   readonly next: number;
   readonly doneBeyond: readonly number[];
   readonly elapsedS: number;
@@ -22,12 +22,12 @@ export interface RunCheckpoint extends RunPlan {
 /** A multi-seed run that saves checkpoints to a file, so that it can be stopped and resumed. */
 export class ResumableRun {
   readonly #path: string;
-  #record: RunCheckpoint;
+  #record: SimulationRunCheckpoint;
   readonly #doneBeyond: Set<number>;
   readonly #elapsedMs: () => number;
 
   /** Resumes from `path` if it exists. Throws `invalid-input` if the file is invalid or belongs to another run. */
-  constructor(path: string, plan: RunPlan, elapsedMs: () => number) {
+  constructor(path: string, plan: SimulationRunPlan, elapsedMs: () => number) {
     this.#path = path;
     const existing = readCheckpoint(path);
     if (existing !== undefined) assertSamePlan(path, existing, plan);
@@ -36,7 +36,7 @@ export class ResumableRun {
     this.#elapsedMs = elapsedMs;
   }
 
-  get record(): RunCheckpoint {
+  get record(): SimulationRunCheckpoint {
     const doneBeyond = [...this.#doneBeyond].toSorted((a, b) => a - b);
     return { ...this.#record, doneBeyond, elapsedS: this.#record.elapsedS + this.#elapsedMs() / 1000 };
   }
@@ -62,7 +62,7 @@ export class ResumableRun {
 }
 
 /** Reads a checkpoint, or returns undefined if the file does not exist. */
-export function readCheckpoint(path: string): RunCheckpoint | undefined {
+export function readCheckpoint(path: string): SimulationRunCheckpoint | undefined {
   let text: string;
   try {
     text = readFileSync(path, 'utf8');
@@ -76,7 +76,7 @@ export function readCheckpoint(path: string): RunCheckpoint | undefined {
   return record;
 }
 
-function parseCheckpoint(text: string): RunCheckpoint | undefined {
+function parseCheckpoint(text: string): SimulationRunCheckpoint | undefined {
   try {
     const record: unknown = JSON.parse(text);
     return isCheckpoint(record) ? record : undefined;
@@ -85,14 +85,14 @@ function parseCheckpoint(text: string): RunCheckpoint | undefined {
   }
 }
 
-function isCheckpoint(value: unknown): value is RunCheckpoint {
+function isCheckpoint(value: unknown): value is SimulationRunCheckpoint {
   if (typeof value !== 'object' || value === null) return false;
   const fields: Readonly<Record<string, unknown>> = { ...value };
   const numbers = ['seed', 'seeds', 'seconds', 'next', 'elapsedS'];
   return numbers.every((name) => typeof fields[name] === 'number') && Array.isArray(fields['doneBeyond']);
 }
 
-function assertSamePlan(path: string, existing: RunPlan, plan: RunPlan): void {
+function assertSamePlan(path: string, existing: SimulationRunPlan, plan: SimulationRunPlan): void {
   for (const name of ['seed', 'seeds', 'seconds', 'nodes'] as const) {
     if (existing[name] === plan[name]) continue;
     const message = `--resume: "${path}" is a run with --${name} ${existing[name] ?? 'random'}, not ${plan[name] ?? 'random'}`;

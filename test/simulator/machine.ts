@@ -1,16 +1,16 @@
 import { LogIndex } from '@lockstep/contract/ids';
-import type { CommittedEntry, EntryEncoder, PeerMessageSealer, StateMachine } from '@lockstep/core/port';
+import type { CommittedEntry, EntryEncoder, PeerMessageCipher, StateMachine } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import {
   type AppliedTransaction,
   applyEntry,
   cloneState,
-  decodeKeyValue,
+  decodeKeyValueState,
   createKeyValueState,
-  encodeKeyValue,
+  encodeKeyValueState,
   type KeyValueState,
 } from './key-value.ts';
-import { snapshotChunkBytes, snapshotsRetained } from './limits.ts';
+import { snapshotChunkBytes, retainedSnapshotsMax } from './limits.ts';
 import { encodeMachineEntry } from './machine-entry.ts';
 import type { SeededRandom } from './random.ts';
 import { assertInvariant } from './violation.ts';
@@ -55,7 +55,7 @@ export interface StateMachineOptions {
  * Fake encryption for peer messages. It checks only the associated data, since all unsealed nodes share the same
  * encryption keys.
  */
-const memberSealer: PeerMessageSealer = {
+const memberSealer: PeerMessageCipher = {
   mac: (message) => message,
   seal: (context, plaintext) => Buffer.concat([context, plaintext]),
   open: (context, sealed) =>
@@ -89,7 +89,7 @@ export class SimulatedStateMachine implements StateMachine {
     return this.isSealed ? undefined : { encode: encodeMachineEntry };
   }
 
-  memberSealer(): PeerMessageSealer | undefined {
+  memberSealer(): PeerMessageCipher | undefined {
     return this.isSealed ? undefined : memberSealer;
   }
 
@@ -168,12 +168,12 @@ export class SimulatedStateMachine implements StateMachine {
 
   takeSnapshot(done: (snapshot: { readonly id: string; readonly index: LogIndex } | undefined) => void): void {
     const id = `${this.#options.name}-${this.#snapshotsTaken++}`;
-    const bytes = encodeKeyValue(this.#state);
+    const bytes = encodeKeyValueState(this.#state);
     const index = LogIndex(this.#state.index);
     this.#options.scheduleIo(() => {
       const { snapshots } = this.#disk;
       snapshots.set(id, bytes);
-      for (const old of snapshots.keys()) if (snapshots.size > snapshotsRetained) snapshots.delete(old);
+      for (const old of snapshots.keys()) if (snapshots.size > retainedSnapshotsMax) snapshots.delete(old);
       done({ id, index });
     });
   }
@@ -206,7 +206,7 @@ export class SimulatedStateMachine implements StateMachine {
   }
 
   installSnapshot(meta: SnapshotMeta, done: (ok: boolean) => void): void {
-    const state = decodeKeyValue(this.#disk.received.get(meta.id) ?? new Uint8Array(0));
+    const state = decodeKeyValueState(this.#disk.received.get(meta.id) ?? new Uint8Array(0));
     if (state === undefined || state.index !== meta.index) return done(false);
     this.#installing = { state, meta };
     this.#options.scheduleBulkIo(() => {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { minimiseRunsMax } from './limits.ts';
+import { failureMinimizationRunsMax } from './limits.ts';
 import { minimiseFailure, type ShrinkableRun } from './minimise.ts';
 import { listEnabledFaults } from './simplify.ts';
-import { simulate, type SimulationOptions, type SimulationResult, getSwarmConfig } from './simulate.ts';
+import { simulate, type SimulationOptions, type SimulationResult, getFaultAndLoadConfig } from './simulate.ts';
 
 const passed = simulate({ seed: 1, seconds: 1 });
 const seed = 3;
@@ -19,13 +19,19 @@ function fakeSimulate(
 }
 
 const shrink = (isBroken: (options: SimulationOptions) => string | undefined): ShrinkableRun | undefined =>
-  minimiseFailure(run, { simulate: fakeSimulate(isBroken), getSwarmConfig, print: () => undefined });
+  minimiseFailure(run, {
+    simulate: fakeSimulate(isBroken),
+    getSwarmConfig: getFaultAndLoadConfig,
+    print: () => undefined,
+  });
 
 test('removes everything that the failure does not depend on', () => {
-  const [needed = ''] = listEnabledFaults(getSwarmConfig(run));
-  const minimal = shrink((options) => (listEnabledFaults(getSwarmConfig(options)).includes(needed) ? 'a' : undefined));
+  const [needed = ''] = listEnabledFaults(getFaultAndLoadConfig(run));
+  const minimal = shrink((options) =>
+    listEnabledFaults(getFaultAndLoadConfig(options)).includes(needed) ? 'a' : undefined,
+  );
   expect(minimal).toMatchObject({ seed, seconds: 1, simplified: { clients: 1, keys: 1 } });
-  expect(listEnabledFaults(getSwarmConfig(minimal ?? run))).toEqual([needed]);
+  expect(listEnabledFaults(getFaultAndLoadConfig(minimal ?? run))).toEqual([needed]);
 });
 
 test('discards reductions that violate a different rule', () => {
@@ -43,5 +49,5 @@ test('stops at the run limit', () => {
     runs++;
     return 'a';
   });
-  expect(runs).toBeLessThanOrEqual(minimiseRunsMax);
+  expect(runs).toBeLessThanOrEqual(failureMinimizationRunsMax);
 });

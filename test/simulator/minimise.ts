@@ -1,7 +1,7 @@
-import { minimiseRunsMax } from './limits.ts';
+import { failureMinimizationRunsMax } from './limits.ts';
 import { listEnabledFaults, type RunSimplifications } from './simplify.ts';
 import type { SimulationOptions, SimulationResult } from './simulate.ts';
-import type { SwarmConfig } from './swarm.ts';
+import type { FaultAndLoadConfig } from './swarm.ts';
 
 /** The simulation options that minimization can reduce. */
 export type ShrinkableRun = Pick<SimulationOptions, 'seed' | 'seconds' | 'nodes'> & {
@@ -16,7 +16,7 @@ export function minimiseFailure(
   run: ShrinkableRun,
   params: {
     readonly simulate: (options: SimulationOptions) => SimulationResult;
-    readonly getSwarmConfig: (run: ShrinkableRun) => SwarmConfig;
+    readonly getSwarmConfig: (run: ShrinkableRun) => FaultAndLoadConfig;
     readonly print: (line: string) => void;
   },
 ): ShrinkableRun | undefined {
@@ -31,7 +31,7 @@ export function minimiseFailure(
   let minimal = run;
   let atMs = first.atMs;
   const attempt = (label: string, candidate: ShrinkableRun): boolean => {
-    if (runs >= minimiseRunsMax) return false;
+    if (runs >= failureMinimizationRunsMax) return false;
     const failure = findFailure(candidate);
     if (failure?.rule !== first.rule) return false;
     params.print(`${label}: still fails, after ${(failure.atMs / 1000).toFixed(3)} s`);
@@ -52,11 +52,11 @@ export function minimiseFailure(
 interface Reduction {
   readonly label: string;
   /** Returns the reduced run, or undefined if the reduction does not apply. */
-  readonly reduce: (run: ShrinkableRun, swarm: SwarmConfig, atMs: number) => ShrinkableRun | undefined;
+  readonly reduce: (run: ShrinkableRun, swarm: FaultAndLoadConfig, atMs: number) => ShrinkableRun | undefined;
 }
 
 /** Lists the reductions, largest first, because a shorter run is cheaper to shrink further. */
-function listReductions(swarm: SwarmConfig): readonly Reduction[] {
+function listReductions(swarm: FaultAndLoadConfig): readonly Reduction[] {
   return [
     // Add one second so that the failure stays within the fault injection phase.
     { label: 'shorter run', reduce: (run, _swarm, atMs) => withSeconds(run, Math.ceil(atMs / 1000) + 1) },

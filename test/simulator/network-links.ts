@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { MemoryDelivery } from '@lockstep/core/peers/memory-peers.fixture';
 import type { EventScheduler } from './event-scheduler.ts';
 import type { SeededRandom } from './random.ts';
-import type { SwarmConfig } from './swarm.ts';
+import type { FaultAndLoadConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
 
 /** Maximum extra delay of a late frame. Longer than an election. */
@@ -19,7 +19,7 @@ export type FrameKind = 'raft' | 'driver';
  * arrive.
  */
 export class NetworkLinks {
-  swarm: SwarmConfig;
+  swarm: FaultAndLoadConfig;
   readonly #scheduler: EventScheduler;
   readonly #random: SeededRandom;
   readonly #trace: SimulationTrace;
@@ -31,7 +31,7 @@ export class NetworkLinks {
     readonly scheduler: EventScheduler;
     readonly random: SeededRandom;
     readonly trace: SimulationTrace;
-    readonly swarm: SwarmConfig;
+    readonly swarm: FaultAndLoadConfig;
     readonly arrived: (to: NodeId, arrive: () => void) => void;
   }) {
     this.#scheduler = params.scheduler;

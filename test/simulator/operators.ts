@@ -4,10 +4,10 @@ import type { Member, MembershipStep } from '@lockstep/core/raft/types';
 import type { EventScheduler } from './event-scheduler.ts';
 import type { CommittedHistory } from './check/committed-history.ts';
 import type { VotingConfig } from './check/membership-model.ts';
-import { nodesMax } from './limits.ts';
+import { simulatedNodesMax } from './limits.ts';
 import type { SeededRandom } from './random.ts';
 import type { SimulatedNode } from './simulated-node.ts';
-import type { SwarmConfig } from './swarm.ts';
+import type { FaultAndLoadConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
 import { assertInvariant } from './violation.ts';
 
@@ -37,7 +37,7 @@ export class SimulatedOperators {
     this.#options = options;
   }
 
-  start(swarm: SwarmConfig): void {
+  start(swarm: FaultAndLoadConfig): void {
     const { scheduler, random } = this.#options;
     const meanMs = swarm.membershipMs;
     if (meanMs === 0) return;
@@ -101,8 +101,8 @@ export class SimulatedOperators {
   #join(target: SimulatedNode): void {
     const { random, nodes, newNode } = this.#options;
     const waiting = nodes().filter((node) => node.isJoining && !this.#isMember(node.id) && !node.isRetired);
-    const isNew = waiting.length === 0 || (random.chance(0.3) && nodes().length < nodesMax);
-    if (isNew && nodes().length >= nodesMax) return;
+    const isNew = waiting.length === 0 || (random.chance(0.3) && nodes().length < simulatedNodesMax);
+    if (isNew && nodes().length >= simulatedNodesMax) return;
     const node = isNew ? newNode(NodeId(nodes().length + 1)) : random.pick(waiting);
     this.#requestChange(target, { steps: [step('add-learner', node.id)], members: [this.#toMember(node)] });
   }

@@ -4,11 +4,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { generateSeed, parseIntegerOption } from './arguments.ts';
 import { seedMax, traceLinesDefault } from './limits.ts';
 import { getMutant } from './load-mutant.ts';
-import { type RunCheckpoint, readCheckpoint } from './long-run.ts';
+import { type SimulationRunCheckpoint, readCheckpoint } from './long-run.ts';
 import { mutants } from './mutants/mutants.ts';
 import { SeededRandom } from './random.ts';
-import { type RunSimplifications, simplifySwarmConfig } from './simplify.ts';
-import { generateSwarmConfig } from './swarm.ts';
+import { type RunSimplifications, simplifyFaultAndLoadConfig } from './simplify.ts';
+import { generateFaultAndLoadConfig } from './swarm.ts';
 
 export const usage: string = `usage: npm run simulate -- [--seed N] [--seeds K] [--seconds S] [--nodes 3|5] [--threads T] [--resume FILE] [--json]
        npm run simulate -- --seed N [--seconds S] [--nodes 3|5] [--trace | --minimise] [--lines L] [--state-trace FILE]
@@ -114,7 +114,10 @@ function selectMode(trace: boolean, minimise: boolean, stateTrace: string | unde
   return stateTrace === undefined ? undefined : 'state-trace';
 }
 
-function parseSeedCount(values: { readonly seeds?: string | undefined }, record: RunCheckpoint | undefined): number {
+function parseSeedCount(
+  values: { readonly seeds?: string | undefined },
+  record: SimulationRunCheckpoint | undefined,
+): number {
   return parseIntegerOption('seeds', values.seeds ?? String(record?.seeds ?? 1), { min: 1, max: 1e9 });
 }
 
@@ -130,7 +133,7 @@ function parseSimplifications(values: {
     ...(keys === undefined ? {} : { keys: parseIntegerOption('keys', keys, { min: 1, max: 1_000 }) }),
   };
   // Validate the `--without` names early. They are the same for every seed.
-  simplifySwarmConfig(generateSwarmConfig(new SeededRandom(0), undefined), simplified);
+  simplifyFaultAndLoadConfig(generateFaultAndLoadConfig(new SeededRandom(0), undefined), simplified);
   return simplified;
 }
 

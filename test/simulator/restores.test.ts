@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { applyEntry, createKeyValueState } from './key-value.ts';
 import { encodeMachineEntry, encodeRestore, encodeTransaction, type Transaction } from './machine-entry.ts';
-import { simulate, getSwarmConfig } from './simulate.ts';
+import { simulate, getFaultAndLoadConfig } from './simulate.ts';
 
 const write = (id: string, key: string, value: string, overrides: Partial<Transaction> = {}): Transaction => ({
   id,
@@ -38,7 +38,7 @@ test('a restore writes every key in one entry and preserves client sessions', ()
 /** Returns the first `count` seeds that enable restores. */
 function findRestoreSeeds(count: number): readonly number[] {
   const found: number[] = [];
-  for (let seed = 1; found.length < count; seed++) if (getSwarmConfig({ seed }).restoreMs > 0) found.push(seed);
+  for (let seed = 1; found.length < count; seed++) if (getFaultAndLoadConfig({ seed }).restoreMs > 0) found.push(seed);
   return found;
 }
 
@@ -60,7 +60,7 @@ test('restores under faults keep nodes consistent and the history linearizable',
 test('restores can be disabled', { timeout }, () => {
   for (const seed of findRestoreSeeds(1)) {
     const simplified = { without: ['restores'] };
-    expect(getSwarmConfig({ seed, simplified }).restoreMs).toBe(0);
+    expect(getFaultAndLoadConfig({ seed, simplified }).restoreMs).toBe(0);
     expect(simulate({ seed, seconds: 5, simplified }).counts.restored).toBe(0);
   }
 });

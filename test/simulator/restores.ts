@@ -1,16 +1,16 @@
 import type { EventScheduler } from './event-scheduler.ts';
 import type { SimulatedClients } from './clients.ts';
-import { savedStatesMax } from './limits.ts';
+import { retainedBackupsMax } from './limits.ts';
 import type { SeededRandom } from './random.ts';
 import type { SimulatedNode } from './simulated-node.ts';
-import type { SwarmConfig } from './swarm.ts';
+import type { FaultAndLoadConfig } from './swarm.ts';
 
 export interface RestoreWorkloadOptions {
   readonly scheduler: EventScheduler;
   readonly random: SeededRandom;
   readonly clients: SimulatedClients;
   readonly nodes: () => readonly SimulatedNode[];
-  readonly swarm: SwarmConfig;
+  readonly swarm: FaultAndLoadConfig;
 }
 
 /** Simulates an operator who periodically backs up the cluster state and restores a random backup. */
@@ -54,7 +54,7 @@ export class RestoreWorkload {
     // Strip the prefix that an earlier restore added to the value.
     for (let at = 0; at < this.#options.swarm.keys; at++)
       saved.set(`k${at}`, (values.get(`k${at}`)?.value ?? '').replace(/^r\d+=/, ''));
-    if (this.#saved.length >= savedStatesMax) this.#saved.shift();
+    if (this.#saved.length >= retainedBackupsMax) this.#saved.shift();
     this.#saved.push(saved);
   }
 }

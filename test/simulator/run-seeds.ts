@@ -1,4 +1,4 @@
-import { progressIntervalMs } from './limits.ts';
+import { progressReportIntervalMs } from './limits.ts';
 import { ResumableRun } from './long-run.ts';
 import { getHostInfo } from './describe-host.ts';
 import { type SimulatorCliOptions, buildReproCommand } from './options.ts';
@@ -22,7 +22,7 @@ export async function runSeeds(options: SimulatorCliOptions, print: Print): Prom
     totals = addToTotals(totals, result);
     run?.addResult(result);
     if (!json) printFailure(options, result, print);
-    if (elapsedMs() - lastReportMs > progressIntervalMs) {
+    if (elapsedMs() - lastReportMs > progressReportIntervalMs) {
       lastReportMs = elapsedMs();
       run?.save();
       if (!json) print(`${countCompleted(totals)} of ${seeds} seeds, ${seconds(totals)} simulated s`);

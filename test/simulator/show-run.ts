@@ -10,9 +10,13 @@ export async function runSingleSeed(options: SimulatorCliOptions, print: (line: 
   const { mutant } = options;
   if (mutant !== undefined) loadMutant(getMutant(mutant));
   // Import after `loadMutant`, so that the mutant's edits apply.
-  const { simulate, getSwarmConfig } = await import('./simulate.ts');
+  const { simulate, getFaultAndLoadConfig } = await import('./simulate.ts');
   if (options.mode === 'minimise') {
-    const minimal = minimiseFailure(toSimulationOptions(options), { simulate, getSwarmConfig, print });
+    const minimal = minimiseFailure(toSimulationOptions(options), {
+      simulate,
+      getSwarmConfig: getFaultAndLoadConfig,
+      print,
+    });
     if (minimal === undefined) {
       print(`seed ${options.seed} does not fail`);
       return 1;

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { withoutFaults, type SwarmConfig } from './swarm.ts';
+import { withoutFaults, type FaultAndLoadConfig } from './swarm.ts';
 
 /** Overrides that reduce a run, to make its trace easier to read. */
 export interface RunSimplifications {
@@ -22,23 +22,23 @@ const optionalBehaviors = [
 ] as const;
 
 /** Returns all fault and behavior names that `without` accepts. */
-export function listFaultNames({ every }: SwarmConfig): readonly string[] {
+export function listFaultNames({ every }: FaultAndLoadConfig): readonly string[] {
   return [...Object.keys(every), ...optionalBehaviors];
 }
 
 /** Returns the names of the faults and behaviors enabled in the configuration. */
-export function listEnabledFaults(swarm: SwarmConfig): readonly string[] {
+export function listEnabledFaults(swarm: FaultAndLoadConfig): readonly string[] {
   const before = JSON.stringify(swarm);
   return listFaultNames(swarm).filter(
-    (name) => JSON.stringify(simplifySwarmConfig(swarm, { without: [name] })) !== before,
+    (name) => JSON.stringify(simplifyFaultAndLoadConfig(swarm, { without: [name] })) !== before,
   );
 }
 
 /** Returns the configuration with the overrides applied. Throws `invalid-input` for an unknown fault name. */
-export function simplifySwarmConfig(
-  swarm: SwarmConfig,
+export function simplifyFaultAndLoadConfig(
+  swarm: FaultAndLoadConfig,
   { without = [], clients, keys }: RunSimplifications,
-): SwarmConfig {
+): FaultAndLoadConfig {
   const names = listFaultNames(swarm);
   const unknownName = without.find((name) => name !== 'all' && !names.includes(name));
   if (unknownName !== undefined)

@@ -2,21 +2,21 @@ import { NodeId } from '@lockstep/contract/ids';
 import { MemoryNetwork } from '@lockstep/core/peers/memory-peers.fixture';
 import { EventScheduler } from './event-scheduler.ts';
 import { InvariantChecker } from './check/checker.ts';
-import { type CoreObserver, observeCores } from './check/observe-core.ts';
+import { type RaftObserver, observeRaftInstances } from './check/observe-core.ts';
 import { SimulatedClients } from './clients.ts';
 import { describeReady } from './describe.ts';
 import { FaultInjector } from './faults.ts';
 import { healAndConverge } from './heal.ts';
-import { checkHistory } from './history.ts';
-import { eventsMax } from './limits.ts';
+import { checkHistoryLinearizability } from './history.ts';
+import { eventsPerSimulationMax } from './limits.ts';
 import { SimulatedOperators } from './operators.ts';
 import { SeededRandom } from './random.ts';
 import { RestoreWorkload } from './restores.ts';
 import { SimulatedServers } from './servers.ts';
-import { type RunSimplifications, simplifySwarmConfig } from './simplify.ts';
+import { type RunSimplifications, simplifyFaultAndLoadConfig } from './simplify.ts';
 import { SimulatedNode } from './simulated-node.ts';
 import { createTracedRaftFactory } from './state-trace/traced-cores.ts';
-import { generateSwarmConfig, getRaftLimits, type SwarmConfig } from './swarm.ts';
+import { generateFaultAndLoadConfig, getRaftLimits, type FaultAndLoadConfig } from './swarm.ts';
 import { SimulationTrace } from './trace.ts';
 import { uniqueValueRegisterModel } from './versioned-register.ts';
 import { assertInvariant, InvariantViolation } from './violation.ts';
@@ -32,7 +32,7 @@ export interface SimulationOptions {
   /** Faults to disable and load to reduce. None by default. */
   readonly simplified?: RunSimplifications;
   /** Overrides the configuration derived from the seed. */
-  readonly swarm?: SwarmConfig;
+  readonly swarm?: FaultAndLoadConfig;
   /** Called with each trace line. */
   readonly watch?: (line: string) => void;
   /** Enables tracing for etcd's TLA+ specification. Called with each JSON line. */
@@ -59,7 +59,7 @@ export interface SimulationResult {
 /** Simulates one cluster deterministically from a seed: injects faults, then removes them and checks convergence. */
 export function simulate(options: SimulationOptions): SimulationResult {
   const cluster = new SimulatedCluster(options);
-  const unobserve = observeCores(cluster.observer);
+  const unobserve = observeRaftInstances(cluster.observer);
   try {
     return cluster.run((options.seconds ?? 60) * 1000);
   } finally {
@@ -68,8 +68,8 @@ export function simulate(options: SimulationOptions): SimulationResult {
 }
 
 /** Returns the fault and load configuration derived from the options. */
-export function getSwarmConfig({ seed, nodes, simplified = {} }: SimulationOptions): SwarmConfig {
-  return simplifySwarmConfig(generateSwarmConfig(new SeededRandom(seed).fork(), nodes), simplified);
+export function getFaultAndLoadConfig({ seed, nodes, simplified = {} }: SimulationOptions): FaultAndLoadConfig {
+  return simplifyFaultAndLoadConfig(generateFaultAndLoadConfig(new SeededRandom(seed).fork(), nodes), simplified);
 }
 
 export class SimulatedCluster {
@@ -82,7 +82,7 @@ export class SimulatedCluster {
   readonly links: NetworkLinks;
   readonly random: SeededRandom;
   readonly trace: SimulationTrace;
-  swarm: SwarmConfig;
+  swarm: FaultAndLoadConfig;
   readonly #seed: number;
   readonly operators: SimulatedOperators;
   readonly #faults: FaultInjector;
@@ -98,7 +98,7 @@ export class SimulatedCluster {
     this.#seed = options.seed;
     this.trace = new SimulationTrace(options.watch);
     this.random = new SeededRandom(options.seed);
-    this.swarm = options.swarm ?? getSwarmConfig(options);
+    this.swarm = options.swarm ?? getFaultAndLoadConfig(options);
     // Discard the first child random generator, because `getFaultAndLoadConfig` derives the same one from the seed.
     this.random.fork();
     const { scheduler, trace, swarm } = this;
@@ -145,7 +145,7 @@ export class SimulatedCluster {
   }
 
   /** Observer that forwards the active node's Raft calls to the trace and the checker. */
-  get observer(): CoreObserver {
+  get observer(): RaftObserver {
     return {
       onReady: (ready) => {
         const id = this.#activeNode;
@@ -199,7 +199,7 @@ export class SimulatedCluster {
   }
 
   /** Replaces the fault configuration for the rest of the run. */
-  setSwarmConfig(swarm: SwarmConfig): void {
+  setSwarmConfig(swarm: FaultAndLoadConfig): void {
     this.swarm = swarm;
     this.links.swarm = swarm;
   }
@@ -210,7 +210,11 @@ export class SimulatedCluster {
     while (!isDone()) {
       if (!this.scheduler.step(untilMs)) return isDone();
       this.#events++;
-      assertInvariant('the cluster does not livelock', this.#events < eventsMax, () => `more than ${eventsMax} events`);
+      assertInvariant(
+        'the cluster does not livelock',
+        this.#events < eventsPerSimulationMax,
+        () => `more than ${eventsPerSimulationMax} events`,
+      );
     }
     return true;
   }
@@ -287,7 +291,7 @@ export class SimulatedCluster {
   }
 
   #checkHistory(): void {
-    const { violations, undecided } = checkHistory(this.clients.history, uniqueValueRegisterModel);
+    const { violations, undecided } = checkHistoryLinearizability(this.clients.history, uniqueValueRegisterModel);
     assertInvariant(
       '19 the client history is linearizable',
       violations.length === 0,

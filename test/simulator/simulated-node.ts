@@ -1,14 +1,14 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import {
-  emptyMemoryLogImage,
+  createEmptyMemoryLogImage,
   MemoryLog,
   type MemoryLogImage,
   type MemoryLogOperation,
 } from '@lockstep/core/log/memory-log.fixture';
-import type { HighWaterMark } from '@lockstep/core/members/member-reports';
+import type { PeerHighWaterMark } from '@lockstep/core/members/member-reports';
 import type { BootstrapMember } from '@lockstep/core/members/bootstrap';
 import type { ConsensusNode } from '@lockstep/core/node-options';
-import type { DiskLevel } from '@lockstep/core/peers/node-report';
+import type { FreeSpaceLevel } from '@lockstep/core/peers/node-report';
 import type { MembershipOutcome, MembershipRequest, ProposeOutcome, ReadOutcome } from '@lockstep/core/port';
 import { createStateMachineDisk, SimulatedStateMachine, type StateMachineDisk } from './machine.ts';
 import { SimulatedCrashError } from './simulated-crash-error.ts';
@@ -35,11 +35,11 @@ export class SimulatedNode {
   readonly #context: SimulationContext;
   readonly #members: () => readonly BootstrapMember[];
   readonly #machineDisk: StateMachineDisk = createStateMachineDisk();
-  #image: MemoryLogImage = emptyMemoryLogImage(emptyMembership);
+  #image: MemoryLogImage = createEmptyMemoryLogImage(emptyMembership);
   #contacts: readonly BootstrapMember[] = [];
   /** Free-space level reported to the driver. */
-  freeSpace: DiskLevel = 'ok';
-  readonly #highWaterMarks = new Map<NodeId, HighWaterMark>();
+  freeSpace: FreeSpaceLevel = 'ok';
+  readonly #highWaterMarks = new Map<NodeId, PeerHighWaterMark>();
   #run = 0;
   #running: Running | undefined;
   #isPaused = false;

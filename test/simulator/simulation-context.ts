@@ -9,7 +9,7 @@ import type { InvariantChecker } from './check/checker.ts';
 import type { AppliedTransaction } from './key-value.ts';
 import type { SeededRandom } from './random.ts';
 import type { SimulatedNode } from './simulated-node.ts';
-import type { SwarmConfig } from './swarm.ts';
+import type { FaultAndLoadConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
 import type { FrameKind } from './network-links.ts';
 
@@ -22,7 +22,7 @@ export interface SimulationContext {
   readonly trace: SimulationTrace;
   readonly checker: InvariantChecker;
   readonly network: MemoryNetwork;
-  readonly swarm: () => SwarmConfig;
+  readonly swarm: () => FaultAndLoadConfig;
   /** Custom Raft core factory, or undefined for the production default. */
   readonly newRaft: ((options: RaftOptions) => Raft) | undefined;
   /** Runs one turn of a node's event loop and reports its core's output to the checker. */

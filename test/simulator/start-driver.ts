@@ -1,11 +1,11 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { MemoryLog } from '@lockstep/core/log/memory-log.fixture';
-import type { HighWaterMark } from '@lockstep/core/members/member-reports';
+import type { PeerHighWaterMark } from '@lockstep/core/members/member-reports';
 import type { BootstrapMember } from '@lockstep/core/members/bootstrap';
 import { startNode } from '@lockstep/core/node';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import type { MemoryEndpoint } from '@lockstep/core/peers/memory-peers.fixture';
-import type { DiskLevel } from '@lockstep/core/peers/node-report';
+import type { FreeSpaceLevel } from '@lockstep/core/peers/node-report';
 import type { SnapshotSource } from '@lockstep/core/peers/snapshot-transfer';
 import type { SimulatedStateMachine } from './machine.ts';
 import { getRaftLimits } from './swarm.ts';
@@ -36,12 +36,12 @@ export interface SimulatedDriverOptions {
   readonly machine: SimulatedStateMachine;
   readonly hooks: InstrumentationHooks;
   readonly wallOffsetMs: () => number;
-  readonly freeSpace: () => DiskLevel;
+  readonly freeSpace: () => FreeSpaceLevel;
   /**
    * Highest log position that each peer has reported as durable. Preserved across restarts to detect a peer that lost
    * data.
    */
-  readonly highWaterMarks: Map<NodeId, HighWaterMark>;
+  readonly highWaterMarks: Map<NodeId, PeerHighWaterMark>;
   /** Runs a callback in the node's process, subject to pauses and crashes. */
   readonly dispatch: (kind: ProcessEventKind, callback: () => void) => void;
   readonly turn: (turn: () => void) => void;

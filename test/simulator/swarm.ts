@@ -5,7 +5,7 @@ import type { SeededRandom } from './random.ts';
  * Fault and load settings for one run. Each seed enables a random subset of the faults (swarm testing), because too
  * many simultaneous faults mask each other.
  */
-export interface SwarmConfig {
+export interface FaultAndLoadConfig {
   readonly nodes: number;
   readonly tickMs: number;
   readonly heartbeatTicks: number;
@@ -66,11 +66,11 @@ export interface SwarmConfig {
 }
 
 /** Returns the Raft limits for all nodes in a run. */
-export function getRaftLimits({ raft }: SwarmConfig): RaftLimits {
+export function getRaftLimits({ raft }: FaultAndLoadConfig): RaftLimits {
   return { ...defaultRaftLimits, inflightBytesMax: 8_000, ...raft };
 }
 
-export function generateSwarmConfig(random: SeededRandom, nodes: number | undefined): SwarmConfig {
+export function generateFaultAndLoadConfig(random: SeededRandom, nodes: number | undefined): FaultAndLoadConfig {
   const maybe = (probability: number, from: number, to: number): number =>
     random.chance(probability) ? random.between(from, to) : 0;
   // Always consume this random value, so that an explicit node count does not change the other settings.
@@ -130,8 +130,8 @@ export function generateSwarmConfig(random: SeededRandom, nodes: number | undefi
 }
 
 /** Returns the configuration with all faults disabled. */
-export function withoutFaults(swarm: SwarmConfig): SwarmConfig {
-  const never: SwarmConfig['every'] = {
+export function withoutFaults(swarm: FaultAndLoadConfig): FaultAndLoadConfig {
+  const never: FaultAndLoadConfig['every'] = {
     partition: 0,
     disconnect: 0,
     crash: 0,

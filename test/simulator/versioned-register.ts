@@ -1,4 +1,4 @@
-import type { ObjectModel } from './history.ts';
+import type { SequentialObjectModel } from './history.ts';
 import type { SequentialModel } from './linearizability.ts';
 
 /** State of a versioned register. The version is 0 before the first write. */
@@ -82,7 +82,7 @@ export type RegisterOutput =
  * The versioned register model for `checkHistoryLinearizability`. Every write to a register must have a unique,
  * non-empty value.
  */
-export const uniqueValueRegisterModel: ObjectModel<RegisterInput, RegisterOutput, RegisterState> = {
+export const uniqueValueRegisterModel: SequentialObjectModel<RegisterInput, RegisterOutput, RegisterState> = {
   initial: versionedRegisterModel.initial,
   keyOf: versionedRegisterModel.keyOf,
   isPast: (state, input, output) => {

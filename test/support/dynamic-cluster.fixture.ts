@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { credentials, makeClientConstructor, Metadata } from '@grpc/grpc-js';
 import { createStaticKey } from '@lockstep/seal/static/static-seal';
-import { type AdminResponse, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { bootstrapCluster } from '@lockstep/server/node/bootstrap/bootstrap-cluster';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
@@ -112,7 +112,7 @@ export class DynamicTestNode {
 
   async call(method: string, path: string, body?: { readonly [name: string]: unknown }): Promise<AdminResponse> {
     const { rootToken } = this.#cluster;
-    return await adminCall({
+    return await sendAdminRequest({
       address: this.address,
       caFile: this.caFile,
       method,

@@ -1,9 +1,9 @@
-import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 /** Fetches a node's unlabeled metrics, by name. */
 export async function fetchNodeMetrics(cluster: DevCluster, node: DevNode): Promise<ReadonlyMap<string, number>> {
-  const { text } = await adminCall({
+  const { text } = await sendAdminRequest({
     address: node.http,
     caFile: cluster.files.caFile,
     method: 'GET',

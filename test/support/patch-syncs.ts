@@ -13,7 +13,7 @@ type BatchWrite = (
  * Routes this process's synchronous LevelDB writes and file syncs through `sync`. Must be called before LevelDB is
  * loaded.
  */
-export async function patchSyncs(sync: SyncInterceptor): Promise<void> {
+export async function interceptFsyncCalls(sync: SyncInterceptor): Promise<void> {
   const write: BatchWrite = (options, native) => {
     if (options.sync !== true) return native(options);
     return sync(

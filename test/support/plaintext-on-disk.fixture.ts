@@ -7,8 +7,12 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { Barrier } from '@lockstep/seal/barrier';
 import { openRootKey } from '@lockstep/seal/open-root-key';
 import type { NodeConfig } from '@lockstep/server/node/config';
-import { decodeControlEntry, bootstrapPosition, decodeActiveSeal } from '@lockstep/server/apply/control-entry';
-import { hostMount, rootMounts } from '@lockstep/storage/mounts';
+import {
+  decodeControlEntry,
+  bootstrapLogPosition,
+  decodeActiveSealConfiguration,
+} from '@lockstep/server/apply/control-entry';
+import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
 
 /** The decrypted disk contents of a stopped node, for tests that check that a secret was not stored. */
@@ -41,19 +45,19 @@ export async function readPlaintextFromDisk(config: NodeConfig): Promise<Plainte
 async function unseal(barrier: Barrier, state: StateDb, { seals: [seal] }: NodeConfig): Promise<void> {
   if (seal?.type !== 'static' || state.controlRecord === undefined)
     throw new Error('the node must be initialized and use a static seal');
-  const configuration = decodeActiveSeal(state.controlRecord);
+  const configuration = decodeActiveSealConfiguration(state.controlRecord);
   const auto = await seal.open({ random: randomBytes, wallMs: Date.now });
   barrier.unseal(configuration, await openRootKey(configuration, [auto], new AbortController().signal));
 }
 
 async function dumpState(state: StateDb): Promise<Buffer> {
-  const { mounts } = readMountTable(state.mountState(rootNamespace, rootMounts.system));
+  const { mounts } = readMountTable(state.mountState(rootNamespace, rootNamespaceMounts.system));
   const chunks: Uint8Array[] = [];
   for (const id of [
-    hostMount,
-    rootMounts.system,
-    rootMounts.policy,
-    rootMounts.token,
+    internalMountId,
+    rootNamespaceMounts.system,
+    rootNamespaceMounts.policy,
+    rootNamespaceMounts.token,
     ...mounts.map((mount) => MountId(mount.id)),
   ]) {
     const mount = state.mountState(rootNamespace, id);
@@ -81,7 +85,7 @@ async function dumpLog(barrier: Barrier, config: NodeConfig, onFatal: (fault: un
     if (type !== 'control') continue;
     const { bootstrap } = decodeControlEntry(data);
     if (bootstrap.length > 0)
-      chunks.push(...barrier.openEntry({ ...bootstrapPosition, sealed: bootstrap }).transactions);
+      chunks.push(...barrier.openEntry({ ...bootstrapLogPosition, sealed: bootstrap }).transactions);
   }
   return Buffer.concat(chunks);
 }

@@ -4,7 +4,7 @@ import { LogIndex } from '@lockstep/contract/ids';
 import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import type { Entry, Membership, SnapshotMeta } from '@lockstep/core/raft/types';
 import { openRecordedNode, type RecordedNode, recordedNodeId, until } from './recorded-node.fixture.ts';
-import { readEntries, readRecording, listSavedSnapshots } from './recording.fixture.ts';
+import { readRecordedLogEntries, readRecording, listSavedSnapshots } from './recording.fixture.ts';
 
 export type ReplayStart = 'the first entry' | 'the snapshot';
 
@@ -23,7 +23,7 @@ export async function playRecording(
   },
 ): Promise<RecordedNode> {
   const { clusterId, staticKey, endMs, snapshot } = readRecording(folder);
-  const entries = readEntries(folder);
+  const entries = readRecordedLogEntries(folder);
   const [first, last] = [entries.at(0), entries.at(-1)];
   if (first === undefined || last === undefined) throw new Error('the recording is empty');
   const membership = options.membership ?? snapshot.membership;

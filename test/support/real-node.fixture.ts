@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type AdminResponse, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { type ClusterFiles, type DevNodeFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
@@ -118,7 +118,7 @@ export class RealNode {
   }
 
   async call(method: string, path: string, { body, token, headers }: TestCallOptions = {}): Promise<AdminResponse> {
-    return await adminCall({
+    return await sendAdminRequest({
       address: this.files.http,
       caFile: this.#cluster.caFile,
       method,

@@ -17,7 +17,7 @@ import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { createAuditDeviceRoutes } from '@lockstep/server/features/audit/device-routes';
 import type { AuditSubsystem } from '@lockstep/server/node/open-audit';
 import { RequestAuditor } from '@lockstep/server/request/request-auditor';
-import { decodeActiveSeal } from '@lockstep/server/apply/control-entry';
+import { decodeActiveSealConfiguration } from '@lockstep/server/apply/control-entry';
 import type { ApiRequest } from '@lockstep/server/request/api-request';
 import { getFreeDiskBytes } from '@lockstep/server/disk/node-disk';
 import { Host } from '@lockstep/server/request/host';
@@ -37,7 +37,7 @@ import { registerFeatures } from '@lockstep/server/node/register-features';
 /** ID of the only voter in a recorded cluster. */
 export const recordedNodeId: NodeId = NodeId(1);
 /** Timeout for any operation while recording or replaying. */
-export const recordedDeadlineMs = 90_000;
+export const recordingOperationTimeoutMs = 90_000;
 const pollMs = 5;
 
 export interface RecordedRequest {
@@ -94,7 +94,7 @@ export async function openRecordedNode(options: RecordedNodeOptions): Promise<Re
     consensus.resumeApply();
   });
   const record = state.controlRecord;
-  if (record !== undefined) sealController.adopt(decodeActiveSeal(record));
+  if (record !== undefined) sealController.adopt(decodeActiveSealConfiguration(record));
   await sealController.autoUnseal(new AbortController().signal);
   const { audit, auditRoutes } = await openFileAudit(options.directory, { sealController, wallMs: clock.wallMs });
   const offload = new WorkerPool();
@@ -266,7 +266,7 @@ function buildApiRequest(request: RecordedRequest): ApiRequest {
     namespace: undefined,
     idempotencyKey: request.idempotencyKey,
     wrapTtl: undefined,
-    deadlineMs: recordedDeadlineMs,
+    deadlineMs: recordingOperationTimeoutMs,
     signal: new AbortController().signal,
   };
 }
@@ -275,10 +275,10 @@ function rethrow(error: unknown): never {
   throw error;
 }
 
-/** Waits for a condition; fails after `recordedDeadlineMs`. */
+/** Waits for a condition; fails after `recordingOperationTimeoutMs`. */
 export function until(description: string, predicate: () => boolean): Promise<void> {
   return new DeadlineTracker().until<void>(
-    performance.now() + recordedDeadlineMs,
+    performance.now() + recordingOperationTimeoutMs,
     (resolve) => {
       const poll = (): void => {
         if (predicate()) resolve();
@@ -286,7 +286,7 @@ export function until(description: string, predicate: () => boolean): Promise<vo
       };
       poll();
     },
-    (_, reject) => reject(new Error(`${description}: timed out after ${recordedDeadlineMs} ms`)),
+    (_, reject) => reject(new Error(`${description}: timed out after ${recordingOperationTimeoutMs} ms`)),
   );
 }
 

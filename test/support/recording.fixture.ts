@@ -11,8 +11,12 @@ import { Barrier } from '@lockstep/seal/barrier';
 import { openRootKey } from '@lockstep/seal/open-root-key';
 import type { SealConfiguration } from '@lockstep/seal/seal-configuration';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
-import { decodeControlEntry, bootstrapPosition, decodeActiveSeal } from '@lockstep/server/apply/control-entry';
-import { rootMounts } from '@lockstep/storage/mounts';
+import {
+  decodeControlEntry,
+  bootstrapLogPosition,
+  decodeActiveSealConfiguration,
+} from '@lockstep/server/apply/control-entry';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { SnapshotReader } from '@lockstep/storage/snapshot-file';
 import { openStateValue } from '@lockstep/storage/stored-value';
 import { decodeTransaction, type Transaction } from '@lockstep/server/apply/transaction';
@@ -43,7 +47,7 @@ export interface Recording {
 }
 
 export const recordingsFolder: string = join(import.meta.dirname, '../integration/recordings/testdata');
-export const snapshotPath = (folder: string): string => join(folder, 'snapshot.snap');
+export const getRecordedSnapshotPath = (folder: string): string => join(folder, 'snapshot.snap');
 
 /** Writes a recording. Throws if the directory exists, so that recordings are never overwritten. */
 export function writeRecording(
@@ -61,7 +65,7 @@ export function writeRecording(
     JSON.stringify({ ...entry, data: Buffer.from(data).toString('base64') }),
   );
   writeFileSync(join(folder, 'log.jsonl'), `${lines.join('\n')}\n`);
-  writeFileSync(snapshotPath(folder), snapshot);
+  writeFileSync(getRecordedSnapshotPath(folder), snapshot);
   writeFileSync(join(folder, `${Buffer.from(saved.subarray(-32)).toString('hex')}.saved`), saved);
   writeFileSync(join(folder, 'recording.json'), `${JSON.stringify(recording, undefined, 2)}\n`);
 }
@@ -75,7 +79,7 @@ export function listSavedSnapshots(folder: string): readonly string[] {
   return readdirSync(folder).filter((name) => name.endsWith('.saved'));
 }
 
-export function readEntries(folder: string): readonly Entry[] {
+export function readRecordedLogEntries(folder: string): readonly Entry[] {
   const lines = readFileSync(join(folder, 'log.jsonl'), 'utf8').trimEnd().split('\n');
   return lines.map((line) => {
     const entry: { index: number; term: number; type: EntryType; data: string } = JSON.parse(line);
@@ -90,7 +94,9 @@ export async function computeSnapshotDigest(path: string, id: string, staticKey:
   try {
     const { clusterId, control } = reader.header;
     if (control === undefined) throw new Error('the snapshot has no control entry');
-    const sealer = (await openBarrier({ clusterId, staticKey, seal: decodeActiveSeal(control.data) })).values();
+    const sealer = (
+      await openBarrier({ clusterId, staticKey, seal: decodeActiveSealConfiguration(control.data) })
+    ).values();
     if (sealer === undefined) throw new Error('the barrier must be unsealed');
     const hash = createHash('sha256');
     for await (const records of reader.records()) {
@@ -118,7 +124,7 @@ export async function decodeLogTransactions(
     if (control?.seal !== undefined) barrier = await openBarrier({ ...keys, seal: control.seal });
     const sealed = control?.bootstrap ?? (type === 'transactions' ? data : undefined);
     if (sealed === undefined || sealed.length === 0 || barrier === undefined) continue;
-    const position = control === undefined ? { index, term } : bootstrapPosition;
+    const position = control === undefined ? { index, term } : bootstrapLogPosition;
     transactions.push(...barrier.openEntry({ ...position, sealed }).transactions.map(decodeTransaction));
   }
   return transactions;
@@ -132,14 +138,14 @@ export function collectFactKinds(transactions: readonly Transaction[]): Readonly
   const engines = new Map<string, string>();
   const found = new Set<string>();
   for (const { mount, fact } of transactions.flatMap((transaction) => transaction.facts)) {
-    const system = mount === rootMounts.system ? systemFacts.decode(fact) : undefined;
+    const system = mount === rootNamespaceMounts.system ? systemFacts.decode(fact) : undefined;
     if (system?.type === 'mountEnabled') engines.set(system.id, system.kind);
-    found.add(`${engines.get(mount) ?? mount} ${readFactNumber(fact)}`);
+    found.add(`${engines.get(mount) ?? mount} ${readFactTypeNumber(fact)}`);
   }
   return found;
 }
 
-export function readFactNumber(fact: Uint8Array): number {
+export function readFactTypeNumber(fact: Uint8Array): number {
   return Math.floor(new WireReader(fact).varint() / 8);
 }
 

@@ -7,9 +7,9 @@ import { type LoadResult, runLoad } from '../load.ts';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { openNodeClient, type Transport } from '@lockstep/test/support/pki-cluster';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import { enableAccounts } from '@lockstep/test/faults/database/enable-accounts';
+import { setUpDatabaseCredentials } from '@lockstep/test/faults/database/enable-accounts';
 
-export interface AccountBenchOptions {
+export interface DatabaseUserBenchOptions {
   readonly seconds: number;
   readonly concurrency: number;
   readonly transport: Transport;
@@ -20,7 +20,10 @@ const warmUpMs = 5_000;
 const ttlSeconds = 3_600;
 
 /** Measures how many leased PostgreSQL accounts per second a local three-node cluster issues. */
-export async function benchAccounts(options: AccountBenchOptions, report: (line: string) => void): Promise<object> {
+export async function benchDatabaseUsers(
+  options: DatabaseUserBenchOptions,
+  report: (line: string) => void,
+): Promise<object> {
   const folder = createTemporaryFolder('lockstep-bench-');
   const postgresql = await startDevPostgresql(18_400);
   if (!('port' in postgresql)) throw new Error(`no PostgreSQL: ${postgresql.missing}`);
@@ -28,7 +31,7 @@ export async function benchAccounts(options: AccountBenchOptions, report: (line:
     const clusterOptions = { directory: folder.path, nodes: 3, basePort: 18_200, plainHttp: false };
     const cluster = await DevCluster.start(clusterOptions, { report });
     try {
-      await enableAccounts(cluster, postgresql, ttlSeconds);
+      await setUpDatabaseCredentials(cluster, postgresql, ttlSeconds);
       report(`warming up for ${warmUpMs / 1_000} s`);
       await requestAccounts(cluster, options, warmUpMs);
       report(`measuring for ${options.seconds} s`);
@@ -73,7 +76,7 @@ function summarize({ counts, elapsedMs, latencies }: LoadResult): object {
 /** Requests accounts for `ms` milliseconds, spreading the load evenly over the nodes. */
 async function requestAccounts(
   cluster: DevCluster,
-  { concurrency, transport }: AccountBenchOptions,
+  { concurrency, transport }: DatabaseUserBenchOptions,
   ms: number,
 ): Promise<LoadResult> {
   const clients = cluster.nodes.map((node) => openNodeClient(cluster, node, transport));

@@ -1,7 +1,7 @@
 import { profileCategories } from './parts.ts';
 import type { CpuShares } from './sum-by-category.ts';
 
-export interface ProcessTime {
+export interface ProcessCpuTime {
   readonly name: string;
   /** CPU seconds by thread name. `main` is the JavaScript thread. */
   readonly threads: ReadonlyMap<string, number>;
@@ -10,10 +10,10 @@ export interface ProcessTime {
 
 /** Returns CPU microseconds per request, by process and category. Omits values that round to zero. */
 export function computeCpuBreakdown(
-  processes: readonly ProcessTime[],
-  certificates: number,
+  processes: readonly ProcessCpuTime[],
+  requestCount: number,
 ): { readonly [process: string]: { readonly [part: string]: number } } {
-  const toMicrosPerRequest = (seconds: number): number => Math.round((seconds * 1e7) / Math.max(1, certificates)) / 10;
+  const toMicrosPerRequest = (seconds: number): number => Math.round((seconds * 1e7) / Math.max(1, requestCount)) / 10;
   return Object.fromEntries(
     processes.map(({ name, threads, shares }) => {
       const main = threads.get('main') ?? Number.NaN;

@@ -1,6 +1,6 @@
 import type { Profiler } from 'node:inspector';
 import { expect, test } from 'vitest';
-import { sumByCategory } from './sum-by-category.ts';
+import { sumCpuTimeByCategory } from './sum-by-category.ts';
 
 type Row = readonly [id: number, functionName: string, url: string, children: readonly number[], microseconds: number];
 
@@ -21,7 +21,7 @@ function buildProfile(rows: readonly Row[]): Profiler.Profile {
 const file = (path: string): string => `file:///a%20folder/packages/${path}.ts`;
 
 test('attributes Node.js internals to the caller and ignores idle and inspector time', () => {
-  const shares = sumByCategory(
+  const shares = sumCpuTimeByCategory(
     buildProfile([
       [1, '(root)', '', [2, 5, 6, 7], 0],
       [2, 'record', file('audit/src/trail'), [3], 10],
@@ -37,7 +37,7 @@ test('attributes Node.js internals to the caller and ignores idle and inspector 
 
 test('attributes a shared library to its caller', () => {
   const grpc = '/node_modules/@grpc/grpc-js/build/src/call.js';
-  const shares = sumByCategory(
+  const shares = sumCpuTimeByCategory(
     buildProfile([
       [1, '(root)', '', [2, 4], 0],
       [2, 'send', file('core/src/peers/sending-stream'), [3], 0],
@@ -51,5 +51,5 @@ test('attributes a shared library to its caller', () => {
 });
 
 test('returns no shares for an idle profile', () => {
-  expect(sumByCategory(buildProfile([[1, '(idle)', '', [], 5]])).size).toBe(0);
+  expect(sumCpuTimeByCategory(buildProfile([[1, '(idle)', '', [], 5]])).size).toBe(0);
 });

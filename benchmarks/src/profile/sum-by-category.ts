@@ -5,7 +5,7 @@ import { isIgnoredFrame, type ProfileCategory, categorizeFrame } from './parts.t
 export type CpuShares = ReadonlyMap<ProfileCategory, number>;
 
 /** Sums a profile's self time by category. A function's category comes from its module, or else from its caller. */
-export function sumByCategory(profile: Profiler.Profile): CpuShares {
+export function sumCpuTimeByCategory(profile: Profiler.Profile): CpuShares {
   const categoryByNode = categorizeNodes(profile.nodes);
   const microseconds = new Map<ProfileCategory, number>();
   let total = 0;

@@ -3,13 +3,19 @@ import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { computeMedianResult } from './median.ts';
-import { roundToTenths, type BenchPhase, type PhaseResult, type PhaseTimes, runPhase } from './phase.ts';
+import {
+  roundToTenths,
+  type BenchPhase,
+  type BenchPhaseResult,
+  type BenchPhaseDurations,
+  runBenchPhase,
+} from './phase.ts';
 import { RaftCluster } from './raft-cluster.ts';
 import { throughputTargets } from './targets.ts';
 
 export interface RaftBenchOptions {
   readonly nodes: number;
-  readonly times: PhaseTimes;
+  readonly times: BenchPhaseDurations;
   readonly rounds: number;
   readonly bytes: number;
   /** Directory for the nodes' files, on the disk to be measured. */
@@ -50,12 +56,12 @@ async function runRounds(
     readonly cluster: RaftCluster;
   },
   report: ProgressReporter,
-): Promise<ReadonlyMap<string, readonly PhaseResult[]>> {
+): Promise<ReadonlyMap<string, readonly BenchPhaseResult[]>> {
   const { options, directory, cluster } = params;
-  const results = new Map<string, PhaseResult[]>();
+  const results = new Map<string, BenchPhaseResult[]>();
   for (let round = 1; round <= options.rounds; round++) {
     for (const phase of await buildPhases({ cluster, bytes: options.bytes })) {
-      const result = await runPhase(phase, { directory, times: options.times });
+      const result = await runBenchPhase(phase, { directory, times: options.times });
       results.set(phase.name, [...(results.get(phase.name) ?? []), result]);
       report(`round ${round}: ${line(phase.name, result)}`);
     }
@@ -96,7 +102,7 @@ async function buildPhases(options: {
   return phases.filter(({ loadGenerators: callersIn }) => callersIn.length > 0);
 }
 
-function line(name: string, result: PhaseResult): string {
+function line(name: string, result: BenchPhaseResult): string {
   const { per_second, p50_ms, p99_ms, cpu_microseconds: cpu, other_busy_cores, fdatasync_p50_ms } = result;
   return [
     `${name}: ${per_second}/s`,
@@ -109,7 +115,7 @@ function line(name: string, result: PhaseResult): string {
 
 function summarize(
   options: RaftBenchOptions,
-  results: ReadonlyMap<string, readonly PhaseResult[]>,
+  results: ReadonlyMap<string, readonly BenchPhaseResult[]>,
   electionsUnprovoked: number,
 ): object {
   const figures = Object.fromEntries([...results].map(([name, rounds]) => [name, computeMedianResult(rounds)]));

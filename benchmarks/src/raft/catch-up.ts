@@ -5,12 +5,12 @@ import { pause } from '@lockstep/test/support/wait';
 import { Histogram } from '@lockstep/test/support/histogram';
 import { roundToHundredths } from '@lockstep/test/support/histogram';
 import { describeMachine } from '@lockstep/test/support/machine';
-import { measureDiskRate } from './disk-rate.ts';
+import { measureDiskSyncRate } from './disk-rate.ts';
 import { roundToTenths } from './phase.ts';
-import type { RaftLoadStats, NodeUsage } from './protocol.ts';
-import { type Member, RaftCluster } from './raft-cluster.ts';
+import type { RaftLoadStats, BenchNodeStats } from './protocol.ts';
+import { type BenchClusterMember, RaftCluster } from './raft-cluster.ts';
 
-export interface CatchUpOptions {
+export interface CatchUpBenchOptions {
   readonly nodes: number;
   /** Number of entries that the follower misses. */
   readonly entries: number;
@@ -31,9 +31,9 @@ const catchUpMsMax = 600_000;
 const snapshotsMax = 2;
 
 /** Kills a follower, appends entries, restarts it, and measures its catch-up while the leader is under load. */
-export async function benchCatchUp(options: CatchUpOptions, report: (line: string) => void): Promise<object> {
+export async function benchCatchUp(options: CatchUpBenchOptions, report: (line: string) => void): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-catch-up-'));
-  const disk = measureDiskRate(directory, diskMs);
+  const disk = measureDiskSyncRate(directory, diskMs);
   try {
     const { nodes, snapshotMiB } = options;
     const cluster = await RaftCluster.start({ directory, nodes, snapshotBytes: snapshotMiB * MiB });
@@ -47,7 +47,11 @@ export async function benchCatchUp(options: CatchUpOptions, report: (line: strin
   }
 }
 
-async function measure(cluster: RaftCluster, options: CatchUpOptions, report: (line: string) => void): Promise<object> {
+async function measure(
+  cluster: RaftCluster,
+  options: CatchUpBenchOptions,
+  report: (line: string) => void,
+): Promise<object> {
   const { entries, bytes } = options;
   const behind = cluster.others(await cluster.waitUntilSettled()).at(-1);
   if (behind === undefined) throw new Error('a cluster of one has no follower');
@@ -71,9 +75,9 @@ async function measure(cluster: RaftCluster, options: CatchUpOptions, report: (l
 
 /** Appends the entries and returns the leader. Continues with the next leader if a slow disk causes an election. */
 async function appendEntries(
-  members: readonly Member[],
+  members: readonly BenchClusterMember[],
   options: { readonly cluster: RaftCluster; readonly entries: number; readonly bytes: number },
-): Promise<Member> {
+): Promise<BenchClusterMember> {
   let leader = await options.cluster.waitUntilSettled(members);
   for (let left = options.entries; left > 0; leader = await options.cluster.waitUntilSettled(members)) {
     const response = await leader.child.request({ kind: 'control-entries', count: left, bytes: options.bytes });
@@ -85,7 +89,7 @@ async function appendEntries(
 
 /** Waits until the follower has caught up with the leader, and returns the elapsed milliseconds. */
 async function waitForCatchUp(
-  options: { readonly cluster: RaftCluster; readonly leader: Member; readonly behind: Member },
+  options: { readonly cluster: RaftCluster; readonly leader: BenchClusterMember; readonly behind: BenchClusterMember },
   report: (line: string) => void,
 ): Promise<number> {
   const startMs = performance.now();
@@ -104,13 +108,13 @@ async function waitForCatchUp(
 }
 
 function summarize(
-  options: CatchUpOptions,
+  options: CatchUpBenchOptions,
   seen: {
     readonly alone: RaftLoadStats;
     readonly during: RaftLoadStats;
-    readonly before: NodeUsage;
-    readonly after: NodeUsage | undefined;
-    readonly follower: NodeUsage | undefined;
+    readonly before: BenchNodeStats;
+    readonly after: BenchNodeStats | undefined;
+    readonly follower: BenchNodeStats | undefined;
     readonly ms: number;
   },
 ): object {

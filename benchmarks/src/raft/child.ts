@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { runtimeArguments, runtimeEnvironment } from '@lockstep/dev-cluster/runtime-options';
 import type { IpcResponse } from './ipc.ts';
-import type { RaftLoadStats, BenchCommand, NodeUsage } from './protocol.ts';
+import type { RaftLoadStats, BenchCommand, BenchNodeStats } from './protocol.ts';
 
 /** Time to wait for a child's response before failing the benchmark. */
 const responseTimeoutMs = 120_000;
@@ -58,8 +58,8 @@ export class BenchProcess {
     });
   }
 
-  async usage(): Promise<NodeUsage> {
-    const usage: NodeUsage = JSON.parse(JSON.stringify(await this.request({ kind: 'usage' })));
+  async usage(): Promise<BenchNodeStats> {
+    const usage: BenchNodeStats = JSON.parse(JSON.stringify(await this.request({ kind: 'usage' })));
     return usage;
   }
 

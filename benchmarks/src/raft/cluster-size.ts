@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { pause } from '@lockstep/test/support/wait';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { computeMedianResult } from './median.ts';
-import { roundToTenths, type PhaseResult, type PhaseTimes, runPhase } from './phase.ts';
+import { roundToTenths, type BenchPhaseResult, type BenchPhaseDurations, runBenchPhase } from './phase.ts';
 import { RaftCluster } from './raft-cluster.ts';
-import type { LoadPace } from './protocol.ts';
-import { summarizeRatios, compareRatioToTarget, computeRoundRatios } from '../ratios.ts';
+import type { LoadPacing } from './protocol.ts';
+import { summarizeRatios, compareRatioToTarget, computePerRoundRatios } from '../ratios.ts';
 
 export interface RaftClusterSizeOptions {
   readonly nodes: number;
   readonly againstNodes: number;
-  readonly times: PhaseTimes;
+  readonly times: BenchPhaseDurations;
   readonly rounds: number;
   readonly bytes: number;
   readonly directory: string;
@@ -29,7 +29,7 @@ const jitWarmUpMs = 10_000;
 
 interface NamedLoad {
   readonly name: string;
-  readonly pace: LoadPace;
+  readonly pace: LoadPacing;
 }
 
 const openLoopLoads: readonly NamedLoad[] = rates.map((perSecond) => ({
@@ -55,7 +55,7 @@ export async function benchRaftClusterSize(
 ): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-width-'));
   const clusters: { readonly nodes: number; readonly cluster: RaftCluster }[] = [];
-  const results = new Map<string, PhaseResult[]>();
+  const results = new Map<string, BenchPhaseResult[]>();
   try {
     for (const nodes of [options.nodes, options.againstNodes]) {
       const folder = join(directory, String(nodes));
@@ -70,7 +70,7 @@ export async function benchRaftClusterSize(
           const name = formatPhaseName(nodes, load);
           const base = { name, what: 'writes', pace: load.pace, bytes: options.bytes } as const;
           const phase = { ...base, children, loadGenerators: [leader.child] };
-          const result = await runPhase(phase, { directory, times: options.times });
+          const result = await runBenchPhase(phase, { directory, times: options.times });
           results.set(name, [...(results.get(name) ?? []), result]);
           const { cpu_microseconds: cpu, per_second, p50_ms } = result;
           report(
@@ -97,7 +97,7 @@ async function warmUp(cluster: RaftCluster, bytes: number): Promise<void> {
   await child.endLoad();
 }
 
-function summarize(options: RaftClusterSizeOptions, results: ReadonlyMap<string, readonly PhaseResult[]>): object {
+function summarize(options: RaftClusterSizeOptions, results: ReadonlyMap<string, readonly BenchPhaseResult[]>): object {
   const figures = Object.fromEntries([...results].map(([name, rounds]) => [name, computeMedianResult(rounds)]));
   const { nodes, againstNodes } = options;
   const ratioAt = <Of>(load: NamedLoad, report: (figure: string, ratios: readonly number[]) => Of): Of => {
@@ -105,7 +105,7 @@ function summarize(options: RaftClusterSizeOptions, results: ReadonlyMap<string,
     const name = `leader's CPU a commit, ${againstNodes} nodes over ${nodes}, ${load.name}`;
     return report(
       name,
-      computeRoundRatios(wide, small, (round) => getLeaderCpu(round, load)),
+      computePerRoundRatios(wide, small, (round) => getLeaderCpu(round, load)),
     );
   };
   return {
@@ -125,6 +125,6 @@ function summarize(options: RaftClusterSizeOptions, results: ReadonlyMap<string,
   };
 }
 
-function getLeaderCpu({ per_second, cpu_microseconds: cpu }: PhaseResult, { pace }: NamedLoad): number {
+function getLeaderCpu({ per_second, cpu_microseconds: cpu }: BenchPhaseResult, { pace }: NamedLoad): number {
   return 'perSecond' in pace && per_second < pace.perSecond * rateShareMin ? Number.NaN : cpu.leader;
 }

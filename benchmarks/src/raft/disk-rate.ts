@@ -5,14 +5,14 @@ import { Histogram } from '@lockstep/test/support/histogram';
 
 const blockBytes = 4096;
 
-export interface DiskRate {
+export interface DiskSyncStats {
   readonly fdatasync_per_second: number;
   readonly fdatasync_p50_ms: number;
   readonly fdatasync_p99_ms: number;
 }
 
 /** Measures sequential 4 KiB appends, each followed by fdatasync, for `ms` milliseconds. */
-export function measureDiskRate(directory: string, ms: number): DiskRate {
+export function measureDiskSyncRate(directory: string, ms: number): DiskSyncStats {
   const path = join(directory, 'disk-rate');
   const file = openSync(path, 'a', 0o600);
   const histogram = new Histogram();

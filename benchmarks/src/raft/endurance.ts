@@ -5,10 +5,10 @@ import { BackgroundCpuMeter } from '../busy-cores.ts';
 import { pause } from '@lockstep/test/support/wait';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { roundToTenths } from './phase.ts';
-import type { NodeUsage } from './protocol.ts';
+import type { BenchNodeStats } from './protocol.ts';
 import { RaftCluster } from './raft-cluster.ts';
 
-export interface EnduranceOptions {
+export interface EnduranceBenchOptions {
   readonly nodes: number;
   readonly minutes: number;
   readonly inFlight: number;
@@ -32,7 +32,7 @@ interface Sample {
 }
 
 /** Runs a long load with compaction enabled and reports trends in memory use and log size. */
-export async function benchEndurance(options: EnduranceOptions, report: (line: string) => void): Promise<object> {
+export async function benchEndurance(options: EnduranceBenchOptions, report: (line: string) => void): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-endurance-'));
   try {
     const cluster = await RaftCluster.start({ directory, nodes: options.nodes, snapshotBytes });
@@ -47,7 +47,7 @@ export async function benchEndurance(options: EnduranceOptions, report: (line: s
 }
 
 async function measure(
-  input: { readonly options: EnduranceOptions; readonly directory: string; readonly cluster: RaftCluster },
+  input: { readonly options: EnduranceBenchOptions; readonly directory: string; readonly cluster: RaftCluster },
   report: (line: string) => void,
 ): Promise<object> {
   const { options, directory, cluster } = input;
@@ -81,7 +81,8 @@ async function measure(
   const seen = await leader.child.endLoad();
   await cluster.requireEqualStates();
   const usages = await cluster.usages();
-  const sum = (input: (usage: NodeUsage) => number): number => usages.reduce((total, usage) => total + input(usage), 0);
+  const sum = (input: (usage: BenchNodeStats) => number): number =>
+    usages.reduce((total, usage) => total + input(usage), 0);
   // Exclude the initial election.
   const elections = sum(({ electionsStarted }) => electionsStarted) - 1;
   const lostToDisk = sum(({ stallsThatCostLeadership }) => stallsThatCostLeadership);

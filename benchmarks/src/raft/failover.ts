@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { pause } from '@lockstep/test/support/wait';
 import { roundToHundredths } from '@lockstep/test/support/histogram';
 import { describeMachine } from '@lockstep/test/support/machine';
-import { measureDiskRate } from './disk-rate.ts';
+import { measureDiskSyncRate } from './disk-rate.ts';
 import { roundToTenths } from './phase.ts';
 import { type RaftLoadStats, monotonicNowMs } from './protocol.ts';
-import { type Member, RaftCluster } from './raft-cluster.ts';
+import { type BenchClusterMember, RaftCluster } from './raft-cluster.ts';
 
-export interface FailoverOptions {
+export interface FailoverBenchOptions {
   readonly nodes: number;
   readonly kills: number;
   readonly bytes: number;
@@ -37,9 +37,9 @@ const targetMs = { p50: 2_000, p99: 4_000 };
  * Repeatedly kills the leader with SIGKILL under load, using default timings. Reports the write gap: the longest time
  * without an acknowledged write on the worst surviving node.
  */
-export async function benchFailover(options: FailoverOptions, report: (line: string) => void): Promise<object> {
+export async function benchFailover(options: FailoverBenchOptions, report: (line: string) => void): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-failover-'));
-  const disk = measureDiskRate(directory, diskMs);
+  const disk = measureDiskSyncRate(directory, diskMs);
   const gaps: number[] = [];
   try {
     const cluster = await RaftCluster.start({ directory, nodes: options.nodes, snapshotBytes });
@@ -93,7 +93,7 @@ async function killOnce(cluster: RaftCluster, bytes: number): Promise<number> {
   return Math.max(...seen.map((one) => findLongestGapMs(one, killedMs)));
 }
 
-async function waitForRecovery(cluster: RaftCluster, survivors: readonly Member[]): Promise<void> {
+async function waitForRecovery(cluster: RaftCluster, survivors: readonly BenchClusterMember[]): Promise<void> {
   const before = await cluster.usages(survivors);
   const untilMs = performance.now() + recoveryMsMax;
   while (performance.now() < untilMs) {

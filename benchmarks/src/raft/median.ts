@@ -1,8 +1,8 @@
-import type { PhaseResult } from './phase.ts';
+import type { BenchPhaseResult } from './phase.ts';
 
 /** Combines several rounds by taking the median of each field independently. */
-export function computeMedianResult(rounds: readonly PhaseResult[]): PhaseResult {
-  const median = (field: (result: PhaseResult) => number): number => {
+export function computeMedianResult(rounds: readonly BenchPhaseResult[]): BenchPhaseResult {
+  const median = (field: (result: BenchPhaseResult) => number): number => {
     const sorted = rounds.map(field).toSorted((a, b) => a - b);
     return sorted[Math.floor((sorted.length - 1) / 2)] ?? Number.NaN;
   };

@@ -3,10 +3,10 @@ import { pause } from '@lockstep/test/support/wait';
 import { BackgroundCpuMeter } from '../busy-cores.ts';
 import { Histogram } from '@lockstep/test/support/histogram';
 import { roundToHundredths } from '@lockstep/test/support/histogram';
-import { type DiskRate, measureDiskRate } from './disk-rate.ts';
-import type { RaftLoadOptions, LoadPace, NodeUsage } from './protocol.ts';
+import { type DiskSyncStats, measureDiskSyncRate } from './disk-rate.ts';
+import type { RaftLoadOptions, LoadPacing, BenchNodeStats } from './protocol.ts';
 
-export interface PhaseTimes {
+export interface BenchPhaseDurations {
   /** Duration of the disk measurement before each phase. */
   readonly diskMs: number;
   /** Warm-up time, which lets the JIT compile and flow-control windows grow. */
@@ -18,7 +18,7 @@ export interface PhaseTimes {
 export interface BenchPhase {
   readonly name: string;
   readonly what: RaftLoadOptions['what'];
-  readonly pace: LoadPace;
+  readonly pace: LoadPacing;
   readonly bytes: number;
   /** All processes of the cluster, the leader first. */
   readonly children: readonly BenchProcess[];
@@ -26,7 +26,7 @@ export interface BenchPhase {
   readonly loadGenerators: readonly BenchProcess[];
 }
 
-export interface PhaseResult extends DiskRate {
+export interface BenchPhaseResult extends DiskSyncStats {
   readonly per_second: number;
   readonly p50_ms: number;
   readonly p99_ms: number;
@@ -41,12 +41,12 @@ export interface PhaseResult extends DiskRate {
 }
 
 /** Runs one phase and returns its results. Write throughput is measured at the leader, using its clock. */
-export async function runPhase(
+export async function runBenchPhase(
   phase: BenchPhase,
-  at: { readonly directory: string; readonly times: PhaseTimes },
-): Promise<PhaseResult> {
+  at: { readonly directory: string; readonly times: BenchPhaseDurations },
+): Promise<BenchPhaseResult> {
   const { diskMs, warmUpMs, measureMs } = at.times;
-  const disk = measureDiskRate(at.directory, diskMs);
+  const disk = measureDiskSyncRate(at.directory, diskMs);
   const others = new BackgroundCpuMeter([process.pid, ...phase.children.map(({ pid }) => pid)]);
   const callers = phase.loadGenerators.map((child, position) => ({ child, pace: splitPace(phase, position) }));
   for (const { child, pace } of callers)
@@ -73,20 +73,24 @@ export async function runPhase(
   };
 }
 
-function splitPace({ pace, loadGenerators: callersIn }: BenchPhase, position: number): LoadPace {
+function splitPace({ pace, loadGenerators: callersIn }: BenchPhase, position: number): LoadPacing {
   if ('perSecond' in pace) return { perSecond: pace.perSecond / callersIn.length };
   const least = Math.floor(pace.inFlight / callersIn.length);
   return { inFlight: least + (position < pace.inFlight % callersIn.length ? 1 : 0) };
 }
 
-function readUsages(children: readonly BenchProcess[]): Promise<NodeUsage[]> {
+function readUsages(children: readonly BenchProcess[]): Promise<BenchNodeStats[]> {
   return Promise.all(children.map((child) => child.usage()));
 }
 
 function summarize(
   phase: BenchPhase,
-  input: { readonly before: readonly NodeUsage[]; readonly after: readonly NodeUsage[]; readonly perSecond: number },
-): Pick<PhaseResult, 'per_second' | 'cpu_microseconds' | 'per_entry' | 'per_leader_sync'> {
+  input: {
+    readonly before: readonly BenchNodeStats[];
+    readonly after: readonly BenchNodeStats[];
+    readonly perSecond: number;
+  },
+): Pick<BenchPhaseResult, 'per_second' | 'cpu_microseconds' | 'per_entry' | 'per_leader_sync'> {
   const change = (at: number, field: 'atMs' | 'cpuMicros' | 'transactions' | 'lastIndex' | 'syncs'): number =>
     (input.after[at]?.[field] ?? 0) - (input.before[at]?.[field] ?? 0);
   const done = phase.what === 'writes' ? change(0, 'transactions') : (input.perSecond * change(0, 'atMs')) / 1000;

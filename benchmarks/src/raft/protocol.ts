@@ -14,11 +14,11 @@ export type BenchCommand =
   | { readonly kind: 'stop' };
 
 /** A closed loop with fixed concurrency, or an open loop with a fixed request rate. */
-export type LoadPace = { readonly inFlight: number } | { readonly perSecond: number };
+export type LoadPacing = { readonly inFlight: number } | { readonly perSecond: number };
 
 export interface RaftLoadOptions {
   readonly what: 'writes' | 'reads';
-  readonly pace: LoadPace;
+  readonly pace: LoadPacing;
   readonly bytes: number;
   /** Initial period that is excluded from the statistics. */
   readonly warmUpMs: number;
@@ -37,7 +37,7 @@ export interface RaftLoadStats {
 }
 
 /** A process's counters since it started. */
-export interface NodeUsage {
+export interface BenchNodeStats {
   /** Sample time on the system's monotonic clock. */
   readonly atMs: number;
   readonly cpuMicros: number;

@@ -8,7 +8,7 @@ import type { PeerTls } from '@lockstep/core/peers/pinned-credentials';
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { pause } from '@lockstep/test/support/wait';
 import { BenchProcess } from './child.ts';
-import type { NodeUsage } from './protocol.ts';
+import type { BenchNodeStats } from './protocol.ts';
 
 /** Configuration passed to a node process as a JSON file. */
 export interface BenchNodeConfig {
@@ -32,7 +32,7 @@ export interface RaftClusterOptions {
 const settledMsMax = 60_000;
 const settledPollMs = 20;
 
-export interface Member {
+export interface BenchClusterMember {
   readonly id: number;
   child: BenchProcess;
   port: number;
@@ -40,7 +40,7 @@ export interface Member {
 
 /** A cluster of local benchmark node processes, numbered from 1. */
 export class RaftCluster {
-  readonly members: Member[] = [];
+  readonly members: BenchClusterMember[] = [];
   readonly #plans: readonly BenchNodeConfig[];
 
   static async start(clusterOptions: RaftClusterOptions): Promise<RaftCluster> {
@@ -59,28 +59,28 @@ export class RaftCluster {
     this.#plans = plans;
   }
 
-  member(id: number): Member {
+  member(id: number): BenchClusterMember {
     const member = this.members[id - 1];
     if (member === undefined) throw new Error(`there is no node ${id}`);
     return member;
   }
 
-  others(excluded: Member): readonly Member[] {
+  others(excluded: BenchClusterMember): readonly BenchClusterMember[] {
     return this.members.filter((member) => member !== excluded);
   }
 
-  usages(members: readonly Member[] = this.members): Promise<NodeUsage[]> {
+  usages(members: readonly BenchClusterMember[] = this.members): Promise<BenchNodeStats[]> {
     return Promise.all(members.map(({ child }) => child.usage()));
   }
 
   /** Waits until all `members` agree on a leader and have applied its whole log. Returns the leader. */
-  async waitUntilSettled(members: readonly Member[] = this.members): Promise<Member> {
+  async waitUntilSettled(members: readonly BenchClusterMember[] = this.members): Promise<BenchClusterMember> {
     const untilMs = performance.now() + settledMsMax;
     while (performance.now() < untilMs) {
       const usages = await this.usages(members);
       const at = usages.findIndex(({ role }) => role === 'leader');
       const leader = members[at];
-      const isSame = ({ leader: id, appliedIndex }: NodeUsage): boolean =>
+      const isSame = ({ leader: id, appliedIndex }: BenchNodeStats): boolean =>
         id === leader?.id && appliedIndex === usages[at]?.lastIndex;
       if (leader !== undefined && usages.every(isSame)) return leader;
       await pause(settledPollMs);
@@ -89,11 +89,11 @@ export class RaftCluster {
   }
 
   /** Kills a node with SIGKILL. */
-  async kill(member: Member): Promise<void> {
+  async kill(member: BenchClusterMember): Promise<void> {
     await member.child.kill();
   }
 
-  async restart(member: Member): Promise<void> {
+  async restart(member: BenchClusterMember): Promise<void> {
     const plan = this.#plans[member.id - 1];
     if (plan === undefined) throw new Error(`there is no node ${member.id}`);
     member.child = openChild({ ...plan, port: member.port });

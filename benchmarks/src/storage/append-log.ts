@@ -1,7 +1,7 @@
 import { closeSync, fdatasync, openSync, read, rmSync, write } from 'node:fs';
 import { join } from 'node:path';
 import { LogIndex } from '@lockstep/contract/ids';
-import { decodeRecord, RecordEncoder } from '@lockstep/core/log/entry-records';
+import { decodeLogRecord, LogRecordEncoder } from '@lockstep/core/log/entry-records';
 import { encodeHardState } from '@lockstep/core/log/log-records';
 import type { LogStore, LogStoreStats } from '@lockstep/core/log/log-store';
 import type { Entry, PersistBatch, SnapshotMeta } from '@lockstep/core/raft/types';
@@ -31,7 +31,7 @@ interface RecordLocation {
  */
 export class AppendLog implements LogStore {
   readonly #directory: string;
-  readonly #encoding = new RecordEncoder();
+  readonly #encoding = new LogRecordEncoder();
   readonly #segments: Segment[] = [];
   #locations: RecordLocation[] = [];
   #chain = 0;
@@ -65,7 +65,7 @@ export class AppendLog implements LogStore {
       const entries: Entry[] = [];
       let bytes = 0;
       for (const location of this.#locations.filter(({ start, last }) => last >= from && start < until)) {
-        for (const entry of decodeRecord(LogIndex(location.start), await readRecord(location)).entries) {
+        for (const entry of decodeLogRecord(LogIndex(location.start), await readRecord(location)).entries) {
           if (entry.index < from || entry.index >= until) continue;
           bytes += entry.data.length;
           if (bytes > bytesMax && entries.length > 0) return done(entries);

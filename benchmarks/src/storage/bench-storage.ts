@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { BackgroundCpuMeter } from '../busy-cores.ts';
 import { roundToHundredths } from '@lockstep/test/support/histogram';
 import { describeMachine } from '@lockstep/test/support/machine';
-import { type DiskRate, measureDiskRate } from '../raft/disk-rate.ts';
+import { type DiskSyncStats, measureDiskSyncRate } from '../raft/disk-rate.ts';
 import { roundToTenths } from '../raft/phase.ts';
-import { LogUnderLoad, type WriteCost, type WritePattern } from './log-under-load.ts';
-import { defaultVariantName, naiveVariantName, storageVariants } from './variants.ts';
+import { LogStoreLoadGenerator, type WriteCost, type WritePattern } from './log-under-load.ts';
+import { defaultStorageVariantName, baselineStorageVariantName, storageVariants } from './variants.ts';
 
 export interface StorageBenchOptions {
   readonly times: {
@@ -47,17 +47,17 @@ interface WriteStats {
 export async function benchStorage(options: StorageBenchOptions, report: (line: string) => void): Promise<object> {
   const { diskMs, warmUpMs, measureMs, settleMs } = options.times;
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-storage-'));
-  const stores: { readonly name: string; readonly log: LogUnderLoad }[] = [];
+  const stores: { readonly name: string; readonly log: LogStoreLoadGenerator }[] = [];
   const costs = new Map<string, WriteCost[]>();
   const reads = new Map<string, number>();
-  const disk: DiskRate[] = [];
+  const disk: DiskSyncStats[] = [];
   try {
     for (const [at, { name, open }] of storageVariants.entries())
-      stores.push({ name, log: new LogUnderLoad(await open(join(directory, String(at))), settleMs) });
+      stores.push({ name, log: new LogStoreLoadGenerator(await open(join(directory, String(at))), settleMs) });
     for (const { log } of stores) for (const kind of kinds) await log.writeFor(warmUpMs, kind);
     const others = new BackgroundCpuMeter([process.pid]);
     for (let round = 1; round <= options.rounds; round++) {
-      disk.push(measureDiskRate(directory, diskMs));
+      disk.push(measureDiskSyncRate(directory, diskMs));
       for (const kind of kinds) {
         for (const { name, log } of stores) {
           const cost = await log.writeFor(measureMs, kind);
@@ -89,7 +89,7 @@ function summarize(
   input: {
     readonly costs: ReadonlyMap<string, readonly WriteCost[]>;
     readonly reads: ReadonlyMap<string, number>;
-    readonly disk: readonly DiskRate[];
+    readonly disk: readonly DiskSyncStats[];
     readonly otherCores: number;
   },
 ): object {
@@ -106,7 +106,7 @@ function summarize(
   );
   const cpu = (kind: string, name: string): number => figures[kind]?.[name]?.cpu_microseconds_per_entry ?? Number.NaN;
   const gain = (kind: string): number =>
-    Math.round((1 - cpu(kind, defaultVariantName) / cpu(kind, naiveVariantName)) * 100) / 100;
+    Math.round((1 - cpu(kind, defaultStorageVariantName) / cpu(kind, baselineStorageVariantName)) * 100) / 100;
   return {
     bench: 'storage',
     seconds: options.times.measureMs / 1_000,

@@ -24,7 +24,7 @@ export interface WriteCost {
 /**
  * Drives a log store like a leader: one write in flight, each with hard state and an fsync, plus periodic compaction.
  */
-export class LogUnderLoad {
+export class LogStoreLoadGenerator {
   readonly #store: LogStore;
   readonly #settleMs: number;
   readonly #membership = { voters: [NodeId(1)], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };

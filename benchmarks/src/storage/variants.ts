@@ -1,16 +1,16 @@
 import { mkdirSync } from 'node:fs';
 import { NodeId } from '@lockstep/contract/ids';
-import { defaultLogLayout, type LogLayout, openLevelLog } from '@lockstep/core/log/level-log';
+import { defaultLogStorageTuning, type LogStorageTuning, openLevelLog } from '@lockstep/core/log/level-log';
 import type { LogStore } from '@lockstep/core/log/log-store';
 import { AppendLog } from './append-log.ts';
 
 const MiB = 1024 * 1024;
 
 /** Name of the baseline variant: one record per entry, with LevelDB's default settings. */
-export const naiveVariantName = 'a record for each entry, LevelDB as it comes';
-export const defaultVariantName = 'the default: a record for each write';
+export const baselineStorageVariantName = 'a record for each entry, LevelDB as it comes';
+export const defaultStorageVariantName = 'the default: a record for each write';
 
-const naive: LogLayout = {
+const naive: LogStorageTuning = {
   recordEntriesMax: 1,
   reclaimBytesMin: Number.POSITIVE_INFINITY,
   compression: true,
@@ -19,16 +19,19 @@ const naive: LogLayout = {
   blockBytes: 4096,
 };
 
-const layouts: { readonly [name: string]: LogLayout } = {
-  [naiveVariantName]: naive,
-  'a record for each entry, otherwise the default': { ...defaultLogLayout, recordEntriesMax: 1 },
-  'a record for each write, LevelDB as it comes': { ...naive, recordEntriesMax: defaultLogLayout.recordEntriesMax },
-  [defaultVariantName]: defaultLogLayout,
-  'the default with a write buffer of 4 MiB': { ...defaultLogLayout, writeBufferBytes: 4 * MiB },
-  'the default with a write buffer of 128 MiB': { ...defaultLogLayout, writeBufferBytes: 128 * MiB },
-  'the default with blocks of 64 KiB': { ...defaultLogLayout, blockBytes: 64 * 1024 },
-  'the default with a cache of 64 MiB': { ...defaultLogLayout, blockCacheBytes: 64 * MiB },
-  'the default with compression': { ...defaultLogLayout, compression: true },
+const layouts: { readonly [name: string]: LogStorageTuning } = {
+  [baselineStorageVariantName]: naive,
+  'a record for each entry, otherwise the default': { ...defaultLogStorageTuning, recordEntriesMax: 1 },
+  'a record for each write, LevelDB as it comes': {
+    ...naive,
+    recordEntriesMax: defaultLogStorageTuning.recordEntriesMax,
+  },
+  [defaultStorageVariantName]: defaultLogStorageTuning,
+  'the default with a write buffer of 4 MiB': { ...defaultLogStorageTuning, writeBufferBytes: 4 * MiB },
+  'the default with a write buffer of 128 MiB': { ...defaultLogStorageTuning, writeBufferBytes: 128 * MiB },
+  'the default with blocks of 64 KiB': { ...defaultLogStorageTuning, blockBytes: 64 * 1024 },
+  'the default with a cache of 64 MiB': { ...defaultLogStorageTuning, blockCacheBytes: 64 * MiB },
+  'the default with compression': { ...defaultLogStorageTuning, compression: true },
 };
 
 export interface StorageVariant {
@@ -47,7 +50,7 @@ export const storageVariants: readonly StorageVariant[] = [
   },
 ];
 
-async function openLevel(directory: string, layout: LogLayout): Promise<LogStore> {
+async function openLevel(directory: string, layout: LogStorageTuning): Promise<LogStore> {
   const membership = { voters: [NodeId(1)], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   const { store } = await openLevelLog({
     directory,

@@ -2,17 +2,17 @@ import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import type { LoadResult } from '../load.ts';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import { type RatioSummary, summarizeRatios, computeRoundRatios } from '../ratios.ts';
+import { type RatioSummary, summarizeRatios, computePerRoundRatios } from '../ratios.ts';
 import { type BenchmarkOutput, withScenarios } from './bench-scenario.ts';
-import { LoadClients, type LoadShape } from './clients.ts';
+import { LoadClientPool, type LoadClientOptions } from './clients.ts';
 import { buildLoadSeries } from './page.ts';
-import { basePorts, type RunningTarget } from '@lockstep/test/support/targets/running-target';
+import { basePorts, type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
 import type { Scenario } from './scenarios.ts';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { startOpenBao } from '@lockstep/test/support/targets/start-openbao';
 import { type LoadSummary, summarizeLoadResult } from './summary.ts';
 
-export interface ComparisonOptions extends LoadShape {
+export interface ComparisonOptions extends LoadClientOptions {
   readonly nodes: number;
   readonly scenarios: readonly Scenario[];
   /** Measurement time per cluster and round. */
@@ -29,7 +29,7 @@ type Report = (line: string) => void;
  */
 export async function runComparison(options: ComparisonOptions, report: Report): Promise<BenchmarkOutput> {
   const folder = createTemporaryFolder('lockstep-bench-');
-  const targets: RunningTarget[] = [];
+  const targets: RunningBenchmarkCluster[] = [];
   try {
     const first = { directory: `${folder.path}/lockstep`, nodes: options.nodes, basePort: basePorts.first };
     targets.push(await startLockstep(first, report));
@@ -41,8 +41,8 @@ export async function runComparison(options: ComparisonOptions, report: Report):
       await withScenarios(other, async (otherRequests) => {
         for (const scenario of options.scenarios) {
           const pair = [
-            new LoadClients(one, firstRequests(scenario), options),
-            new LoadClients(other, otherRequests(scenario), options),
+            new LoadClientPool(one, firstRequests(scenario), options),
+            new LoadClientPool(other, otherRequests(scenario), options),
           ];
           compared.push(await compare(scenario, { targets, clients: pair }, { ...options, report }));
         }
@@ -66,7 +66,11 @@ export async function runComparison(options: ComparisonOptions, report: Report):
   }
 }
 
-async function startOther(options: ComparisonOptions, directory: string, report: Report): Promise<RunningTarget> {
+async function startOther(
+  options: ComparisonOptions,
+  directory: string,
+  report: Report,
+): Promise<RunningBenchmarkCluster> {
   const clusterOptions = { directory, nodes: options.nodes, basePort: basePorts.second };
   const { other } = options;
   if ('bao' in other)
@@ -90,7 +94,10 @@ const warmUpMs = 5_000;
 
 async function compare(
   scenario: Scenario,
-  { targets, clients }: { readonly targets: readonly RunningTarget[]; readonly clients: readonly LoadClients[] },
+  {
+    targets,
+    clients,
+  }: { readonly targets: readonly RunningBenchmarkCluster[]; readonly clients: readonly LoadClientPool[] },
   { seconds, rounds, report }: ComparisonOptions & { readonly report: Report },
 ): Promise<Comparison> {
   const results: LoadResult[][] = targets.map(() => []);
@@ -116,7 +123,7 @@ async function compare(
 function summarizeRounds(names: readonly string[], results: readonly (readonly LoadResult[])[]): object {
   const [ours = [], theirs = []] = results.map((rounds) => rounds.map(summarizeLoadResult));
   const ratio = (name: string, figure: (summary: LoadSummary) => number): RatioSummary =>
-    summarizeRatios(name, computeRoundRatios(ours, theirs, figure));
+    summarizeRatios(name, computePerRoundRatios(ours, theirs, figure));
   return {
     ratios: [
       ratio(`requests a second, ${names.join(' over ')}`, (summary) => summary.rate_per_second),

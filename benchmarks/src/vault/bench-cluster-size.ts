@@ -1,9 +1,9 @@
 import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import { computeRoundRatios, compareRatioToTarget } from '../ratios.ts';
-import { type ScenarioOptions, warmUpMs, withScenarios } from './bench-scenario.ts';
-import { LoadClients } from './clients.ts';
+import { computePerRoundRatios, compareRatioToTarget } from '../ratios.ts';
+import { type ScenarioOptions, scenarioWarmUpMs, withScenarios } from './bench-scenario.ts';
+import { LoadClientPool } from './clients.ts';
 import { basePorts } from '@lockstep/test/support/targets/running-target';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 
@@ -49,7 +49,7 @@ export async function benchClusterSize(options: ClusterSizeOptions, report: Repo
       targets: [
         compareRatioToTarget(
           `leader's CPU a request, ${againstNodes} nodes over ${nodes}, ${options.transport}`,
-          computeRoundRatios(ofWide, ofSmall, ({ leaderMicros }) => leaderMicros),
+          computePerRoundRatios(ofWide, ofSmall, ({ leaderMicros }) => leaderMicros),
         ),
       ],
     };
@@ -67,11 +67,19 @@ async function sampleBoth(
   return await withScenarios(small, async (ofSmall) => {
     return await withScenarios(large, async (ofWide) => {
       const pair = [
-        { target: small, clients: new LoadClients(small, ofSmall(options.scenario), options), samples: [] as Sample[] },
-        { target: large, clients: new LoadClients(large, ofWide(options.scenario), options), samples: [] as Sample[] },
+        {
+          target: small,
+          clients: new LoadClientPool(small, ofSmall(options.scenario), options),
+          samples: [] as Sample[],
+        },
+        {
+          target: large,
+          clients: new LoadClientPool(large, ofWide(options.scenario), options),
+          samples: [] as Sample[],
+        },
       ] as const;
-      report(`warming up for ${(pair.length * warmUpMs) / 1000} s`);
-      for (const { clients } of pair) await clients.run(warmUpMs);
+      report(`warming up for ${(pair.length * scenarioWarmUpMs) / 1000} s`);
+      for (const { clients } of pair) await clients.run(scenarioWarmUpMs);
       for (let round = 1; round <= options.rounds; round++)
         for (const { target, clients, samples } of pair) {
           const sample = await takeSample(target, clients, options.seconds);
@@ -87,7 +95,7 @@ async function sampleBoth(
   });
 }
 
-async function takeSample({ cluster }: Cluster, clients: LoadClients, seconds: number): Promise<Sample> {
+async function takeSample({ cluster }: Cluster, clients: LoadClientPool, seconds: number): Promise<Sample> {
   const leader = await cluster.waitForLeader();
   const pid = leader.process.pid ?? 0;
   const before = readCpuSeconds(pid) ?? Number.NaN;

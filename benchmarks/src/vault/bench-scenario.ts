@@ -5,10 +5,10 @@ import { measureLoad } from '../measured-load.ts';
 import { buildProfilerArguments } from '../profile/take-profiles.ts';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { AdminClient } from '@lockstep/test/support/targets/admin-client';
-import { LoadClients, type LoadShape } from './clients.ts';
+import { LoadClientPool, type LoadClientOptions } from './clients.ts';
 import { type LoadSeries, buildLoadSeries } from './page.ts';
 import { startTokenReviewServer } from './review-server.ts';
-import { basePorts, type RunningTarget } from '@lockstep/test/support/targets/running-target';
+import { basePorts, type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
 import { type RequestFactory, type Scenario, setUpScenarios, tearDownScenarios } from './scenarios.ts';
 import { RecoveryTracker } from './recovery-tracker.ts';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
@@ -16,9 +16,9 @@ import { summarizeLoadResult } from './summary.ts';
 import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
 
 /** Warm-up before measuring. V8 optimizes hot functions in the background during the first 15,000 requests. */
-export const warmUpMs = 10_000;
+export const scenarioWarmUpMs = 10_000;
 
-export interface ScenarioOptions extends LoadShape {
+export interface ScenarioOptions extends LoadClientOptions {
   readonly scenario: Scenario;
   readonly seconds: number;
 }
@@ -54,7 +54,7 @@ export async function benchLocalCluster(options: LocalClusterBenchOptions, repor
   const target = await startLockstep(clusterOptions, report);
   try {
     return await withScenarios(target, async (getRequests) => {
-      const clients = new LoadClients(target, getRequests(load.scenario), load);
+      const clients = new LoadClientPool(target, getRequests(load.scenario), load);
       try {
         await warmUp(clients, report);
         report(`measuring for ${load.seconds} s`);
@@ -86,7 +86,7 @@ export async function benchExternalCluster(
   await tearDownScenarios(admin);
   try {
     return await withScenarios(target, async (getRequests) => {
-      const clients = new LoadClients(target, getRequests(options.scenario), options);
+      const clients = new LoadClientPool(target, getRequests(options.scenario), options);
       try {
         await warmUp(clients, report);
         report(`measuring for ${options.seconds} s`);
@@ -117,14 +117,14 @@ export async function withScenarios<T>(
   }
 }
 
-async function warmUp(clients: LoadClients, report: Report): Promise<void> {
-  report(`warming up for ${warmUpMs / 1000} s`);
-  await clients.run(warmUpMs);
+async function warmUp(clients: LoadClientPool, report: Report): Promise<void> {
+  report(`warming up for ${scenarioWarmUpMs / 1000} s`);
+  await clients.run(scenarioWarmUpMs);
 }
 
 async function loadWithKill(
-  clients: LoadClients,
-  target: RunningTarget,
+  clients: LoadClientPool,
+  target: RunningBenchmarkCluster,
   { connections, seconds, report }: ScenarioOptions & { readonly report: Report },
 ): Promise<{ readonly result: LoadResult; readonly costs: { readonly [name: string]: object } }> {
   const recovery = new RecoveryTracker(connections);

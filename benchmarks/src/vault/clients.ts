@@ -2,12 +2,12 @@ import { openClient } from '@lockstep/client/grpc-client';
 import { type LoadOutcome, type LoadResult, runLoad } from '../load.ts';
 import type { Transport } from '@lockstep/test/support/pki-cluster';
 import { GrpcSender } from './grpc-sender.ts';
-import type { RunningTarget } from '@lockstep/test/support/targets/running-target';
+import type { RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
 import type { RequestFactory } from './scenarios.ts';
 import { HttpSender, FailureCounts, type RequestSender } from './sender.ts';
 import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
 
-export interface LoadShape {
+export interface LoadClientOptions {
   /** Number of concurrent clients. HTTP clients have one connection each, and gRPC clients share one per node. */
   readonly connections: number;
   readonly transport: Transport;
@@ -19,7 +19,7 @@ export interface LoadShape {
 export type RequestObserver = (worker: number, outcome: LoadOutcome, sentMs: number) => void;
 
 /** A pool of clients that send a scenario's requests to one target. */
-export class LoadClients {
+export class LoadClientPool {
   readonly refusals: FailureCounts = new FailureCounts();
   readonly #senders: readonly RequestSender[];
   readonly #requests: RequestFactory;
@@ -27,9 +27,9 @@ export class LoadClients {
   #sent = 0;
 
   constructor(
-    target: BenchmarkTarget | RunningTarget,
+    target: BenchmarkTarget | RunningBenchmarkCluster,
     requests: RequestFactory,
-    { connections, transport, perSecond }: LoadShape,
+    { connections, transport, perSecond }: LoadClientOptions,
   ) {
     this.#requests = requests;
     this.#perSecond = perSecond;
@@ -60,7 +60,10 @@ export class LoadClients {
   }
 }
 
-function createGrpcSenders(target: BenchmarkTarget | RunningTarget, refusals: FailureCounts): readonly RequestSender[] {
+function createGrpcSenders(
+  target: BenchmarkTarget | RunningBenchmarkCluster,
+  refusals: FailureCounts,
+): readonly RequestSender[] {
   const cluster = 'cluster' in target ? target.cluster : undefined;
   if (cluster === undefined) throw new Error(`${target.name} has no gRPC listener`);
   const addresses = cluster.nodes.map((node) => node.grpc);

@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import type { AuditHasher } from './fingerprint.ts';
-import { dataDepthMax, valuesPerLineMax } from './limits.ts';
+import { auditDataDepthMax, hashedValuesPerLineMax } from './limits.ts';
 
 /**
  * Serializes `data` as JSON, replacing every string and byte array with its fingerprint (HMAC). Property names, numbers
@@ -59,17 +59,17 @@ class DataWriter {
   }
 
   #container(value: object, depth: number): string {
-    if (depth >= dataDepthMax)
-      throw new LockstepError('too-large', `audit: data is nested deeper than ${dataDepthMax} levels`);
+    if (depth >= auditDataDepthMax)
+      throw new LockstepError('too-large', `audit: data is nested deeper than ${auditDataDepthMax} levels`);
     if (value instanceof Uint8Array) return this.#quote(this.#fingerprints.hashBytes(value));
-    if (this.#values >= valuesPerLineMax) return this.#fingerprintWhole(value);
+    if (this.#values >= hashedValuesPerLineMax) return this.#fingerprintWhole(value);
     return Array.isArray(value) ? this.#array(value, depth) : this.#object(value, depth);
   }
 
   #array(items: readonly unknown[], depth: number): string {
     const parts: string[] = [];
     for (const [index, item] of items.entries()) {
-      if (this.#values >= valuesPerLineMax) {
+      if (this.#values >= hashedValuesPerLineMax) {
         parts.push(this.#fingerprintWhole(items.slice(index)));
         break;
       }

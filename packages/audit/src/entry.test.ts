@@ -6,11 +6,11 @@ import { fingerprintValues } from './audited-data.ts';
 import { type AuditedCaller, type AuditedRequest, formatAuditRequest, formatAuditResponse } from './entry.ts';
 import { AuditHasher } from './fingerprint.ts';
 import {
-  dataDepthMax,
+  auditDataDepthMax,
   fingerprintCacheSize,
-  cachedValueCharsMax,
+  fingerprintCacheValueCharsMax,
   unauthenticatedTextLengthMax,
-  valuesPerLineMax,
+  hashedValuesPerLineMax,
 } from './limits.ts';
 
 const key = createSecretKey(Buffer.alloc(32, 7));
@@ -200,26 +200,26 @@ describe('audited data', () => {
     expect(() => fingerprintValues(fingerprints, { f: () => 'CANARY' } as never)).toThrow(/contains a function/);
   });
 
-  it('rejects circular data and nesting beyond dataDepthMax', () => {
+  it('rejects circular data and nesting beyond auditDataDepthMax', () => {
     const nested = (depth: number): never => (depth === 0 ? 'x' : [nested(depth - 1)]) as never;
-    expect(fingerprintValues(fingerprints, nested(dataDepthMax))).toContain(hmac('x'));
+    expect(fingerprintValues(fingerprints, nested(auditDataDepthMax))).toContain(hmac('x'));
     const tooLarge = expect.objectContaining({ code: 'too-large' });
-    expect(() => fingerprintValues(fingerprints, nested(dataDepthMax + 1))).toThrow(tooLarge);
+    expect(() => fingerprintValues(fingerprints, nested(auditDataDepthMax + 1))).toThrow(tooLarge);
     const subject: { self?: unknown } = {};
     subject.self = subject;
     expect(() => fingerprintValues(fingerprints, subject as never)).toThrow(tooLarge);
-    const wide: { list: unknown[] } = { list: Array.from({ length: valuesPerLineMax }, () => 'a') };
+    const wide: { list: unknown[] } = { list: Array.from({ length: hashedValuesPerLineMax }, () => 'a') };
     wide.list.push(wide);
     expect(() => fingerprintValues(fingerprints, wide as never)).toThrow(tooLarge);
   });
 
-  it('collapses values beyond valuesPerLineMax into one fingerprint', () => {
-    const values = Array.from({ length: valuesPerLineMax }, (_, i) => `v${i}`);
-    expect(JSON.parse(fingerprintValues(fingerprints, values)).length).toBe(valuesPerLineMax);
+  it('collapses values beyond hashedValuesPerLineMax into one fingerprint', () => {
+    const values = Array.from({ length: hashedValuesPerLineMax }, (_, i) => `v${i}`);
+    expect(JSON.parse(fingerprintValues(fingerprints, values)).length).toBe(hashedValuesPerLineMax);
     const more = JSON.parse(
       fingerprintValues(fingerprints, { values: [...values, 'CANARY', 'b'], rest: { c: 'CANARY' } }),
     );
-    expect(more.values.length).toBe(valuesPerLineMax + 1);
+    expect(more.values.length).toBe(hashedValuesPerLineMax + 1);
     expect(more.values.at(-1)).toBe(hmac('["CANARY","b"]'));
     expect(more.rest).toBe(hmac('{"c":"CANARY"}'));
   });
@@ -236,7 +236,7 @@ describe('fingerprints', () => {
   it('stay correct after cache eviction and for values too long to cache', () => {
     const subject = new AuditHasher(key);
     const values = Array.from({ length: fingerprintCacheSize * 2 }, (_, i) => `value ${i}`);
-    const long = 'x'.repeat(cachedValueCharsMax + 1);
+    const long = 'x'.repeat(fingerprintCacheValueCharsMax + 1);
     for (let round = 0; round < 3; round++)
       for (const value of [...values, long]) expect(subject.hashText(value)).toBe(hmac(value));
   });

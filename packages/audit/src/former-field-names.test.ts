@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { listNewestActions } from './newest-actions.ts';
+import { listNewestAuditedActions } from './newest-actions.ts';
 import { type AuditedAction, queryAuditTrail } from './query-trail.ts';
 import { verifyAuditTrail } from './verify-trail.ts';
 
@@ -20,7 +20,7 @@ describe('an audit file with the former field names', () => {
   });
 
   it('is listed with its summary of unauthenticated requests', async () => {
-    const { actions } = await listNewestActions(file, { limit: 10, signal: new AbortController().signal });
+    const { actions } = await listNewestAuditedActions(file, { limit: 10, signal: new AbortController().signal });
     expect(actions).toMatchObject([{ operation: 'unknown', outcome: 'refused' }, read]);
   });
 });

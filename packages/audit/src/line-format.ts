@@ -1,6 +1,6 @@
 import { booleanField, type FieldValues, parseFields, textField } from '@lockstep/contract/fields';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { prefixLengthMax } from './limits.ts';
+import { linePrefixLengthMax } from './limits.ts';
 
 /** Vault-compatible options that control the content of a device's lines. */
 export interface AuditLineFormat {
@@ -20,7 +20,7 @@ const commonFields = {
   log_raw: booleanField({ description: 'Not supported', default: false }),
   hmac_accessor: booleanField({ description: 'Hash token accessors with HMAC', default: true }),
   elide_list_responses: booleanField({ description: 'Log only the entry count of list responses', default: false }),
-  prefix: textField({ description: 'Text to prepend to each line', default: '', max: prefixLengthMax }),
+  prefix: textField({ description: 'Text to prepend to each line', default: '', max: linePrefixLengthMax }),
   skip_test: booleanField({ description: 'Enable the device without a successful test write', default: false }),
 } as const;
 

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { openFileSink } from './file/file-sink.ts';
-import { searchBlockBytes } from './limits.ts';
-import { listNewestActions, type AuditPageQuery } from './newest-actions.ts';
+import { auditSearchBlockBytes } from './limits.ts';
+import { listNewestAuditedActions, type AuditPageQuery } from './newest-actions.ts';
 import { AuditTrail } from './trail.ts';
 
 let folder: string;
@@ -32,7 +32,12 @@ async function listRequestIds(query: Partial<AuditPageQuery> = {}): Promise<read
   const found: string[] = [];
   let after: string | undefined;
   do {
-    const page = await listNewestActions(file, { limit: 33, signal: AbortSignal.timeout(60_000), ...query, after });
+    const page = await listNewestAuditedActions(file, {
+      limit: 33,
+      signal: AbortSignal.timeout(60_000),
+      ...query,
+      after,
+    });
     expect(page.actions.length).toBeLessThanOrEqual(query.limit ?? 33);
     found.push(...page.actions.map(({ requestId, outcome }) => (outcome === 'succeeded' ? '' : '?') + requestId));
     after = page.next;
@@ -70,7 +75,7 @@ test('pages backwards through a file that spans several search blocks', async ()
     await trail.record('response', `${formatMembers(`${n}`, 'kv/a', filler)},"response":{}`);
   }
   await trail.close();
-  expect(statSync(file).size).toBeGreaterThan(4 * searchBlockBytes);
+  expect(statSync(file).size).toBeGreaterThan(4 * auditSearchBlockBytes);
   expect(await listRequestIds()).toEqual(Array.from({ length: 40 }, (_, n) => String(39 - n)));
 }, 120_000);
 
@@ -79,8 +84,10 @@ test('rejects a malformed or stale cursor', async () => {
   await trail.record('request', formatMembers('1', 'kv/a'));
   await trail.close();
   const signal = AbortSignal.timeout(60_000);
-  await expect(listNewestActions(file, { limit: 1, signal, after: '../x' })).rejects.toThrow(
+  await expect(listNewestAuditedActions(file, { limit: 1, signal, after: '../x' })).rejects.toThrow(
     /after must be the value of next/,
   );
-  await expect(listNewestActions(file, { limit: 1, signal, after: 'r2.1.5' })).rejects.toThrow(/no longer exists/);
+  await expect(listNewestAuditedActions(file, { limit: 1, signal, after: 'r2.1.5' })).rejects.toThrow(
+    /no longer exists/,
+  );
 });

@@ -1,8 +1,13 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { listFilesNewestFirst } from './file/rotated-files.ts';
-import { responseLookaheadLines, searchBlockBytes, searchedBytesMax, unmatchedRequestsMax } from './limits.ts';
+import {
+  responseLookaheadLines,
+  auditSearchBlockBytes,
+  searchBytesPerPageMax,
+  queryUnansweredRequestsMax,
+} from './limits.ts';
 import { resolveAuditFile, readLinesFrom } from './read-lines-from.ts';
-import { parseAuditedAction, type AuditedAction, createActionFilter, type AuditQuery } from './query-trail.ts';
+import { parseAuditedAction, type AuditedAction, createAuditedActionFilter, type AuditQuery } from './query-trail.ts';
 import { readFirstChainLink, stripLinePrefix } from './read-trail.ts';
 
 export interface AuditPageQuery extends AuditQuery {
@@ -44,7 +49,7 @@ interface Position {
  *
  * @throws {LockstepError} `invalid-input` if the cursor is malformed or its file was deleted.
  */
-export async function listNewestActions(path: string, query: AuditPageQuery): Promise<AuditActionsPage> {
+export async function listNewestAuditedActions(path: string, query: AuditPageQuery): Promise<AuditActionsPage> {
   for (;;) {
     const files = await listFilesNewestFirst(path);
     const page = await search(files, query);
@@ -59,7 +64,7 @@ async function search(files: readonly string[], query: AuditPageQuery): Promise<
   const { limit, after, sinceMs = -Infinity } = query;
   const actions: AuditedAction[] = [];
   let position = after === undefined ? { file: 0, end: Infinity } : await decodeCursor(files, after);
-  let leftBytes = searchedBytesMax;
+  let leftBytes = searchBytesPerPageMax;
   while (position.file < files.length) {
     const block = await findPreviousBlock(files, position);
     const { found, beganMs, readBytes } = await searchBlock(files, { ...block, end: position.end }, query);
@@ -85,7 +90,7 @@ interface Block {
 /** Returns the search block that ends at the given position. A compressed file is a single block. */
 async function findPreviousBlock(files: readonly string[], { file, end }: Position): Promise<Omit<Block, 'end'>> {
   const { bytes = 0 } = await resolveAuditFile(files[file] ?? '');
-  return { file, from: Math.max(0, Math.min(end, bytes) - searchBlockBytes) };
+  return { file, from: Math.max(0, Math.min(end, bytes) - auditSearchBlockBytes) };
 }
 
 interface BlockResult {
@@ -97,7 +102,7 @@ interface BlockResult {
 
 async function searchBlock(files: readonly string[], block: Block, query: AuditPageQuery): Promise<BlockResult> {
   const { limit, untilMs = Infinity, except, signal } = query;
-  const matches = createActionFilter(query);
+  const matches = createAuditedActionFilter(query);
   const unanswered = new Map<string, Match>();
   let answered: Match[] = [];
   let beganMs = Infinity;
@@ -120,7 +125,7 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
     else answered.push({ offset, action });
     // Discard older matches that cannot fit on the page.
     if (answered.length > 2 * limit) answered = answered.slice(-limit);
-    if (unanswered.size > limit + unmatchedRequestsMax) unanswered.delete(unanswered.keys().next().value ?? '');
+    if (unanswered.size > limit + queryUnansweredRequestsMax) unanswered.delete(unanswered.keys().next().value ?? '');
   }
   const found = [...answered, ...unanswered.values()].toSorted((a, b) => b.offset - a.offset);
   return { found, beganMs, readBytes };

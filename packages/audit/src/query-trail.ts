@@ -1,5 +1,5 @@
 import { isObject } from '@lockstep/contract/fields';
-import { unmatchedRequestsMax } from './limits.ts';
+import { queryUnansweredRequestsMax } from './limits.ts';
 import { parseAuditLine, readAuditLines } from './read-trail.ts';
 
 /** Audit log filters. An omitted filter matches everything. */
@@ -60,7 +60,7 @@ export async function* queryAuditTrail(
   query: AuditQuery,
   onUnreadable: (file: string, line: number) => void = () => undefined,
 ): AsyncGenerator<AuditedAction> {
-  const matches = createActionFilter(query);
+  const matches = createAuditedActionFilter(query);
   const pending = new Map<string, AuditedAction>();
   for (const file of files) {
     let number = 0;
@@ -80,7 +80,7 @@ export async function* queryAuditTrail(
         if (!isRequest) yield action;
         else pending.set(action.requestId, action);
       }
-      const [oldest] = pending.size > unmatchedRequestsMax ? pending.values() : [];
+      const [oldest] = pending.size > queryUnansweredRequestsMax ? pending.values() : [];
       if (oldest === undefined) continue;
       pending.delete(oldest.requestId);
       yield oldest;
@@ -89,7 +89,7 @@ export async function* queryAuditTrail(
   yield* pending.values();
 }
 
-export function createActionFilter(query: AuditQuery): (action: AuditedAction) => boolean {
+export function createAuditedActionFilter(query: AuditQuery): (action: AuditedAction) => boolean {
   const { operation, accessor, entity, displayName, sinceMs = -Infinity, untilMs = Infinity } = query;
   const path = query.path === undefined ? undefined : compilePathPattern(query.path);
   return (action) => {

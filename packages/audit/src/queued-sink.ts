@@ -1,6 +1,6 @@
 import type { AuditSink } from '@lockstep/contract/audit-sink';
 import { LockstepError } from '@lockstep/contract/errors';
-import { deviceBackoffMs, queuedCharsMax } from './limits.ts';
+import { failedDeviceBackoffMs, sinkQueueCharsMax } from './limits.ts';
 
 export interface QueuedSinkOptions {
   readonly kind: string;
@@ -50,9 +50,9 @@ export class QueuedSink implements AuditSink {
       );
     if (this.#nowMs() < this.#backoffUntilMs)
       return Promise.reject(new LockstepError('unavailable', `${label} failed recently and will be retried shortly`));
-    if (this.#waitingChars + line.length > queuedCharsMax)
+    if (this.#waitingChars + line.length > sinkQueueCharsMax)
       return Promise.reject(
-        new LockstepError('unavailable', `more than ${queuedCharsMax} characters are queued for ${label}`),
+        new LockstepError('unavailable', `more than ${sinkQueueCharsMax} characters are queued for ${label}`),
       );
     this.#waitingChars += line.length;
     return new Promise((resolve, reject) => {
@@ -93,7 +93,7 @@ export class QueuedSink implements AuditSink {
   }
 
   #fail(lines: readonly PendingLine[], cause: unknown): void {
-    this.#backoffUntilMs = this.#nowMs() + deviceBackoffMs;
+    this.#backoffUntilMs = this.#nowMs() + failedDeviceBackoffMs;
     const why = cause instanceof Error ? cause.message : 'unknown error';
     const error = new LockstepError('unavailable', `cannot write to ${this.#options.label}: ${why}`, { cause });
     for (const { text, reject } of lines) {

@@ -3,7 +3,7 @@ import { open, stat } from 'node:fs/promises';
 import { pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
-import { lineCharsMax } from './limits.ts';
+import { auditLineCharsMax } from './limits.ts';
 
 /** Current name and size of an audit file. A rotated file may have been compressed since it was listed. */
 export interface AuditFile {
@@ -67,7 +67,7 @@ async function* readFileLines(
     }
     offset += begin;
     rest = read.subarray(begin);
-    if (rest.length > lineCharsMax) return;
+    if (rest.length > auditLineCharsMax) return;
   }
 }
 

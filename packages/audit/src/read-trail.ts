@@ -5,7 +5,7 @@ import { StringDecoder } from 'node:string_decoder';
 import { createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import { lineCharsMax } from './limits.ts';
+import { auditLineCharsMax } from './limits.ts';
 
 /** The fields that link an audit line to its predecessor in the hash chain. */
 export interface HashChainLink {
@@ -82,11 +82,11 @@ export async function* readAuditLines(file: string): AsyncGenerator<RawAuditLine
         const text = stripLinePrefix(whole);
         yield { text, prefix: whole.slice(0, whole.length - text.length), fault: undefined };
       }
-      if (rest.length <= lineCharsMax) continue;
+      if (rest.length <= auditLineCharsMax) continue;
       yield {
         text: '',
         prefix: '',
-        fault: `has more than ${lineCharsMax} characters: the rest of the file was not read`,
+        fault: `has more than ${auditLineCharsMax} characters: the rest of the file was not read`,
       };
       return;
     }

@@ -2,7 +2,7 @@ import type { AuditSink } from '@lockstep/contract/audit-sink';
 import type { Fields, FieldValues } from '@lockstep/contract/fields';
 import { parseFields } from '@lockstep/contract/fields';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { RotationRules } from './file/rotation.ts';
+import type { AuditRotationRules } from './file/rotation.ts';
 
 /** Destination of an audit device. The node's configuration restricts which destinations the API may enable. */
 export type SinkTarget =
@@ -15,7 +15,7 @@ export type SinkTarget =
 export interface SinkContext {
   readonly wallMs: () => number;
   /** Rotation rules for file devices. If undefined, the file grows until an external tool rotates it. */
-  readonly rotation: RotationRules | undefined;
+  readonly rotation: AuditRotationRules | undefined;
   /** Called when background work, such as rotation or compression, fails. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -30,7 +30,7 @@ export interface SinkKind {
 export interface PreparedSink {
   readonly target: SinkTarget;
   /** Opens the sink. Rejects if the destination cannot be opened. */
-  readonly open: (world: SinkContext) => Promise<AuditSink>;
+  readonly open: (context: SinkContext) => Promise<AuditSink>;
 }
 
 /** Defines an audit device type. Options are declared like route fields. */
@@ -38,7 +38,7 @@ export function defineSink<S extends Fields>(spec: {
   readonly kind: string;
   readonly options: S;
   readonly target: (options: FieldValues<S>) => SinkTarget;
-  readonly open: (options: FieldValues<S>, world: SinkContext) => Promise<AuditSink>;
+  readonly open: (options: FieldValues<S>, context: SinkContext) => Promise<AuditSink>;
 }): SinkKind {
   return {
     kind: spec.kind,
@@ -47,7 +47,7 @@ export function defineSink<S extends Fields>(spec: {
       const [unknownOption] = unknown;
       if (unknownOption !== undefined)
         throw new LockstepError('invalid-input', `a device of type ${spec.kind} has no option "${unknownOption}"`);
-      return { target: spec.target(values), open: (world) => spec.open(values, world) };
+      return { target: spec.target(values), open: (context) => spec.open(values, context) };
     },
   };
 }

@@ -9,7 +9,7 @@ import { PassThrough, Writable } from 'node:stream';
 import type { AuditSink } from '@lockstep/contract/audit-sink';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { createStdoutSink } from './file/standard-output.ts';
-import { queuedCharsMax } from './limits.ts';
+import { sinkQueueCharsMax } from './limits.ts';
 import type { SinkKind } from './sink-kind.ts';
 import { fileDevice, httpDevice, socketDevice, syslogDevice } from './sinks.ts';
 import { createLocalSyslogSender } from './syslog/local-syslog.ts';
@@ -125,7 +125,7 @@ describe('socket device', () => {
 
   it('rejects writes when the queue is full', async () => {
     const sink = await open(socketDevice, { address: '127.0.0.1:1' });
-    const waiting = sink.write('x'.repeat(queuedCharsMax)).catch(() => 'refused');
+    const waiting = sink.write('x'.repeat(sinkQueueCharsMax)).catch(() => 'refused');
     await expect(sink.write('x')).rejects.toThrow(/characters are queued/);
     expect(await waiting).toBe('refused');
   });
@@ -216,7 +216,7 @@ describe('file device', () => {
     await sink.write('{"n":1}\n');
     expect(String(read.read())).toBe('{"n":1}\n');
     const stuck = createStdoutSink(new Writable({ write: () => undefined }));
-    void stuck.write('x'.repeat(queuedCharsMax));
+    void stuck.write('x'.repeat(sinkQueueCharsMax));
     await expect(stuck.write('x')).rejects.toThrow(/characters are queued/);
   });
 });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { AuditSink } from '@lockstep/contract/audit-sink';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { lineCharsMax, sinkDeadlineMs, waitingLinesMax } from './limits.ts';
+import { auditLineCharsMax, sinkWriteDeadlineMs, pendingAuditLinesMax } from './limits.ts';
 import { openFileSink } from './file/file-sink.ts';
 import { AuditTrail, type AuditTrailOptions } from './trail.ts';
 import { sortFilesOldestFirst } from './read-trail.ts';
@@ -65,7 +65,7 @@ describe('failing closed', () => {
     const first = trail.record('request', '"n":1');
     nowMs = 1;
     const second = trail.record('request', '"n":2');
-    nowMs = sinkDeadlineMs;
+    nowMs = sinkWriteDeadlineMs;
     timer?.();
     await expect(first).rejects.toThrow(/within 5000 ms/);
     expect(trail.waitingCount).toBe(1);
@@ -75,20 +75,20 @@ describe('failing closed', () => {
     expect(trail.waitingCount).toBe(0);
   });
 
-  it('rejects writes beyond waitingLinesMax pending lines', async () => {
+  it('rejects writes beyond pendingAuditLinesMax pending lines', async () => {
     const sink = new ManualSink();
     const trail = createTrail(sink, { after: () => () => undefined });
-    const waiting = Array.from({ length: waitingLinesMax }, () => trail.record('request', ''));
+    const waiting = Array.from({ length: pendingAuditLinesMax }, () => trail.record('request', ''));
     await expect(trail.record('request', '')).rejects.toMatchObject({ code: 'unavailable' });
     for (const settle of sink.pending) settle.resolve();
     await Promise.all(waiting);
     expect(trail.waitingCount).toBe(0);
   });
 
-  it('rejects a line longer than lineCharsMax without leaving a gap', async () => {
+  it('rejects a line longer than auditLineCharsMax without leaving a gap', async () => {
     const trail = createTrail(await openFileSink(file));
     await trail.record('request', '"n":1');
-    await expect(trail.record('request', `"n":"${'x'.repeat(lineCharsMax)}"`)).rejects.toMatchObject({
+    await expect(trail.record('request', `"n":"${'x'.repeat(auditLineCharsMax)}"`)).rejects.toMatchObject({
       code: 'too-large',
     });
     await trail.record('request', '"n":2');

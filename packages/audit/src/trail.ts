@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import type { AuditSink } from '@lockstep/contract/audit-sink';
 import { LockstepError } from '@lockstep/contract/errors';
-import { lineCharsMax, sinkDeadlineMs, waitingLinesMax } from './limits.ts';
+import { auditLineCharsMax, sinkWriteDeadlineMs, pendingAuditLinesMax } from './limits.ts';
 
 // line := [prefix]{"time":…,"type":…,<the entry's members>,
 //   "chain":{"run":…,"sequence":…,["lost":[[from,to],…],]"previous":…}}
@@ -84,9 +84,12 @@ export class AuditTrail {
    * because nothing has happened yet, or `internal` for a response line, because the request may have been applied.
    */
   record(type: AuditLineType, members: string): Promise<void> {
-    if (this.#isClosed || this.#waiting.size >= waitingLinesMax)
+    if (this.#isClosed || this.#waiting.size >= pendingAuditLinesMax)
       return Promise.reject(
-        createAuditError(type, this.#isClosed ? 'the audit log is closed' : `${waitingLinesMax} lines are waiting`),
+        createAuditError(
+          type,
+          this.#isClosed ? 'the audit log is closed' : `${pendingAuditLinesMax} lines are waiting`,
+        ),
       );
     const wallMs = this.#options.wallMs();
     const sequence = this.#sequence + 1;
@@ -98,11 +101,11 @@ export class AuditTrail {
     });
     const time = new Date(wallMs).toISOString();
     const line = `{"time":"${time}","type":"${type}",${members},"chain":${chain}}\n`;
-    if (line.length > lineCharsMax) return Promise.reject(createTooLargeError(type));
+    if (line.length > auditLineCharsMax) return Promise.reject(createTooLargeError(type));
     this.#sequence = sequence;
     this.#previous = hash('sha256', line, 'base64url');
     return new Promise((resolve, reject) => {
-      const deadlineMs = wallMs + sinkDeadlineMs;
+      const deadlineMs = wallMs + sinkWriteDeadlineMs;
       const lineHash = this.#previous;
       const waiting = { type, sequence, hash: lineHash, timeMs: wallMs, lost: this.#lost, deadlineMs, resolve, reject };
       this.#lost = [];
@@ -161,12 +164,12 @@ export class AuditTrail {
   #armTimer(): void {
     if (this.#cancelTimer !== undefined) return;
     const after = this.#options.after ?? afterTimeout;
-    this.#cancelTimer = after(sinkDeadlineMs, () => {
+    this.#cancelTimer = after(sinkWriteDeadlineMs, () => {
       this.#cancelTimer = undefined;
       const nowMs = this.#options.wallMs();
       for (const waiting of this.#waiting) {
         if (waiting.deadlineMs > nowMs) break;
-        this.#fail(waiting, `the device did not accept the line within ${sinkDeadlineMs} ms`);
+        this.#fail(waiting, `the device did not accept the line within ${sinkWriteDeadlineMs} ms`);
       }
       if (this.#waiting.size > 0) this.#armTimer();
     });
@@ -191,7 +194,7 @@ export function createAuditError(type: AuditLineType, reason: string, cause?: un
 function createTooLargeError(type: AuditLineType): LockstepError {
   return new LockstepError(
     type === 'request' ? 'too-large' : 'internal',
-    `audit: the ${type} line would exceed ${lineCharsMax} characters`,
+    `audit: the ${type} line would exceed ${auditLineCharsMax} characters`,
   );
 }
 

@@ -1,5 +1,5 @@
 import {
-  unauthenticatedAddressesMax,
+  summaryClientAddressesMax,
   unauthenticatedLineBurstMax,
   unauthenticatedLinesPerSecond,
   unauthenticatedSummaryIntervalMs,
@@ -71,7 +71,7 @@ export class UnauthenticatedAuditLimiter {
 
   #count(address: string, increment: number): void {
     const isNew = !this.#counts.has(address);
-    const key = isNew && this.#counts.size >= unauthenticatedAddressesMax ? 'others' : address;
+    const key = isNew && this.#counts.size >= summaryClientAddressesMax ? 'others' : address;
     this.#counts.set(key, (this.#counts.get(key) ?? 0) + increment);
     if (!this.#isClosed)
       this.#cancelTimer ??= this.#options.after(unauthenticatedSummaryIntervalMs, () => void this.flush());

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { problemsListedMax } from './limits.ts';
+import { verificationProblemsListedMax } from './limits.ts';
 import { type RawAuditLine, readAuditLines, parseChainLink } from './read-trail.ts';
 import { initialChainHash } from './trail.ts';
 
@@ -11,7 +11,7 @@ export interface AuditTrailProblem {
 
 type LineLocation = Omit<AuditTrailProblem, 'problem'>;
 
-export interface VerifiedRun {
+export interface VerifiedHashChain {
   readonly run: string;
   readonly firstSequence: number;
   readonly lastSequence: number;
@@ -31,7 +31,7 @@ export interface RecordedChainHead {
 
 export interface AuditTrailReport {
   readonly lines: number;
-  readonly runs: readonly VerifiedRun[];
+  readonly runs: readonly VerifiedHashChain[];
   /**
    * The node and device that wrote the files. Callers should compare it with the expected node, because any node's
    * files pass verification.
@@ -135,7 +135,7 @@ class Verifier {
   }
 
   report(): AuditTrailReport {
-    const runs: VerifiedRun[] = [];
+    const runs: VerifiedHashChain[] = [];
     for (const [run, { firstSequence, lastSequence, lost, gaps }] of this.#runs) {
       for (const { from, to, at } of gaps)
         this.#addProblem(at, `follows a gap of ${to - from + 1}: lines ${from} to ${to}`);
@@ -206,7 +206,7 @@ class Verifier {
 
   #addProblem(at: LineLocation, problem: string): void {
     this.#problemCount++;
-    if (this.#problems.length < problemsListedMax) this.#problems.push({ ...at, problem });
+    if (this.#problems.length < verificationProblemsListedMax) this.#problems.push({ ...at, problem });
   }
 }
 

@@ -1,18 +1,18 @@
 import { durationField, type FieldSpec } from '@lockstep/contract/fields';
 import { fieldError } from '@lockstep/contract/errors';
-import { writeTimeoutSeconds, writeTimeoutSecondsMax } from './limits.ts';
+import { deviceWriteTimeoutSecondsDefault, deviceWriteTimeoutSecondsMax } from './limits.ts';
 
 const seconds = durationField({
   description: 'Timeout for a write to the device',
-  default: writeTimeoutSeconds,
+  default: deviceWriteTimeoutSecondsDefault,
 });
 
 export const writeTimeoutField: FieldSpec<number> = {
   ...seconds,
   parse: (name, raw) => {
     const value = seconds.parse(name, raw);
-    if (value < 1 || value > writeTimeoutSecondsMax)
-      throw fieldError(name, `must be from 1s to ${writeTimeoutSecondsMax}s`);
+    if (value < 1 || value > deviceWriteTimeoutSecondsMax)
+      throw fieldError(name, `must be from 1s to ${deviceWriteTimeoutSecondsMax}s`);
     return value;
   },
 };

@@ -5,7 +5,7 @@ import { buildListQuery, buildRequestTarget } from '@lockstep/client/http-client
 import { sendHttpRequest, type HttpExchange, type HttpNode, openHttpNode } from '@lockstep/client/http-exchange';
 import { subscribeToEvents, type SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
-import { exitRemoteError, CliError, localError } from './failure.ts';
+import { remoteErrorExitCode, CliError, createLocalError } from './failure.ts';
 import type { ClientSettings } from './settings.ts';
 
 /** A successful API response. */
@@ -29,7 +29,7 @@ interface UploadBody {
 }
 
 /** An HTTP API client for one node. Failed requests throw a `CliError`. */
-export interface Api {
+export interface ApiClient {
   readonly address: string;
   readonly hasToken: boolean;
   readonly call: (operation: Operation, path: string, data?: JsonObject) => Promise<NodeResponse>;
@@ -46,17 +46,17 @@ export interface Api {
     options: { readonly onEvent: (event: string) => void; readonly signal: AbortSignal },
   ) => Promise<Exclude<SubscriptionResult, { kind: 'response' }>>;
   /** Returns a client for another node, with the same settings. */
-  readonly at: (address: string) => Api;
+  readonly at: (address: string) => ApiClient;
   /** Returns a client for the same node that uses another token. */
-  readonly withToken: (token: string | undefined) => Api;
+  readonly withToken: (token: string | undefined) => ApiClient;
 }
 
 const defaultPort = 8200;
 
 /** Creates a client that connects on first use. Throws if the address is invalid or a TLS file is unreadable. */
-export function openApi(settings: ClientSettings): Api {
+export function createApiClient(settings: ClientSettings): ApiClient {
   const node = openNode(settings);
-  const apiFor = (current: ClientSettings): Api => ({
+  const apiFor = (current: ClientSettings): ApiClient => ({
     address: current.address,
     hasToken: current.token !== undefined,
     call: async (operation, path, data) => await call({ node, settings: current }, operation, path, data ?? {}),
@@ -64,7 +64,7 @@ export function openApi(settings: ClientSettings): Api {
     upload: async (path, body) => await uploadTo({ node, settings: current }, path, body),
     listen: async (path, query, options) =>
       await listenTo({ node, settings: current }, buildRequestTarget(path, query), options),
-    at: (address) => openApi({ ...current, address }),
+    at: (address) => createApiClient({ ...current, address }),
     withToken: (token) => apiFor({ ...current, token }),
   });
   return apiFor(settings);
@@ -80,8 +80,11 @@ function openNode(settings: ClientSettings): HttpNode {
       ...(settings.serverName === undefined ? {} : { serverName: settings.serverName }),
     });
   } catch (error) {
-    if (error instanceof TypeError) throw localError(error.message, 'Set LOCKSTEP_ADDR or --address.');
-    throw localError(`cannot read the CA file ${settings.caFile}`, 'Set LOCKSTEP_CACERT or --ca-cert to a PEM file.');
+    if (error instanceof TypeError) throw createLocalError(error.message, 'Set LOCKSTEP_ADDR or --address.');
+    throw createLocalError(
+      `cannot read the CA file ${settings.caFile}`,
+      'Set LOCKSTEP_CACERT or --ca-cert to a PEM file.',
+    );
   }
 }
 
@@ -92,7 +95,7 @@ function readClientCertificate({ certFile, keyFile }: ClientSettings): {
 } {
   if (certFile === undefined && keyFile === undefined) return {};
   if (certFile === undefined || keyFile === undefined)
-    throw localError(
+    throw createLocalError(
       'a client certificate needs both a certificate file and a key file',
       'Set --client-cert and --client-key.',
     );
@@ -158,7 +161,7 @@ async function downloadFrom(
     { request: `GET ${formatUrl(settings, target)}`, settings },
     requireResponse(result, { settings, takesBody: false }),
   );
-  throw new CliError(exitRemoteError, `${formatUrl(settings, target)} did not return a file`);
+  throw new CliError(remoteErrorExitCode, `${formatUrl(settings, target)} did not return a file`);
 }
 
 async function uploadTo({ node, settings }: NodeConnection, path: string, body: UploadBody): Promise<NodeResponse> {
@@ -180,7 +183,7 @@ async function listenTo(
   if (result.kind !== 'response') return result;
   const request = `GET ${formatUrl(settings, target)}`;
   parseResponse({ request, settings }, result);
-  throw new CliError(exitRemoteError, `${request} did not return an event stream`);
+  throw new CliError(remoteErrorExitCode, `${request} did not return an event stream`);
 }
 
 function formatUrl(settings: ClientSettings, target: string): string {
@@ -196,9 +199,9 @@ function requireResponse(
 ): CompletedExchange {
   if (result.kind === 'response') return result;
   if (result.kind === 'not-sent')
-    throw new CliError(exitRemoteError, result.message, connectionHint(result.message, settings));
+    throw new CliError(remoteErrorExitCode, result.message, connectionHint(result.message, settings));
   const hint = takesBody ? 'The request may or may not have been applied: read before you try again.' : undefined;
-  throw new CliError(exitRemoteError, result.message, hint);
+  throw new CliError(remoteErrorExitCode, result.message, hint);
 }
 
 function buildHeaders(settings: ClientSettings, operation: Operation): { [name: string]: string } {
@@ -243,9 +246,9 @@ function parseResponse(
   return {
     status: result.status,
     body,
-    data: isEnveloped ? getObject(body, 'data') : body,
-    auth: isEnveloped ? getObject(body, 'auth') : undefined,
-    wrapInfo: isEnveloped ? getObject(body, 'wrap_info') : undefined,
+    data: isEnveloped ? getObjectField(body, 'data') : body,
+    auth: isEnveloped ? getObjectField(body, 'auth') : undefined,
+    wrapInfo: isEnveloped ? getObjectField(body, 'wrap_info') : undefined,
     warnings: isEnveloped && Array.isArray(body['warnings']) ? body['warnings'].map(String) : [],
     raw: isJson || text === '' ? undefined : text,
   };
@@ -261,7 +264,7 @@ function parseBody(text: string, request: string): JsonObject {
     return JSON.parse(text);
   } catch (cause) {
     throw new CliError(
-      exitRemoteError,
+      remoteErrorExitCode,
       `the response to ${request} is not valid JSON`,
       cause instanceof Error ? cause.name : undefined,
     );
@@ -269,7 +272,7 @@ function parseBody(text: string, request: string): JsonObject {
 }
 
 /** Returns the named field if it is an object. */
-export function getObject(body: JsonObject, name: string): JsonObject | undefined {
+export function getObjectField(body: JsonObject, name: string): JsonObject | undefined {
   const value = body[name];
   return isObject(value) ? value : undefined;
 }
@@ -293,7 +296,7 @@ function buildRequestFailure(
   const lines = errors.length === 0 ? [notFoundText(status)] : errors.map((item) => `* ${String(item)}`);
   const message = `${request}\nCode: ${status}${code === '' ? '' : ` (${code}${field === '' ? '' : `, field ${field}`})`}. Errors:\n\n${lines.join('\n')}`;
   return new CliError(
-    exitRemoteError,
+    remoteErrorExitCode,
     message,
     loginHint(request, status) ?? refusalHint(status, code, settings),
     status,
@@ -337,7 +340,7 @@ function connectionHint(message: string, settings: ClientSettings): string {
 }
 
 /** Reads a file, or stdin for `-`. This keeps secrets out of command-line arguments. */
-export async function readSource(source: string, readStdin: () => Promise<string>): Promise<string> {
+export async function readFileOrStdin(source: string, readStdin: () => Promise<string>): Promise<string> {
   return source === '-' ? await readStdin() : readFile(source);
 }
 
@@ -346,6 +349,6 @@ function readFile(source: string): string {
     return readFileSync(source, 'utf8');
   } catch (cause) {
     const code = cause instanceof Error && 'code' in cause ? String(cause.code) : 'unreadable';
-    throw localError(`cannot read the file ${source} (${code})`);
+    throw createLocalError(`cannot read the file ${source} (${code})`);
   }
 }

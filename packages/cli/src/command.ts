@@ -1,11 +1,11 @@
 import { Command } from 'commander';
-import { type Api, openApi } from './api.ts';
-import { type OutputFormat, type GlobalOptions, readFormat, readSettings } from './settings.ts';
+import { type ApiClient, createApiClient } from './api.ts';
+import { type OutputFormat, type GlobalOptions, resolveOutputFormat, resolveClientSettings } from './settings.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The API client and output settings available to a command's action. */
-export interface Session {
-  readonly api: Api;
+export interface CommandSession {
+  readonly api: ApiClient;
   readonly format: OutputFormat;
   readonly terminal: Terminal;
   /** Sets the exit code that the process uses when the command finishes. */
@@ -13,12 +13,17 @@ export interface Session {
 }
 
 /** Creates a session from the running command's options. */
-export type Connect = (command: Command) => Session;
+export type SessionFactory = (command: Command) => CommandSession;
 
-export function createConnector(terminal: Terminal, exitWith: (code: number) => void): Connect {
+export function createSessionFactory(terminal: Terminal, exitWith: (code: number) => void): SessionFactory {
   return (command) => {
     const options: GlobalOptions = command.optsWithGlobals();
-    return { api: openApi(readSettings(options, terminal)), format: readFormat(options, terminal), terminal, exitWith };
+    return {
+      api: createApiClient(resolveClientSettings(options, terminal)),
+      format: resolveOutputFormat(options, terminal),
+      terminal,
+      exitWith,
+    };
   };
 }
 

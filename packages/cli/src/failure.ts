@@ -1,6 +1,6 @@
 /** Vault's exit codes: 1 for local errors (arguments, files), 2 for server or network errors. */
-export const exitLocalError = 1;
-export const exitRemoteError = 2;
+export const localErrorExitCode = 1;
+export const remoteErrorExitCode = 2;
 
 /** An error that ends a command with an exit code, a message and an optional hint. */
 export class CliError extends Error {
@@ -18,13 +18,13 @@ export class CliError extends Error {
   }
 }
 
-export function localError(message: string, hint?: string): CliError {
-  return new CliError(exitLocalError, message, hint);
+export function createLocalError(message: string, hint?: string): CliError {
+  return new CliError(localErrorExitCode, message, hint);
 }
 
 /** Creates the error for a node configuration that cannot be read or parsed. */
-export function configError(file: string, cause: unknown): CliError {
+export function createConfigFileError(file: string, cause: unknown): CliError {
   const hint = `A node configuration is JSON. To get one from a cluster file: lockstep server -f ${file} --print-config`;
   const reason = cause instanceof Error ? cause.message : String(cause);
-  return localError(`cannot read ${file}: ${reason}`, /\.ya?ml$/.test(file) ? hint : undefined);
+  return createLocalError(`cannot read ${file}: ${reason}`, /\.ya?ml$/.test(file) ? hint : undefined);
 }

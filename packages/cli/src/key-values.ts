@@ -1,6 +1,6 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { isObject, readSource } from './api.ts';
-import { localError } from './failure.ts';
+import { isObject, readFileOrStdin } from './api.ts';
+import { createLocalError } from './failure.ts';
 
 /**
  * Parses `key=value` arguments with Vault's syntax. `key=@file` and `key=-` read a file or stdin, and `\@` escapes a
@@ -11,11 +11,11 @@ export async function parseKeyValues(args: readonly string[], readStdin: () => P
   const values: { [key: string]: Json } = {};
   for (const arg of args) {
     if (arg === '-' || arg.startsWith('@')) {
-      Object.assign(values, parseJsonObject(await readSource(arg === '-' ? '-' : arg.slice(1), readStdin), arg));
+      Object.assign(values, parseJsonObject(await readFileOrStdin(arg === '-' ? '-' : arg.slice(1), readStdin), arg));
       continue;
     }
     const at = arg.indexOf('=');
-    if (at < 1) throw localError(`"${arg}" must be of the form key=value, @file.json or -`);
+    if (at < 1) throw createLocalError(`"${arg}" must be of the form key=value, @file.json or -`);
     const key = arg.slice(0, at);
     const value = await resolveValue(arg.slice(at + 1), readStdin);
     const before = Object.hasOwn(values, key) ? values[key] : undefined;
@@ -26,8 +26,8 @@ export async function parseKeyValues(args: readonly string[], readStdin: () => P
 }
 
 async function resolveValue(value: string, readStdin: () => Promise<string>): Promise<string> {
-  if (value === '-') return await readSource('-', readStdin);
-  if (value.startsWith('@')) return await readSource(value.slice(1), readStdin);
+  if (value === '-') return await readFileOrStdin('-', readStdin);
+  if (value.startsWith('@')) return await readFileOrStdin(value.slice(1), readStdin);
   return value.startsWith('\\@') ? value.slice(1) : value;
 }
 
@@ -37,8 +37,8 @@ function parseJsonObject(text: string, source: string): JsonObject {
     value = JSON.parse(text);
   } catch {
     // Omit the parser's message, which may quote a secret.
-    throw localError(`${source === '-' ? 'stdin' : source.slice(1)} is not valid JSON`);
+    throw createLocalError(`${source === '-' ? 'stdin' : source.slice(1)} is not valid JSON`);
   }
-  if (!isObject(value)) throw localError(`${source === '-' ? 'stdin' : source.slice(1)} must hold a JSON object`);
+  if (!isObject(value)) throw createLocalError(`${source === '-' ? 'stdin' : source.slice(1)} must hold a JSON object`);
   return value;
 }

@@ -1,9 +1,9 @@
-import { localError } from './failure.ts';
+import { createLocalError } from './failure.ts';
 
 // Option value parsers for Commander.
 
 export function parseWholeNumber(text: string): number {
-  if (!/^\d{1,15}$/.test(text)) throw localError(`"${text}" must be a whole number`);
+  if (!/^\d{1,15}$/.test(text)) throw createLocalError(`"${text}" must be a whole number`);
   return Number(text);
 }
 
@@ -13,16 +13,16 @@ export function parseVersionList(text: string): readonly number[] {
 }
 
 /** Accumulates the values of a repeatable option. */
-export function collectRepeated(value: string, before: readonly string[] | undefined): readonly string[] {
+export function collectRepeatedOption(value: string, before: readonly string[] | undefined): readonly string[] {
   return [...(before ?? []), value];
 }
 
 /** Parses `key=value` options into an object. */
-export function parsePairs(pairs: readonly string[]): { [key: string]: string } {
+export function parseKeyValueOptions(pairs: readonly string[]): { [key: string]: string } {
   return Object.fromEntries(
     pairs.map((pair) => {
       const at = pair.indexOf('=');
-      if (at < 1) throw localError(`"${pair}" must be of the form key=value`);
+      if (at < 1) throw createLocalError(`"${pair}" must be of the form key=value`);
       return [pair.slice(0, at), pair.slice(at + 1)];
     }),
   );

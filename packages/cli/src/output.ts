@@ -1,7 +1,7 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import type { NodeResponse } from './api.ts';
 import { formatDuration } from './declarative/duration.ts';
-import { localError } from './failure.ts';
+import { createLocalError } from './failure.ts';
 import type { OutputFormat } from './settings.ts';
 import type { Terminal } from './terminal.ts';
 
@@ -105,7 +105,7 @@ function leaseRows(body: JsonObject = {}): readonly TableRow[] {
 export function printField(terminal: Terminal, data: JsonObject | undefined, field: string): void {
   const value = data?.[field];
   if (value === undefined)
-    throw localError(
+    throw createLocalError(
       `the response has no field "${field}"`,
       data === undefined ? undefined : `It has: ${Object.keys(data).toSorted().join(', ')}.`,
     );

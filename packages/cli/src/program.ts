@@ -1,34 +1,34 @@
 // Entry point of the CLI. Each command group has its own file in `commands/`.
 import { createRequire } from 'node:module';
 import { Command, CommanderError, Option } from 'commander';
-import { command, type Connect, createConnector } from './command.ts';
-import { genericCommands } from './commands/generic.ts';
-import { auditCommand } from './commands/audit.ts';
-import { clusterFileCommands } from './commands/declared.ts';
-import { clusterCommand } from './commands/cluster.ts';
-import { raftAutopilotCommand } from './commands/cluster-autopilot.ts';
-import { databaseCommand } from './commands/database.ts';
-import { devCommand } from './commands/dev.ts';
-import { doctorCommand } from './commands/doctor.ts';
-import { eventsCommand } from './commands/events.ts';
-import { importCommand } from './commands/import.ts';
-import { keyShareCommands } from './commands/key-shares.ts';
-import { keyringCommands } from './commands/keyring.ts';
-import { kvCommand } from './commands/kv.ts';
-import { leaseCommand } from './commands/lease.ts';
-import { loginCommand } from './commands/login.ts';
-import { authCommand, secretsCommand } from './commands/mounts.ts';
-import { pkiCommand } from './commands/pki.ts';
-import { pluginCommand } from './commands/plugin.ts';
-import { policyCommand } from './commands/policy.ts';
-import { policyTestCommand } from './commands/policy-test.ts';
-import { sealCommands } from './commands/seal.ts';
-import { serverCommand } from './commands/server.ts';
-import { snapshotCommand } from './commands/snapshot.ts';
-import { upgradeCommand } from './commands/upgrade.ts';
-import { tokenCommand } from './commands/token.ts';
-import { unwrapCommand } from './commands/unwrap.ts';
-import { exitLocalError, CliError } from './failure.ts';
+import { command, type SessionFactory, createSessionFactory } from './command.ts';
+import { buildGenericCommands } from './commands/generic.ts';
+import { buildAuditCommand } from './commands/audit.ts';
+import { buildClusterFileCommands } from './commands/declared.ts';
+import { buildClusterCommand } from './commands/cluster.ts';
+import { buildRaftAutopilotCommand } from './commands/cluster-autopilot.ts';
+import { buildDatabaseCommand } from './commands/database.ts';
+import { buildDevCommand } from './commands/dev.ts';
+import { buildDoctorCommand } from './commands/doctor.ts';
+import { buildEventsCommand } from './commands/events.ts';
+import { buildImportCommand } from './commands/import.ts';
+import { buildKeyShareCommands } from './commands/key-shares.ts';
+import { buildKeyringCommands } from './commands/keyring.ts';
+import { buildKvCommand } from './commands/kv.ts';
+import { buildLeaseCommand } from './commands/lease.ts';
+import { buildLoginCommand } from './commands/login.ts';
+import { buildAuthCommand, buildSecretsCommand } from './commands/mounts.ts';
+import { buildPkiCommand } from './commands/pki.ts';
+import { buildPluginCommand } from './commands/plugin.ts';
+import { buildPolicyCommand } from './commands/policy.ts';
+import { buildPolicyTestCommand } from './commands/policy-test.ts';
+import { buildSealCommands } from './commands/seal.ts';
+import { buildServerCommand } from './commands/server.ts';
+import { buildSnapshotCommand } from './commands/snapshot.ts';
+import { buildUpgradeCommand } from './commands/upgrade.ts';
+import { buildTokenCommand } from './commands/token.ts';
+import { buildUnwrapCommand } from './commands/unwrap.ts';
+import { localErrorExitCode, CliError } from './failure.ts';
 import type { Terminal } from './terminal.ts';
 
 /**
@@ -48,7 +48,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
     await program.parseAsync(args.map(normalizeLongOption), { from: 'user' });
     return exitCode;
   } catch (error) {
-    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : exitLocalError;
+    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : localErrorExitCode;
     if (!(error instanceof CliError)) throw error;
     terminal.printError(`Error: ${error.message}\n${error.hint === undefined ? '' : `\n${error.hint}\n`}`);
     return error.exitCode;
@@ -61,7 +61,7 @@ function normalizeLongOption(arg: string): string {
 }
 
 function buildProgram(terminal: Terminal, exitWith: (code: number) => void): Command {
-  const connect = createConnector(terminal, exitWith);
+  const connect = createSessionFactory(terminal, exitWith);
   const program = new Command('lockstep')
     .description('A secrets cluster: secrets, certificates and short-lived credentials.')
     .addOption(new Option('--address <url>', "the node's address (LOCKSTEP_ADDR, VAULT_ADDR)"))
@@ -90,39 +90,39 @@ function buildProgram(terminal: Terminal, exitWith: (code: number) => void): Com
 
 function buildCommands(
   terminal: Terminal,
-  { connect, exitWith }: { readonly connect: Connect; readonly exitWith: (code: number) => void },
+  { connect, exitWith }: { readonly connect: SessionFactory; readonly exitWith: (code: number) => void },
 ): readonly Command[] {
   return [
-    devCommand(terminal),
-    serverCommand(terminal),
-    ...sealCommands(connect),
-    ...keyShareCommands(connect),
-    ...keyringCommands(connect),
-    clusterCommand(connect, terminal),
-    upgradeCommand(connect),
-    kvCommand(connect),
-    pkiCommand(connect),
-    databaseCommand(connect, exitWith),
-    pluginCommand(terminal, exitWith),
-    loginCommand(connect),
-    tokenCommand(connect),
-    leaseCommand(connect),
-    unwrapCommand(connect),
-    policyCommand(connect, policyTestCommand(terminal, exitWith)),
-    authCommand(connect),
-    secretsCommand(connect),
-    auditCommand(connect, terminal, exitWith),
-    eventsCommand(connect),
-    ...clusterFileCommands(connect),
-    importCommand(terminal, exitWith),
-    doctorCommand(connect),
-    snapshotCommand(connect, terminal),
-    ...genericCommands(connect),
+    buildDevCommand(terminal),
+    buildServerCommand(terminal),
+    ...buildSealCommands(connect),
+    ...buildKeyShareCommands(connect),
+    ...buildKeyringCommands(connect),
+    buildClusterCommand(connect, terminal),
+    buildUpgradeCommand(connect),
+    buildKvCommand(connect),
+    buildPkiCommand(connect),
+    buildDatabaseCommand(connect, exitWith),
+    buildPluginCommand(terminal, exitWith),
+    buildLoginCommand(connect),
+    buildTokenCommand(connect),
+    buildLeaseCommand(connect),
+    buildUnwrapCommand(connect),
+    buildPolicyCommand(connect, buildPolicyTestCommand(terminal, exitWith)),
+    buildAuthCommand(connect),
+    buildSecretsCommand(connect),
+    buildAuditCommand(connect, terminal, exitWith),
+    buildEventsCommand(connect),
+    ...buildClusterFileCommands(connect),
+    buildImportCommand(terminal, exitWith),
+    buildDoctorCommand(connect),
+    buildSnapshotCommand(connect, terminal),
+    ...buildGenericCommands(connect),
     operatorCommand([
-      ...sealCommands(connect),
-      ...keyShareCommands(connect),
-      ...keyringCommands(connect),
-      raftCommand([snapshotCommand(connect, terminal), raftAutopilotCommand(connect)]),
+      ...buildSealCommands(connect),
+      ...buildKeyShareCommands(connect),
+      ...buildKeyringCommands(connect),
+      raftCommand([buildSnapshotCommand(connect, terminal), buildRaftAutopilotCommand(connect)]),
     ]),
     versionCommand(terminal),
   ];

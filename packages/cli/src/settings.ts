@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { localError } from './failure.ts';
+import { createLocalError } from './failure.ts';
 import type { Terminal } from './terminal.ts';
 
 /** Options that every command accepts. */
@@ -38,7 +38,7 @@ const timeoutMsDefault = 60_000;
  * Resolves settings from options, then `LOCKSTEP_*`, then `VAULT_*` variables. The token falls back to
  * `~/.vault-token`.
  */
-export function readSettings(options: GlobalOptions, terminal: Terminal): ClientSettings {
+export function resolveClientSettings(options: GlobalOptions, terminal: Terminal): ClientSettings {
   const fromEnvironment = (name: string): string | undefined => environmentValue(terminal, name);
   return {
     address: options.address ?? fromEnvironment('ADDR') ?? addressDefault,
@@ -54,9 +54,9 @@ export function readSettings(options: GlobalOptions, terminal: Terminal): Client
   };
 }
 
-export function readFormat(options: GlobalOptions, terminal: Terminal): OutputFormat {
+export function resolveOutputFormat(options: GlobalOptions, terminal: Terminal): OutputFormat {
   const format = options.format ?? environmentValue(terminal, 'FORMAT') ?? 'table';
-  if (format !== 'table' && format !== 'json') throw localError(`format must be table or json, not "${format}"`);
+  if (format !== 'table' && format !== 'json') throw createLocalError(`format must be table or json, not "${format}"`);
   return format;
 }
 
@@ -67,23 +67,23 @@ function environmentValue({ environment }: Terminal, name: string): string | und
 function parseBoolean(name: string, value: string | undefined): boolean {
   if (value === undefined || /^(0|f|false)$/i.test(value)) return false;
   if (/^(1|t|true)$/i.test(value)) return true;
-  throw localError(`${name} must be true or false, not "${value}"`);
+  throw createLocalError(`${name} must be true or false, not "${value}"`);
 }
 
 function parseTimeoutMs(value: string | undefined): number {
   if (value === undefined) return timeoutMsDefault;
   const seconds = /^(\d{1,5})s?$/.exec(value)?.[1];
   if (seconds === undefined || seconds === '0')
-    throw localError(`CLIENT_TIMEOUT must be seconds, like 60, not "${value}"`);
+    throw createLocalError(`CLIENT_TIMEOUT must be seconds, like 60, not "${value}"`);
   return Number(seconds) * 1000;
 }
 
 /** Returns the path of the token file, which is shared with `vault login`. */
-export function tokenFilePath(home: string): string {
+export function getTokenFilePath(home: string): string {
   return join(home, '.vault-token');
 }
 
 function readTokenFile(home: string): string | undefined {
-  const file = tokenFilePath(home);
+  const file = getTokenFilePath(home);
   return existsSync(file) ? readFileSync(file, 'utf8').trim() || undefined : undefined;
 }

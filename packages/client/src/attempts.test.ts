@@ -1,20 +1,20 @@
 import { describe, expect, test } from 'vitest';
-import { type AttemptResult, RequestRetrier, type AttemptContext } from './attempts.ts';
+import { type RequestAttemptResult, RequestRetrier, type RequestAttemptContext } from './attempts.ts';
 import type { ClientOptions, Operation } from './client.ts';
 
-const refused = (code: string): AttemptResult<string> => ({ kind: 'refused', code, message: code });
-const lost: AttemptResult<string> = { kind: 'unknown', message: 'lost' };
-const broken: AttemptResult<string> = { kind: 'unknown', code: 'internal', message: 'broken' };
-const unreached: AttemptResult<string> = { kind: 'not-sent', message: 'unreached' };
-const applied: AttemptResult<string> = { kind: 'applied', data: 'x', address: 'a' };
+const refused = (code: string): RequestAttemptResult<string> => ({ kind: 'refused', code, message: code });
+const lost: RequestAttemptResult<string> = { kind: 'unknown', message: 'lost' };
+const broken: RequestAttemptResult<string> = { kind: 'unknown', code: 'internal', message: 'broken' };
+const unreached: RequestAttemptResult<string> = { kind: 'not-sent', message: 'unreached' };
+const applied: RequestAttemptResult<string> = { kind: 'applied', data: 'x', address: 'a' };
 
 /** Runs one request against scripted attempt results. Returns the outcome and the attempts made. */
 async function run(
   operation: Operation,
-  script: readonly AttemptResult<string>[],
+  script: readonly RequestAttemptResult<string>[],
   options: Partial<ClientOptions> = {},
 ) {
-  const sent: AttemptContext[] = [];
+  const sent: RequestAttemptContext[] = [];
   const attempts = new RequestRetrier({ addresses: ['a', 'b', 'c'], attemptsMax: 7, ...options });
   const outcome = await attempts.run(operation, {}, async (attemptContext) => {
     sent.push(attemptContext);
@@ -103,7 +103,7 @@ describe('retry limits and outcomes', () => {
   test('starts with the address that responded last', async () => {
     const attempts = new RequestRetrier({ addresses: ['a', 'b'] });
     const triedAddresses: number[] = [];
-    const once = async (reply: (address: number) => AttemptResult<string>): Promise<unknown> =>
+    const once = async (reply: (address: number) => RequestAttemptResult<string>): Promise<unknown> =>
       await attempts.run('read', {}, async ({ address }) => {
         triedAddresses.push(address);
         return reply(address);

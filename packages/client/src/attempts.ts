@@ -1,10 +1,16 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { AppliedOutcome, ClientOptions, Operation, Outcome, RefusedOutcome, RequestOptions } from './client.ts';
-import { attemptMsMin, attemptsMaxDefault, deadlineMsDefault, backoffMsInitial, backoffMsMax } from './limits.ts';
+import {
+  attemptTimeoutMsMin,
+  requestAttemptsMaxDefault,
+  requestDeadlineMsDefault,
+  requestBackoffMsInitial,
+  requestBackoffMsMax,
+} from './limits.ts';
 
 /** Result of one attempt to send a request to one address. */
-export type AttemptResult<Data> =
+export type RequestAttemptResult<Data> =
   | AppliedOutcome<Data>
   | RefusedOutcome
   /**
@@ -16,7 +22,7 @@ export type AttemptResult<Data> =
   | { readonly kind: 'not-sent'; readonly message: string };
 
 /** Per-attempt parameters passed to the transport. */
-export interface AttemptContext {
+export interface RequestAttemptContext {
   readonly address: number;
   /** Timeout for this attempt. */
   readonly timeoutMs: number;
@@ -25,7 +31,7 @@ export interface AttemptContext {
   readonly wrapSeconds: number | undefined;
 }
 
-export type SendAttempt<Data> = (attemptContext: AttemptContext) => Promise<AttemptResult<Data>>;
+export type SendAttempt<Data> = (attemptContext: RequestAttemptContext) => Promise<RequestAttemptResult<Data>>;
 
 /** Error codes for requests that had no effect and may succeed later or on another node. */
 export const transientErrorCodes: ReadonlySet<string> = new Set(['no-leader', 'sealed', 'unavailable', 'contended']);
@@ -50,9 +56,13 @@ export class RequestRetrier {
     const isRead = operation === 'read' || operation === 'list' || operation === 'scan';
     const idempotencyKey = isRead ? undefined : this.#getIdempotencyKey(requestOptions);
     const isRepeatable = isRead || idempotencyKey !== undefined;
-    const attemptsMax = this.#options.attemptsMax ?? attemptsMaxDefault;
-    const deadline = performance.now() + (requestOptions.deadlineMs ?? this.#options.deadlineMs ?? deadlineMsDefault);
-    let last: AttemptResult<Data> = { kind: 'not-sent', message: 'the deadline passed before anything was sent' };
+    const attemptsMax = this.#options.attemptsMax ?? requestAttemptsMaxDefault;
+    const deadline =
+      performance.now() + (requestOptions.deadlineMs ?? this.#options.deadlineMs ?? requestDeadlineMsDefault);
+    let last: RequestAttemptResult<Data> = {
+      kind: 'not-sent',
+      message: 'the deadline passed before anything was sent',
+    };
     let unknownMessage: string | undefined;
     for (let count = 0; count < attemptsMax; count++) {
       if (count > 0 && count % this.#addressCount === 0 && !(await backOff(count / this.#addressCount, deadline)))
@@ -63,7 +73,7 @@ export class RequestRetrier {
       // Use half of the remaining time, so that a hung node cannot consume the whole deadline.
       const timeoutMs =
         isRepeatable && this.#addressCount > 1
-          ? Math.max(remainingMs / 2, Math.min(remainingMs, attemptMsMin))
+          ? Math.max(remainingMs / 2, Math.min(remainingMs, attemptTimeoutMsMin))
           : remainingMs;
       const { token = this.#options.token, wrapSeconds } = requestOptions;
       last = await send({ address, timeoutMs, token, idempotencyKey, wrapSeconds });
@@ -88,7 +98,7 @@ export class RequestRetrier {
  * Converts the last failed attempt to an outcome. A write stays `unknown` after a lost response, because a later
  * refusal does not prove that the earlier attempt failed.
  */
-function toOutcome<Data>(last: AttemptResult<Data>, unknownMessage: string | undefined): Outcome<Data> {
+function toOutcome<Data>(last: RequestAttemptResult<Data>, unknownMessage: string | undefined): Outcome<Data> {
   if (unknownMessage !== undefined) return { kind: 'unknown', message: unknownMessage };
   if (last.kind === 'not-sent') return { kind: 'refused', code: 'unavailable', message: last.message };
   if (last.kind === 'unknown') return { kind: 'refused', code: last.code ?? 'unavailable', message: last.message };
@@ -97,7 +107,7 @@ function toOutcome<Data>(last: AttemptResult<Data>, unknownMessage: string | und
 
 /** Waits before the next round of attempts. Returns false without waiting if the delay would pass the deadline. */
 async function backOff(round: number, deadline: number): Promise<boolean> {
-  const longest = Math.min(backoffMsInitial * 2 ** (round - 1), backoffMsMax);
+  const longest = Math.min(requestBackoffMsInitial * 2 ** (round - 1), requestBackoffMsMax);
   const ms = longest / 2 + randomInt(Math.ceil(longest / 2) + 1);
   if (performance.now() + ms >= deadline) return false;
   await pause(ms);

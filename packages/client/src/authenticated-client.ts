@@ -1,6 +1,11 @@
 import type { AppliedOutcome, Client, JsonObject, Operation, Outcome, RequestOptions } from './client.ts';
 import { transientErrorCodes } from './attempts.ts';
-import { renewAfterMsMax, renewAfterTtlFraction, retryDelayMsInitial, retryDelayMsMax } from './limits.ts';
+import {
+  renewalDelayMsMax,
+  renewAfterTtlFraction,
+  renewalRetryDelayMsInitial,
+  renewalRetryDelayMsMax,
+} from './limits.ts';
 
 /**
  * Login path (such as `auth/approle/login`) and credentials. `data` is called for every login, because credentials such
@@ -130,7 +135,7 @@ class Session {
       if (outcome.kind !== 'applied') return next(retryMs, () => fetchSecret(increaseBackoff(retryMs)));
       lease = outcome.lease?.id;
       if (outcome.lease !== undefined)
-        next(getRenewalDelayMs(outcome.lease.durationSeconds), () => renew(retryDelayMsInitial));
+        next(getRenewalDelayMs(outcome.lease.durationSeconds), () => renew(renewalRetryDelayMsInitial));
     };
     const renew = async (retryMs: number): Promise<void> => {
       if (lease === undefined) return;
@@ -139,12 +144,12 @@ class Session {
       if (isTransientFailure(outcome)) return next(retryMs, () => renew(increaseBackoff(retryMs)));
       const granted = outcome.kind === 'applied' ? (outcome.lease?.durationSeconds ?? 0) : 0;
       // Fetch a new secret if the renewal granted one second or less.
-      if (granted > 1) next(getRenewalDelayMs(granted), () => renew(retryDelayMsInitial));
-      else await fetchSecret(retryDelayMsInitial);
+      if (granted > 1) next(getRenewalDelayMs(granted), () => renew(renewalRetryDelayMsInitial));
+      else await fetchSecret(renewalRetryDelayMsInitial);
     };
-    const renewNow = (): void => void runExclusive(() => renew(retryDelayMsInitial));
+    const renewNow = (): void => void runExclusive(() => renew(renewalRetryDelayMsInitial));
     this.#leaseRenewers.add(renewNow);
-    void runExclusive(() => fetchSecret(retryDelayMsInitial));
+    void runExclusive(() => fetchSecret(renewalRetryDelayMsInitial));
     return {
       release: async () => {
         this.#leaseRenewers.delete(renewNow);
@@ -184,7 +189,7 @@ class Session {
       // Retry only transient failures. Otherwise, use the token until it is rejected and then log in again.
       else if (isTransientFailure(renewed)) this.#setTimer(retryMs, () => renew(increaseBackoff(retryMs)));
     };
-    this.#setTimer(getRenewalDelayMs(seconds), () => renew(retryDelayMsInitial));
+    this.#setTimer(getRenewalDelayMs(seconds), () => renew(renewalRetryDelayMsInitial));
   }
 
   /** Distinguishes an expired or revoked token from one that only lacks a permission. */
@@ -209,11 +214,11 @@ class Session {
 }
 
 function getRenewalDelayMs(seconds: number): number {
-  return Math.min(seconds * 1_000 * renewAfterTtlFraction, renewAfterMsMax);
+  return Math.min(seconds * 1_000 * renewAfterTtlFraction, renewalDelayMsMax);
 }
 
 function increaseBackoff(retryMs: number): number {
-  return Math.min(retryMs * 2, retryDelayMsMax);
+  return Math.min(retryMs * 2, renewalRetryDelayMsMax);
 }
 
 /** Returns true if the outcome is unknown or a temporary error, so that a retry may succeed. */

@@ -4,7 +4,7 @@ import { checkServerIdentity } from 'node:tls';
 import { ChannelCredentials, type ChannelOptions, connectivityState, Client as GrpcClient } from '@grpc/grpc-js';
 import { loadSync, type MethodDefinition } from '@grpc/proto-loader';
 import type { Address } from './addresses.ts';
-import { connectMsMax, replyBytesMax } from './limits.ts';
+import { connectTimeoutMs, responseBytesMax } from './limits.ts';
 
 export type GrpcMethod = MethodDefinition<object, object>;
 
@@ -28,7 +28,7 @@ export function loadGrpcMethods(): { readonly call: GrpcMethod; readonly issueCe
 /** Opens a persistent gRPC channel to one node. */
 export function openChannel(address: Address, ca: string | undefined): GrpcClient {
   const options: ChannelOptions = {
-    'grpc.max_receive_message_length': replyBytesMax,
+    'grpc.max_receive_message_length': responseBytesMax,
     // RequestRetrier handles retries, because it knows which requests are safe to repeat.
     'grpc.enable_retries': 0,
     'grpc.service_config_disable_resolution': 1,
@@ -64,7 +64,7 @@ export function toGrpcDeadline(ms: number): number {
 export async function waitForConnection(client: GrpcClient, timeoutMs: number): Promise<boolean> {
   const channel = client.getChannel();
   let state = channel.getConnectivityState(true);
-  const until = toGrpcDeadline(Math.min(timeoutMs, connectMsMax));
+  const until = toGrpcDeadline(Math.min(timeoutMs, connectTimeoutMs));
   while (state !== connectivityState.READY) {
     if (state === connectivityState.TRANSIENT_FAILURE || state === connectivityState.SHUTDOWN) return false;
     const before = state;

@@ -4,7 +4,7 @@ import { afterEach, expect, test } from 'vitest';
 import type { Client, ClientOptions } from './client.ts';
 import { openClient } from './grpc-client.ts';
 import { loadGrpcMethods } from './grpc-channel.ts';
-import { replyBytesMax } from './limits.ts';
+import { responseBytesMax } from './limits.ts';
 import { encodeStatusDetails } from './test-replies.fixture.ts';
 
 // These tests use real grpc-js servers with scripted handlers.
@@ -161,7 +161,7 @@ test('propagates an unknown outcome from the server', async () => {
 });
 
 test('an oversized response leaves the outcome unknown, and an oversized request is refused', async () => {
-  const address = await startServer((_call, reply) => reply(null, { raw: Buffer.alloc(replyBytesMax) }));
+  const address = await startServer((_call, reply) => reply(null, { raw: Buffer.alloc(responseBytesMax) }));
   const { request } = createClient([address], { idempotencyKeys: 'none', deadlineMs: 20_000 });
   const aboveServerLimit = { value: 'x'.repeat(4 * 1024 * 1024) };
   expect(await request('write', 'kv/a', aboveServerLimit)).toMatchObject({ kind: 'refused', code: 'too-large' });

@@ -1,9 +1,9 @@
 import { type CallOptions, type Client as GrpcClient, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { loadCaPem, parseAddress } from './addresses.ts';
-import { type AttemptResult, RequestRetrier, type AttemptContext } from './attempts.ts';
+import { type RequestAttemptResult, RequestRetrier, type RequestAttemptContext } from './attempts.ts';
 import type { AppliedOutcome, Client, ClientOptions, IssuedCertificate, JsonObject, Operation } from './client.ts';
 import { decodeErrorCode, decodeInvalidField } from './error-code.ts';
-import { replyBytesMax } from './limits.ts';
+import { responseBytesMax } from './limits.ts';
 import { parseWrapInfo } from './wrap-info.ts';
 import { toGrpcDeadline, waitForConnection, loadGrpcMethods, type GrpcMethod, openChannel } from './grpc-channel.ts';
 
@@ -37,8 +37,8 @@ export function openClient(options: ClientOptions): Client {
     {
       read,
       sending: attemptContext,
-    }: { readonly read: (reply: Message) => DecodedReply<Data>; readonly sending: AttemptContext },
-  ): Promise<AttemptResult<Data>> => {
+    }: { readonly read: (reply: Message) => DecodedReply<Data>; readonly sending: RequestAttemptContext },
+  ): Promise<RequestAttemptResult<Data>> => {
     const node = nodes[attemptContext.address];
     if (node === undefined) throw new Error(`no address ${attemptContext.address}`);
     const deadline = toGrpcDeadline(attemptContext.timeoutMs);
@@ -81,7 +81,7 @@ function encodeJson(data: JsonObject | undefined): Buffer {
   return data === undefined ? Buffer.alloc(0) : Buffer.from(JSON.stringify(data));
 }
 
-function buildMetadata(attemptContext: AttemptContext): Metadata {
+function buildMetadata(attemptContext: RequestAttemptContext): Metadata {
   const metadata = new Metadata();
   if (attemptContext.token !== undefined) metadata.set('authorization', `Bearer ${attemptContext.token}`);
   if (attemptContext.idempotencyKey !== undefined) metadata.set('idempotency-key', attemptContext.idempotencyKey);
@@ -113,7 +113,7 @@ function callUnary(
 /**
  * Classifies a gRPC error by the server's error code. A transport error does not prove that the request had no effect.
  */
-function classifyError(error: ServiceError, address: string): AttemptResult<never> {
+function classifyError(error: ServiceError, address: string): RequestAttemptResult<never> {
   const [details] = error.metadata.get('grpc-status-details-bin');
   const code = Buffer.isBuffer(details) ? decodeErrorCode(details) : undefined;
   if (code === undefined) return classifyByStatus(error, address);
@@ -122,7 +122,7 @@ function classifyError(error: ServiceError, address: string): AttemptResult<neve
   return { kind: 'refused', code, message: error.details, ...(field === undefined ? {} : { field }) };
 }
 
-function classifyByStatus(error: ServiceError, address: string): AttemptResult<never> {
+function classifyByStatus(error: ServiceError, address: string): RequestAttemptResult<never> {
   switch (error.code) {
     // The gRPC server returns UNIMPLEMENTED before any handler runs, so the request had no effect.
     case status.UNIMPLEMENTED:
@@ -142,7 +142,7 @@ function classifyByStatus(error: ServiceError, address: string): AttemptResult<n
  */
 function isRequestTooLarge({ details }: ServiceError): boolean {
   const [, limit] = /Received message larger than max \(\d+ vs\.? (\d+)\)/.exec(details) ?? [];
-  return limit !== undefined && Number(limit) !== replyBytesMax;
+  return limit !== undefined && Number(limit) !== responseBytesMax;
 }
 
 interface DecodedReply<Data> {

@@ -1,5 +1,5 @@
 import { loadCaPem, parseAddress } from './addresses.ts';
-import { type AttemptResult, RequestRetrier, type AttemptContext } from './attempts.ts';
+import { type RequestAttemptResult, RequestRetrier, type RequestAttemptContext } from './attempts.ts';
 import type { AppliedOutcome, Client, ClientOptions, IssuedCertificate, JsonObject, Operation } from './client.ts';
 import { sendHttpRequest, type HttpExchange, type HttpNode, type HttpRequest, openHttpNode } from './http-exchange.ts';
 import { type WrapInfo, parseWrapInfo } from './wrap-info.ts';
@@ -19,7 +19,10 @@ export function openHttpClient(options: ClientOptions): Client {
   const attempts = new RequestRetrier(options);
   const ca = loadCaPem(options);
   const nodes = options.addresses.map((text) => openHttpNode(parseAddress(text, defaultPort), { ca }));
-  const send = async <Data>(request: RequestParams, attemptContext: AttemptContext): Promise<AttemptResult<Data>> => {
+  const send = async <Data>(
+    request: RequestParams,
+    attemptContext: RequestAttemptContext,
+  ): Promise<RequestAttemptResult<Data>> => {
     const node = nodes[attemptContext.address];
     if (node === undefined) throw new Error(`no address ${attemptContext.address}`);
     return parseResponse(await sendHttpRequest(node, buildHttpRequest(request, attemptContext)), node, request);
@@ -54,7 +57,10 @@ const methods: { readonly [O in Operation]: string } = {
   scan: 'GET',
 };
 
-function buildHttpRequest({ operation, path, data }: RequestParams, attemptContext: AttemptContext): HttpRequest {
+function buildHttpRequest(
+  { operation, path, data }: RequestParams,
+  attemptContext: RequestAttemptContext,
+): HttpRequest {
   const takesBody = operation === 'write' || operation === 'patch';
   const headers: { [name: string]: string } = {
     'X-Vault-Request': 'true',
@@ -101,7 +107,7 @@ function parseResponse<Data>(
   result: HttpExchange,
   { address }: HttpNode,
   { path }: RequestParams,
-): AttemptResult<Data> {
+): RequestAttemptResult<Data> {
   if (result.kind === 'not-sent') return result;
   if (result.kind === 'lost') return { kind: 'unknown', message: result.message };
   const { status, headers, body } = result;
@@ -168,7 +174,7 @@ function toFailedAttempt(
   code: string,
   errors: readonly string[],
   field: { readonly field?: string },
-): AttemptResult<never> {
+): RequestAttemptResult<never> {
   // The server puts hints on separate lines; join them into one.
   const message = errors.join('; ').replaceAll('\n* ', '; ') || code;
   if (code === 'outcome-unknown' || code === 'internal') return { kind: 'unknown', code, message };

@@ -1,7 +1,7 @@
 import { Agent as PlainAgent, type IncomingMessage, request as plainRequest } from 'node:http';
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
 import type { Address } from './addresses.ts';
-import { replyBytesMax, socketsMax } from './limits.ts';
+import { responseBytesMax, socketsPerNodeMax } from './limits.ts';
 
 export interface HttpNode {
   readonly address: Address;
@@ -20,7 +20,7 @@ export interface TlsSettings {
 
 /** Creates a keep-alive connection pool for one node. */
 export function openHttpNode(address: Address, tls: TlsSettings): HttpNode {
-  const common = { keepAlive: true, maxSockets: socketsMax, noDelay: true };
+  const common = { keepAlive: true, maxSockets: socketsPerNodeMax, noDelay: true };
   if (address.isPlain) return { address, agent: new PlainAgent(common) };
   const agent = new TlsAgent({
     ...common,
@@ -91,7 +91,7 @@ export function readResponseBody(response: IncomingMessage, end: (result: HttpEx
   let size = 0;
   response.on('data', (chunk: Buffer) => {
     size += chunk.length;
-    if (size > replyBytesMax) response.destroy(new Error(`response exceeds ${replyBytesMax} bytes`));
+    if (size > responseBytesMax) response.destroy(new Error(`response exceeds ${responseBytesMax} bytes`));
     else chunks.push(chunk);
   });
   response.once('end', () =>

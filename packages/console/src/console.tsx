@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { useCallback, useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { type ApiResponse, callApi, ApiError } from './api/request.ts';
 import { type JsonObject, asNumber, asString } from './api/fields.ts';
-import { lookUpSelf, type Session, SessionContext } from './api/session.ts';
+import { lookUpOwnToken, type Session, SessionContext } from './api/session.ts';
 import { useQuery } from './api/use-query.ts';
 import { Layout } from './layout.tsx';
 import { LoginPage } from './pages/login.tsx';
@@ -76,7 +76,7 @@ function createSession(
 
 async function isTokenValid(token: string): Promise<boolean> {
   try {
-    return (await lookUpSelf(token)) !== undefined;
+    return (await lookUpOwnToken(token)) !== undefined;
   } catch {
     // The lookup was inconclusive, so keep the session until the next request.
     return true;

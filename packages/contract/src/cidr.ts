@@ -10,9 +10,11 @@ import { fieldError } from './errors.ts';
 export function requireCidr(field: string, given: string): string {
   const [address = '', bits, ...more] = given.split('/');
   const version = isIP(address);
-  const most = version === 6 ? 128 : 32;
-  const isSound =
-    version !== 0 && more.length === 0 && (bits === undefined || (/^\d{1,3}$/.test(bits) && Number(bits) <= most));
-  if (!isSound) throw fieldError(field, `has "${given}", which is not an IP address or CIDR block such as 10.0.0.0/8`);
+  const prefixLengthMax = version === 6 ? 128 : 32;
+  const isValid =
+    version !== 0 &&
+    more.length === 0 &&
+    (bits === undefined || (/^\d{1,3}$/.test(bits) && Number(bits) <= prefixLengthMax));
+  if (!isValid) throw fieldError(field, `has "${given}", which is not an IP address or CIDR block such as 10.0.0.0/8`);
   return given;
 }

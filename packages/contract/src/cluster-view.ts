@@ -1,4 +1,4 @@
-import type { Rollback } from './rollback.ts';
+import type { StateRollback } from './rollback.ts';
 
 /** Read-only cluster information that is available to an engine. */
 export interface ClusterView {
@@ -8,7 +8,7 @@ export interface ClusterView {
    * Returns when a snapshot restore or disaster recovery last rolled the cluster's state back, or `noRollback` if none
    * has.
    */
-  readonly rollback: () => Rollback;
+  readonly rollback: () => StateRollback;
   /** Looks up an auth mount by accessor. The result is not checked again at commit time. */
   readonly loginMount: (accessor: string) => { readonly path: string; readonly kind: string } | undefined;
 }

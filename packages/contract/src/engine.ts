@@ -13,7 +13,7 @@ import type { OutboundRequest } from './outbound-request.ts';
 import type { ScheduledJob } from './scheduled-job.ts';
 import type { Secret } from './secret.ts';
 import type { ReadableState, WritableState } from './state.ts';
-import type { TokenKind, TokenTerms } from './token-terms.ts';
+import type { TokenKind, TokenSettings } from './token-terms.ts';
 import type { Codec } from './wire.ts';
 
 /** Secrets engines mount anywhere, auth methods under `auth/`. The same kind may exist in both classes. */
@@ -163,7 +163,7 @@ export interface LoginGrant {
   readonly displayName: string;
   /** Metadata that appears in token lookups and the audit log. */
   readonly metadata: { readonly [key: string]: string };
-  readonly terms: TokenTerms;
+  readonly terms: TokenSettings;
   /** Lets the token renew after its role gains policies. Otherwise the host rejects renewal after any policy change. */
   readonly allowsAddedPolicies?: boolean;
   /** Opaque data passed to the engine's `renew`. Includes at least the role used to log in. */
@@ -370,7 +370,7 @@ export function createRouteFactory<Fact>(): <S extends Fields>(definition: Route
 }
 
 /** The log position and time of a fact. */
-export interface AppliedAt {
+export interface FactApplyContext {
   readonly index: LogIndex;
   /** The log entry's timestamp. It never decreases. */
   readonly timeMs: TimeMs;
@@ -400,7 +400,7 @@ export interface EngineSpec<Fact> {
    * Applies one fact to the state. Must be deterministic, because every node runs it and must reach the same state. The
    * result is passed to the decision's `reply` on the requesting node, and is stored for idempotent retries.
    */
-  readonly apply: (state: WritableState, fact: Fact, at: AppliedAt) => JsonObject | undefined;
+  readonly apply: (state: WritableState, fact: Fact, at: FactApplyContext) => JsonObject | undefined;
   /**
    * Renews a lease or login token, and returns the new settings in the decision's `lease` or `login`. Rejecting a
    * renewal does not revoke the credential. Must be idempotent, because it runs before the renewal is committed. If it

@@ -29,9 +29,9 @@ export function generatePassword(random: (size: number) => Buffer, policy: Passw
   const randomBelow = createUniformSampler(random);
   const pick = (characters: readonly string[], count: number): readonly string[] =>
     Array.from({ length: count }, () => characters[randomBelow(characters.length)] ?? '');
-  const drawn = policy.charsets.flatMap(({ characters, minCount }) => pick(Array.from(characters), minCount));
+  const sampled = policy.charsets.flatMap(({ characters, minCount }) => pick(Array.from(characters), minCount));
   const alphabet = [...new Set(policy.charsets.flatMap(({ characters }) => Array.from(characters)))];
-  const password = [...drawn, ...pick(alphabet, policy.length - drawn.length)];
+  const password = [...sampled, ...pick(alphabet, policy.length - sampled.length)];
   for (let last = password.length - 1; last > 0; last--) {
     const other = randomBelow(last + 1);
     [password[last], password[other]] = [password[other] ?? '', password[last] ?? ''];
@@ -44,16 +44,16 @@ function createUniformSampler(random: (size: number) => Buffer): (bound: number)
   let pool: Buffer = Buffer.alloc(0);
   const next = (): number => {
     if (pool.length < 4) pool = random(256);
-    const drawn = pool.readUInt32LE(0);
+    const sampled = pool.readUInt32LE(0);
     pool = pool.subarray(4);
-    return drawn;
+    return sampled;
   };
   return (bound) => {
     // Reject values beyond the largest multiple of `bound` to avoid modulo bias.
     const limit = 2 ** 32 - (2 ** 32 % bound);
     for (;;) {
-      const drawn = next();
-      if (drawn < limit) return drawn % bound;
+      const sampled = next();
+      if (sampled < limit) return sampled % bound;
     }
   };
 }

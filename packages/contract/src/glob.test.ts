@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { matchedCharactersMax, matchesGlob, checkGlobCost } from './glob.ts';
+import { globMatchCharactersMax, matchesGlob, checkGlobCost } from './glob.ts';
 
 test('accepts input at the matching cost limit and rejects input above it', () => {
-  const texts = ['a'.repeat(matchedCharactersMax / 2 - 1)];
+  const texts = ['a'.repeat(globMatchCharactersMax / 2 - 1)];
   expect(() => checkGlobCost('names', { patterns: ['a', 'b'], texts })).not.toThrow();
   expect(() => checkGlobCost('names', { patterns: ['a', 'bc'], texts })).toThrow(/^names are too many/);
 });

@@ -2,7 +2,7 @@ import { fieldError } from './errors.ts';
 import { chargeWork } from './work-budget.ts';
 
 /** Maximum characters examined when matching every text against every pattern: at most 100 ms on the event loop. */
-export const matchedCharactersMax: number = 16 * 1024 * 1024;
+export const globMatchCharactersMax: number = 16 * 1024 * 1024;
 
 const activity = 'matching glob patterns';
 
@@ -67,7 +67,7 @@ export function checkGlobCost(
   { patterns, texts }: { readonly patterns: readonly string[]; readonly texts: readonly string[] },
 ): void {
   const characters = countCharacters(patterns) * texts.length + countCharacters(texts) * patterns.length;
-  if (characters > matchedCharactersMax)
+  if (characters > globMatchCharactersMax)
     throw fieldError(field, 'are too many or too long to match against the allowed patterns');
 }
 

@@ -10,7 +10,10 @@ export interface PageRequest {
 }
 
 /** Declares the `limit` field of a list. It parses -1 as 0, because OpenBao's clients send either for "no limit". */
-export function limitField(max: number, description = 'Maximum number of results; 0 returns all'): FieldSpec<number> {
+export function createPageLimitField(
+  max: number,
+  description = 'Maximum number of results; 0 returns all',
+): FieldSpec<number> {
   const spec = integerField({ description, default: 0, max });
   return { ...spec, parse: (name, raw) => (raw === -1 || raw === '-1' ? 0 : spec.parse(name, raw)) };
 }
@@ -23,7 +26,7 @@ const keysPerRead = 1_000;
 /** Pagination fields for routes that use `listPage` or `slicePage`. */
 export const listPageFields: FieldSpecs<PageRequest> = {
   after: textField({ description: 'Start after this name', default: '' }),
-  limit: limitField(pageKeysMax),
+  limit: createPageLimitField(pageKeysMax),
 };
 
 /**

@@ -1,23 +1,26 @@
 import { describe, expect, it } from 'vitest';
 import { parseFields } from './fields.ts';
 import {
-  updateTokenTerms,
-  defaultTokenTerms,
-  restoreTokenTerms,
-  formatTokenTerms,
-  tokenTermFields,
-  type TokenTerms,
+  updateTokenSettings,
+  defaultTokenSettings,
+  parseStoredTokenSettings,
+  formatTokenSettings,
+  tokenSettingFields,
+  type TokenSettings,
 } from './token-terms.ts';
 import { storedTokenTermsCodec } from './token-terms.generated.ts';
 
-const parseTermFields = (raw: { readonly [name: string]: unknown }) => parseFields(tokenTermFields, raw).values;
+const parseTermFields = (raw: { readonly [name: string]: unknown }) => parseFields(tokenSettingFields, raw).values;
 
 describe('token terms', () => {
   it('preserves omitted fields', () => {
-    const first = updateTokenTerms(defaultTokenTerms, parseTermFields({ token_ttl: '1h', token_policies: 'web,db' }));
-    const second = updateTokenTerms(first, parseTermFields({ token_max_ttl: '2h' }));
-    expect(second).toEqual({ ...defaultTokenTerms, policies: ['web', 'db'], ttlSeconds: 3600, maxTtlSeconds: 7200 });
-    expect(formatTokenTerms(second)).toMatchObject({ token_ttl: 3600, token_max_ttl: 7200, token_type: 'default' });
+    const first = updateTokenSettings(
+      defaultTokenSettings,
+      parseTermFields({ token_ttl: '1h', token_policies: 'web,db' }),
+    );
+    const second = updateTokenSettings(first, parseTermFields({ token_max_ttl: '2h' }));
+    expect(second).toEqual({ ...defaultTokenSettings, policies: ['web', 'db'], ttlSeconds: 3600, maxTtlSeconds: 7200 });
+    expect(formatTokenSettings(second)).toMatchObject({ token_ttl: 3600, token_max_ttl: 7200, token_type: 'default' });
   });
 
   it.each([
@@ -30,18 +33,18 @@ describe('token terms', () => {
     [{ token_policies: 'ｒｏｏｔ' }, 'token_policies must be ascii letters'],
     [{ token_type: 'recovery' }, 'token_type must be one of'],
   ])('rejects %j', (raw, message) => {
-    expect(() => updateTokenTerms(defaultTokenTerms, parseTermFields(raw))).toThrow(message);
+    expect(() => updateTokenSettings(defaultTokenSettings, parseTermFields(raw))).toThrow(message);
   });
 
   it('round-trips through the stored form', () => {
-    const terms: TokenTerms = {
-      ...defaultTokenTerms,
+    const terms: TokenSettings = {
+      ...defaultTokenSettings,
       policies: ['a'],
       boundCidrs: ['10.0.0.0/8'],
       kind: 'batch',
       numUses: 0,
     };
-    expect(restoreTokenTerms(storedTokenTermsCodec.decode(storedTokenTermsCodec.encode(terms)))).toEqual(terms);
-    expect(restoreTokenTerms(undefined)).toEqual(defaultTokenTerms);
+    expect(parseStoredTokenSettings(storedTokenTermsCodec.decode(storedTokenTermsCodec.encode(terms)))).toEqual(terms);
+    expect(parseStoredTokenSettings(undefined)).toEqual(defaultTokenSettings);
   });
 });

@@ -25,10 +25,10 @@ export function parseTokenKind(value: string | undefined): TokenKind {
 /**
  * Token settings shared by the roles of all auth methods. A TTL of 0 uses the mount's value; `numUses` 0 is unlimited.
  */
-export type TokenTerms = Omit<StoredTokenTerms, 'kind'> & { readonly kind: TokenKind };
+export type TokenSettings = Omit<StoredTokenTerms, 'kind'> & { readonly kind: TokenKind };
 
 /** The token settings of a new role. */
-export const defaultTokenTerms: TokenTerms = {
+export const defaultTokenSettings: TokenSettings = {
   policies: [],
   ttlSeconds: 0,
   maxTtlSeconds: 0,
@@ -42,7 +42,7 @@ export const defaultTokenTerms: TokenTerms = {
 };
 
 /** Vault's `token_*` fields. Spread them into a role's fields and pass the values to {@link updateTokenSettings}. */
-export const tokenTermFields: {
+export const tokenSettingFields: {
   readonly token_policies: FieldSpec<readonly string[] | undefined>;
   readonly token_ttl: FieldSpec<number | undefined>;
   readonly token_max_ttl: FieldSpec<number | undefined>;
@@ -81,8 +81,11 @@ export const tokenTermFields: {
  * @example
  * const settings = updateTokenSettings(role?.terms ?? defaultTokenSettings, fields);
  */
-export function updateTokenTerms(current: TokenTerms, given: FieldValues<typeof tokenTermFields>): TokenTerms {
-  const terms: TokenTerms = {
+export function updateTokenSettings(
+  current: TokenSettings,
+  given: FieldValues<typeof tokenSettingFields>,
+): TokenSettings {
+  const terms: TokenSettings = {
     policies: given.token_policies?.map((name) => parsePolicyName('token_policies', name)) ?? current.policies,
     ttlSeconds: given.token_ttl ?? current.ttlSeconds,
     maxTtlSeconds: given.token_max_ttl ?? current.maxTtlSeconds,
@@ -107,7 +110,7 @@ export function updateTokenTerms(current: TokenTerms, given: FieldValues<typeof 
 }
 
 /** Formats token settings as the `token_*` fields of a role's read response. */
-export function formatTokenTerms(terms: TokenTerms): JsonObject {
+export function formatTokenSettings(terms: TokenSettings): JsonObject {
   return {
     token_bound_cidrs: terms.boundCidrs,
     token_explicit_max_ttl: terms.explicitMaxTtlSeconds,
@@ -123,7 +126,7 @@ export function formatTokenTerms(terms: TokenTerms): JsonObject {
 }
 
 /** Converts stored token settings to {@link TokenSettings}. Returns the defaults if none are stored. */
-export function restoreTokenTerms(stored: StoredTokenTerms | undefined): TokenTerms {
-  if (stored === undefined) return defaultTokenTerms;
+export function parseStoredTokenSettings(stored: StoredTokenTerms | undefined): TokenSettings {
+  if (stored === undefined) return defaultTokenSettings;
   return { ...stored, kind: parseTokenKind(stored.kind) };
 }

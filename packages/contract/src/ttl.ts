@@ -16,21 +16,25 @@ export interface EffectiveTtl {
  */
 export function calculateTtl(
   mount: Pick<MountView, 'defaultLeaseTtlSeconds' | 'maxLeaseTtlSeconds'>,
-  asked: {
+  request: {
     readonly ttlSeconds: number;
     readonly periodSeconds: number;
     readonly explicitMaxTtlSeconds: number;
     readonly ageSeconds: number;
   },
 ): EffectiveTtl {
-  const { periodSeconds, explicitMaxTtlSeconds, ageSeconds } = asked;
+  const { periodSeconds, explicitMaxTtlSeconds, ageSeconds } = request;
   const isPeriodic = periodSeconds > 0;
-  const wanted = isPeriodic ? periodSeconds : asked.ttlSeconds > 0 ? asked.ttlSeconds : mount.defaultLeaseTtlSeconds;
+  const wanted = isPeriodic
+    ? periodSeconds
+    : request.ttlSeconds > 0
+      ? request.ttlSeconds
+      : mount.defaultLeaseTtlSeconds;
   // A periodic token gets its full period at every renewal. Only an explicit maximum limits its lifetime.
   const mountMax = isPeriodic ? mount.maxLeaseTtlSeconds : mount.maxLeaseTtlSeconds - ageSeconds;
   const explicitMax = explicitMaxTtlSeconds > 0 ? explicitMaxTtlSeconds - ageSeconds : Number.POSITIVE_INFINITY;
   const seconds = Math.max(0, Math.min(wanted, mountMax, explicitMax));
-  const isExplicit = isPeriodic || asked.ttlSeconds > 0;
+  const isExplicit = isPeriodic || request.ttlSeconds > 0;
   return {
     seconds,
     warnings:

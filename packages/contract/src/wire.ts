@@ -368,7 +368,7 @@ type FactTable = { readonly [name: string]: readonly [number, MessageCodec<never
 // oxlint-disable-next-line typescript/no-explicit-any -- as above: `FactUnion` restores the type of each variant.
 type AnyMessage = MessageCodec<any>;
 /** The discriminated union for a fact table. Each variant has its message's fields, and its name as `type`. */
-export type FactOf<T extends FactTable> = {
+export type FactUnion<T extends FactTable> = {
   readonly [K in keyof T & string]: T[K] extends readonly [number, MessageCodec<infer V>]
     ? { readonly type: K } & V
     : never;
@@ -383,7 +383,7 @@ export type FactOf<T extends FactTable> = {
  * const codec = facts({ noteDeleted: [1, message({ name: text(1) })] });
  * const encoded = codec.encode({ type: 'noteDeleted', name: 'todo' });
  */
-export function facts<const T extends FactTable>(table: T): Codec<FactOf<T>> {
+export function facts<const T extends FactTable>(table: T): Codec<FactUnion<T>> {
   const names = new Map<number, string>(Object.keys(table).map((name) => [table[name]?.[0] ?? 0, name]));
   return {
     encode: (fact) => {

@@ -3,15 +3,15 @@ import { expect, test } from 'vitest';
 import {
   chargeWork,
   mapYielding,
-  stepNanosecondsMax,
-  totalNanosecondsMax,
+  cpuNanosecondsBetweenYieldsMax,
+  cpuNanosecondsPerRequestMax,
   withoutWorkBudget,
   withWorkBudget,
   withWorkBudgetSync,
 } from './work-budget.ts';
 
-const step = (): void => chargeWork('testing', stepNanosecondsMax);
-const overrun = (): void => chargeWork('testing', stepNanosecondsMax + 1);
+const step = (): void => chargeWork('testing', cpuNanosecondsBetweenYieldsMax);
+const overrun = (): void => chargeWork('testing', cpuNanosecondsBetweenYieldsMax + 1);
 const exceeded = 'exceeds its work budget while testing';
 
 test('limits the work of one step', () => {
@@ -21,7 +21,7 @@ test('limits the work of one step', () => {
 
 test('limits the total work of each request separately', async () => {
   const run = (length: number): Promise<unknown> => withWorkBudget(() => mapYielding(Array.from({ length }), step));
-  const stepsMax = totalNanosecondsMax / stepNanosecondsMax;
+  const stepsMax = cpuNanosecondsPerRequestMax / cpuNanosecondsBetweenYieldsMax;
   await Promise.all([run(stepsMax), expect(run(stepsMax + 1)).rejects.toThrow(exceeded)]);
 });
 

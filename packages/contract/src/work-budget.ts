@@ -9,9 +9,9 @@ import { LockstepError } from './errors.ts';
  * Maximum estimated CPU time that a request may use without yielding to the event loop. Well below the Raft election
  * timeout.
  */
-export const stepNanosecondsMax = 100_000_000;
+export const cpuNanosecondsBetweenYieldsMax = 100_000_000;
 /** Maximum total estimated CPU time of one request. */
-export const totalNanosecondsMax = 5_000_000_000;
+export const cpuNanosecondsPerRequestMax = 5_000_000_000;
 /** How long `mapYielding` runs before it yields. */
 const yieldAfterMs = 5;
 
@@ -68,7 +68,7 @@ export function chargeWork(activity: string, nanoseconds: number): void {
   if (budget === undefined || budget.isClosed) return;
   budget.step += nanoseconds;
   budget.total += nanoseconds;
-  if (budget.step > stepNanosecondsMax || budget.total > totalNanosecondsMax)
+  if (budget.step > cpuNanosecondsBetweenYieldsMax || budget.total > cpuNanosecondsPerRequestMax)
     budget.exceeded ??= new LockstepError(
       'invalid-input',
       `the request exceeds its work budget while ${activity}; use fewer or shorter values`,
@@ -84,7 +84,7 @@ export async function mapYielding<T, R>(items: Iterable<T>, map: (item: T) => R 
   const budget = current.getStore() ?? openBudget();
   const results: R[] = [];
   for (const item of items) {
-    await yieldIfDue(budget);
+    await yieldIfTimeSliceElapsed(budget);
     budget.step = 0;
     results.push(await map(item));
   }
@@ -98,7 +98,7 @@ export async function filterYielding<T>(items: readonly T[], predicate: (item: T
 }
 
 /** Yields to the event loop if a few milliseconds have passed since `pacer.yieldedAtMs`, a `performance.now()` time. */
-export async function yieldIfDue(pacer: { yieldedAtMs: number }): Promise<void> {
+export async function yieldIfTimeSliceElapsed(pacer: { yieldedAtMs: number }): Promise<void> {
   if (performance.now() - pacer.yieldedAtMs <= yieldAfterMs) return;
   await new Promise((resolve) => setImmediate(resolve));
   pacer.yieldedAtMs = performance.now();

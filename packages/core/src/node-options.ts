@@ -3,19 +3,19 @@ import type { AutopilotHost } from './autopilot/autopilot.ts';
 import type { ClusterHealth } from './autopilot/autopilot-state.ts';
 import type { CompactionPolicy } from './state/compaction.ts';
 import type { DiskSpace } from './disk/free-space.ts';
-import type { NodeLoad } from './driver/node-load.ts';
+import type { RaftNodeLoad } from './driver/node-load.ts';
 import type { LogStore, StoredLog } from './log/log-store.ts';
-import type { HighWaterMarkStore } from './members/member-reports.ts';
+import type { PeerHighWaterMarkStore } from './members/member-reports.ts';
 import type { BootstrapMember } from './members/bootstrap.ts';
 import type { BuildInfo } from './peers/node-report.ts';
 import type { PeerEvents, PeerTransport } from './peers/peers.ts';
-import type { PullSnapshot } from './peers/snapshot-transfer.ts';
+import type { SnapshotDownloader } from './peers/snapshot-transfer.ts';
 import type { Consensus, NodeStatus, StateMachine } from './port.ts';
 import type { RaftOptions } from './raft/core.ts';
 import type { LeaderLeaseOptions } from './raft/lease.ts';
 import type { RaftLimits } from './raft/limits.ts';
 import type { Raft } from './raft/raft.ts';
-import type { Clock, Timings } from './clocks/timings.ts';
+import type { Clock, RaftTimings } from './clocks/timings.ts';
 
 export interface NodeOptions {
   readonly id: NodeId;
@@ -26,7 +26,7 @@ export interface NodeOptions {
   readonly stored: StoredLog;
   /** Opens the streams to the other nodes. */
   readonly peers: (events: PeerEvents) => PeerTransport;
-  readonly pullSnapshot: PullSnapshot;
+  readonly pullSnapshot: SnapshotDownloader;
   readonly machine: StateMachine;
   /** Initial voters of a new log, including this node. A stored membership takes precedence. */
   readonly members: readonly BootstrapMember[];
@@ -42,7 +42,7 @@ export interface NodeOptions {
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
   /** Called at most once, on an unrecoverable error. The driver has stopped, and the process must exit. */
   readonly onFatal: (error: unknown) => void;
-  readonly timings?: Partial<Timings>;
+  readonly timings?: Partial<RaftTimings>;
   readonly compaction?: CompactionPolicy;
   readonly raftLimits?: RaftLimits;
   /** Factory for the Raft core, for example to add tracing. Defaults to a plain `Raft`. */
@@ -58,7 +58,7 @@ export interface NodeOptions {
    * Persists the highest term and commit index reported by each peer, to detect disk rollbacks. If omitted, these are
    * lost on restart.
    */
-  readonly memory?: HighWaterMarkStore;
+  readonly memory?: PeerHighWaterMarkStore;
   /**
    * Reason why the node was taken out of service before this restart (see `onQuarantine`). If set, the node stays out
    * of service.
@@ -94,7 +94,7 @@ export interface ConsensusNode extends Consensus {
   /** Returns the term of a committed entry, or undefined if it was compacted. */
   readonly termAt: (index: LogIndex) => Term | undefined;
   readonly status: () => DriverStatus;
-  readonly load: () => NodeLoad;
+  readonly load: () => RaftNodeLoad;
 }
 
 /** Node status with driver metrics. Counters start at zero with each process. */

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { proposalsWaitingMax, transactionBytesMax } from './limits.ts';
 import type { ProposeOutcome, ReadOutcome } from './port.ts';
 import { type TestNode, TestNodes } from './test-nodes.fixture.ts';
-import { defaultTimings } from './clocks/timings.ts';
+import { defaultRaftTimings } from './clocks/timings.ts';
 
 function propose(at: TestNode, text: string | Uint8Array): { outcome: ProposeOutcome | undefined } {
   const result: { outcome: ProposeOutcome | undefined } = { outcome: undefined };
@@ -88,7 +88,7 @@ test('a follower forwards control entries, and waits if there is no leader', () 
   for (const id of [1, 3]) nodes.partitioned.add(nodes.get(id).id);
   nodes.until(() => nodes.get(2).node.status().raft.leader === 0);
   proposeControl();
-  nodes.time.pass(defaultTimings.leaderWaitMs - 100);
+  nodes.time.pass(defaultRaftTimings.leaderWaitMs - 100);
   expect(outcomes).toHaveLength(1);
   nodes.time.pass(200);
   expect(outcomes[1]).toEqual({ kind: 'refused', reason: 'no-leader' });

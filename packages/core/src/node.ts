@@ -1,5 +1,5 @@
 import { Driver } from './driver/driver.ts';
-import { getNodeLoad } from './driver/node-load.ts';
+import { getRaftNodeLoad } from './driver/node-load.ts';
 import type { ConsensusNode, NodeOptions } from './node-options.ts';
 
 export type { ConsensusNode, DriverStatus, NodeOptions } from './node-options.ts';
@@ -18,7 +18,7 @@ export function startNode(options: NodeOptions): ConsensusNode {
     readIndex: (done) => node.reads.readIndex(done),
     stateSynced: (index) => node.compaction.synced(index),
     status: () => node.status(),
-    load: () => getNodeLoad(node),
+    load: () => getRaftNodeLoad(node),
     quarantine: () => node.quarantine,
     membershipStatus: () => node.membership.membershipStatus,
     compactNow: () => node.compaction.compactNow(),

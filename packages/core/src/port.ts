@@ -6,7 +6,7 @@ import type { MembersView } from './members/members-view.ts';
 import type { RequestedMembershipChange } from './members/plan-change.ts';
 import type { MembershipStatus } from './members/membership-status.ts';
 import type { LeaderRefusalReason } from './peers/leader-messages.ts';
-import type { StateCheckpoint } from './peers/node-report.ts';
+import type { StateDigestAtIndex } from './peers/node-report.ts';
 import type { RefusedReason } from './peers/peers.ts';
 import type { EntryType, Member, Membership, RaftStatus, SnapshotMeta } from './raft/types.ts';
 
@@ -62,14 +62,14 @@ export interface Consensus {
    */
   readonly requestLeaderTransfer: (to: NodeId | undefined, done: (outcome: LeaderTransferOutcome) => void) => void;
   /** Fetches the leader's view of the members, which is the input to `planMembershipChange`. */
-  readonly members: (done: (outcome: MembersOutcome) => void) => void;
+  readonly members: (done: (outcome: MembersQueryOutcome) => void) => void;
   /** Fetches the leader's autopilot state. Refused if the leader has no autopilot or cannot read its configuration. */
-  readonly autopilot: (done: (outcome: AutopilotOutcome) => void) => void;
+  readonly autopilot: (done: (outcome: AutopilotQueryOutcome) => void) => void;
   /**
    * Sends an opaque request, encrypted in transit, to the application layer on the leader, which may be this node.
    * Calls `done` once with the response, `refused` (not delivered) or `unknown` (the response was lost).
    */
-  readonly callLeaderHost: (request: Uint8Array, done: (outcome: HostRequestOutcome) => void) => void;
+  readonly callLeaderHost: (request: Uint8Array, done: (outcome: ApplicationRequestOutcome) => void) => void;
   /**
    * Compacts the log up to the durable state, retaining no tail, so lagging followers will need a snapshot. Intended
    * for operators and tests.
@@ -110,16 +110,16 @@ export type LeaderTransferOutcome =
   | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string }
   | { readonly kind: 'unknown' };
 
-export type MembersOutcome =
+export type MembersQueryOutcome =
   | { readonly kind: 'members'; readonly view: MembersView }
   | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string };
 
-export type HostRequestOutcome =
+export type ApplicationRequestOutcome =
   | { readonly kind: 'host'; readonly data: Uint8Array }
   | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string }
   | { readonly kind: 'unknown' };
 
-export type AutopilotOutcome =
+export type AutopilotQueryOutcome =
   | { readonly kind: 'autopilot'; readonly view: MembersView; readonly condition: AutopilotReport }
   | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string };
 
@@ -143,7 +143,7 @@ export interface EntryEncoder {
  * Encrypts and authenticates peer messages with the cluster keys. TLS alone is insufficient, because the TLS key is
  * stored on disk.
  */
-export interface PeerMessageSealer {
+export interface PeerMessageCipher {
   /**
    * Encrypts a message with `position` as associated data, which must also be passed to `open`. Pass `first` to use the
    * first key version, so that a member that has missed key rotations can decrypt the message.
@@ -163,7 +163,7 @@ export interface StateMachine {
    * Returns the cipher for peer messages, or undefined while sealed. A sealed node cannot send or serve requests that
    * need the cluster keys.
    */
-  readonly memberSealer: () => PeerMessageSealer | undefined;
+  readonly memberSealer: () => PeerMessageCipher | undefined;
   /**
    * Returns whether a `transactions` entry was encrypted with the cluster keys for its index and term. Called only
    * while unsealed.
@@ -224,7 +224,7 @@ export interface StateMachine {
   /** Returns the cluster version that every member must support, or 0 if it is unknown. */
   readonly neededVersion?: () => number;
   /** Returns the state digest at a recent index, for comparison between nodes. Called for each status report. */
-  readonly checkpoint?: () => StateCheckpoint | undefined;
+  readonly checkpoint?: () => StateDigestAtIndex | undefined;
   /** Returns the state digest at `index`, or undefined if it is unavailable. */
   readonly digestAt?: (index: number) => Uint8Array | undefined;
   /**

@@ -1,12 +1,12 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { DiskSpace } from './disk/free-space.ts';
-import { emptyMemoryLogImage, MemoryLog, type MemoryLogImage } from './log/memory-log.fixture.ts';
+import { createEmptyMemoryLogImage, MemoryLog, type MemoryLogImage } from './log/memory-log.fixture.ts';
 import { startNode } from './node.ts';
 import type { ConsensusNode, NodeOptions } from './node-options.ts';
 import { type MemoryEndpoint, MemoryNetwork } from './peers/memory-peers.fixture.ts';
-import type { DiskLevel, StateCheckpoint } from './peers/node-report.ts';
+import type { FreeSpaceLevel, StateDigestAtIndex } from './peers/node-report.ts';
 import type { SnapshotSource } from './peers/snapshot-transfer.ts';
-import type { CommittedEntry, EntryEncoder, PeerMessageSealer, StateMachine } from './port.ts';
+import type { CommittedEntry, EntryEncoder, PeerMessageCipher, StateMachine } from './port.ts';
 import type { SnapshotMeta } from './raft/types.ts';
 
 /** Manually advanced clock that schedules all asynchronous work of a test cluster. */
@@ -82,7 +82,7 @@ export class TestStateMachine implements StateMachine {
   }
 
   /** Returns a fake cipher that prefixes the plaintext with its associated data. */
-  memberSealer(): PeerMessageSealer | undefined {
+  memberSealer(): PeerMessageCipher | undefined {
     if (this.isSealed) return undefined;
     return {
       mac: (message) => message,
@@ -119,7 +119,7 @@ export class TestStateMachine implements StateMachine {
     return this.isStateCorrupt;
   }
 
-  checkpoint(): StateCheckpoint | undefined {
+  checkpoint(): StateDigestAtIndex | undefined {
     const digest = this.digestAt(this.#lastIndex);
     return this.isStateCorrupt || digest === undefined ? undefined : { index: this.#lastIndex, digest };
   }
@@ -202,7 +202,7 @@ export class TestStateMachine implements StateMachine {
 const ampleSpace: DiskSpace = { level: 'ok', freeBytes: 9_000, warnBytes: 2_000, stopBytes: 1_000 };
 
 /** Returns a disk space measurement at the given level. */
-export function buildDiskSpace(level: DiskLevel): DiskSpace {
+export function buildDiskSpace(level: FreeSpaceLevel): DiskSpace {
   return { ...ampleSpace, level, freeBytes: { ok: 9_000, low: 1_500, full: 900, exhausted: 100 }[level] };
 }
 
@@ -261,7 +261,7 @@ export class TestNodes {
     const { time } = this;
     const { image, machine = new TestStateMachine(id), ...overrides } = { ...this.#options, ...before };
     const noMembers = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
-    const log = new MemoryLog(image ?? emptyMemoryLogImage(noMembers), {
+    const log = new MemoryLog(image ?? createEmptyMemoryLogImage(noMembers), {
       schedule: (work) =>
         void time.after(this.diskLatencies.get(id)?.() ?? 1, () => this.stalledDisks.has(id) || work()),
       now: () => time.nowMs,

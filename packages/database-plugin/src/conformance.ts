@@ -208,8 +208,8 @@ const checks: { readonly [condition: string]: (context: CheckContext) => Promise
   },
 
   'twenty accounts can be created concurrently': async (context) => {
-    const drawn = Array.from({ length: 20 }, () => context.generateAccount('Right-password-1'));
-    const accounts = await Promise.all(drawn.map((account) => context.create(account)));
+    const generated = Array.from({ length: 20 }, () => context.generateAccount('Right-password-1'));
+    const accounts = await Promise.all(generated.map((account) => context.create(account)));
     assertThat(
       (await Promise.all(accounts.map((account) => context.canLogIn(account)))).every(Boolean),
       'at least one account cannot log in',

@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
-import { executableBytesMax } from './limits.ts';
+import { pluginExecutableBytesMax } from './limits.ts';
 
 const chunkBytes = 1024 * 1024;
 
@@ -42,7 +42,7 @@ async function readVerified(
     const { mode, size } = await source.stat();
     if ((mode & constants.S_IFMT) !== constants.S_IFREG) throw pluginError('is not a regular file on this node');
     if ((mode & 0o022) !== 0) throw pluginError('is writable by group or others on this node: run chmod go-w');
-    if (size > executableBytesMax) throw pluginError(`has more than ${executableBytesMax} bytes`);
+    if (size > pluginExecutableBytesMax) throw pluginError(`has more than ${pluginExecutableBytesMax} bytes`);
     actualHash = await hashFile(source, onChunk);
   } catch (error) {
     if (error instanceof LockstepError) throw error;
@@ -59,7 +59,7 @@ async function hashFile(source: FileHandle, onChunk: (piece: Uint8Array) => Prom
     const { bytesRead } = await source.read(piece, 0, chunkBytes, offset);
     if (bytesRead === 0) return hash.digest('hex');
     offset += bytesRead;
-    if (offset > executableBytesMax) throw new Error('the file grew while being read');
+    if (offset > pluginExecutableBytesMax) throw new Error('the file grew while being read');
     hash.update(piece.subarray(0, bytesRead));
     await onChunk(piece.subarray(0, bytesRead));
   }

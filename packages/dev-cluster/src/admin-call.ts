@@ -5,7 +5,7 @@ import { HttpClient, sendRequest } from '@lockstep/net/http-client';
 export { HttpClient };
 
 /** An HTTP API request to a development node, used for cluster setup. */
-export interface AdminCall {
+export interface AdminRequest {
   readonly address: string;
   readonly caFile: string;
   readonly method: string;
@@ -36,7 +36,7 @@ const responseBytesMax = 256 * 1024 * 1024;
 /**
  * Sends a request to a node and returns the response, whatever its status. Rejects on a connection error or timeout.
  */
-export async function adminCall(call: AdminCall): Promise<AdminResponse> {
+export async function sendAdminRequest(call: AdminRequest): Promise<AdminResponse> {
   const { withinMs = defaultTimeoutMs } = call;
   const url = new URL(`/v1/${call.path}`, call.address);
   const headers = { ...call.headers, ...(call.token === undefined ? {} : { 'X-Vault-Token': call.token }) };

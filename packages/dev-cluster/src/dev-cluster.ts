@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type AdminResponse, adminCall } from './admin-call.ts';
+import { type AdminResponse, sendAdminRequest } from './admin-call.ts';
 import { type DevClusterConfig, type ClusterFiles, type DevNodeFiles, openClusterFiles } from './cluster-files.ts';
 import { lockFolder } from './folder-lock.ts';
 import { NodeProcess } from './node-process.ts';
@@ -85,7 +85,7 @@ export class DevCluster {
     path: string,
     body?: { readonly [name: string]: unknown },
   ): Promise<AdminResponse> {
-    return await adminCall({
+    return await sendAdminRequest({
       address: node.http,
       caFile: this.files.caFile,
       method,

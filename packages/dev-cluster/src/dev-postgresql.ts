@@ -60,7 +60,7 @@ async function stop(child: ChildProcess): Promise<void> {
 }
 
 /** Mounts `database/` with a role `app` whose users can read and write the tables in the `public` schema. */
-export async function enableDatabase(cluster: DevCluster, database: DevPostgresql): Promise<void> {
+export async function enableDatabaseEngine(cluster: DevCluster, database: DevPostgresql): Promise<void> {
   const node = await cluster.waitForLeader();
   const mounts = await cluster.call(node, 'GET', 'sys/mounts');
   if (!('database/' in mounts.body)) await postOrThrow(cluster, node, 'sys/mounts/database', { type: 'database' });

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { DevCluster, type DevNode } from './dev-cluster.ts';
-import { type DevPostgresql, enableDatabase, startDevPostgresql } from './dev-postgresql.ts';
+import { type DevPostgresql, enableDatabaseEngine, startDevPostgresql } from './dev-postgresql.ts';
 import { exitCodeInterrupted, onStopSignals } from '@lockstep/server/node/stop-signals';
 
 export interface DevOptions {
@@ -92,7 +92,7 @@ async function configurePostgresql(
   const postgresql = await options.starting;
   if (postgresql === undefined) return undefined;
   if ('port' in postgresql) {
-    await enableDatabase(cluster, postgresql);
+    await enableDatabaseEngine(cluster, postgresql);
     return postgresql;
   }
   options.report(`no PostgreSQL to try database/ with: ${postgresql.missing}`);

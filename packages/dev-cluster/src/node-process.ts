@@ -1,12 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { stopMsMax } from '@lockstep/server/limits';
+import { shutdownTimeoutMs } from '@lockstep/server/limits';
 import { runtimeArguments, runtimeEnvironment } from './runtime-options.ts';
 
 const program = fileURLToPath(import.meta.resolve('@lockstep/server/main'));
 /** Grace period between SIGTERM and SIGKILL. */
-const stopTimeoutMs = stopMsMax + 2_000;
+const stopTimeoutMs = shutdownTimeoutMs + 2_000;
 
 /** Runs one node as a child process and writes its output to a log file. */
 export class NodeProcess {

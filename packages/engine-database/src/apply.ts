@@ -1,4 +1,4 @@
-import type { AppliedAt } from '@lockstep/contract/engine';
+import type { FactApplyContext } from '@lockstep/contract/engine';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import {
   type Connection,
@@ -12,21 +12,21 @@ import { resolveUsername } from './credentials/resolve-username.ts';
 import {
   connectionKey,
   extraSweepKey,
-  ownershipMarkKey,
+  usernameHmacSecretKey,
   roleKey,
   staticRoleKey,
-  sweepPrefix,
+  orphanSweepKeyPrefix,
   userKey,
 } from './keys.ts';
-import { sweepIntervalMs, rotationRetryDelayMs } from './limits.ts';
+import { orphanSweepIntervalMs, rotationRetryDelayMs } from './limits.ts';
 
-export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): undefined {
+export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyContext): undefined {
   switch (fact.type) {
     case 'connectionWritten':
-      state.wake(sweepPrefix + fact.name, at.timeMs + sweepIntervalMs);
+      state.wake(orphanSweepKeyPrefix + fact.name, at.timeMs + orphanSweepIntervalMs);
       return putConnection(state, fact, at);
     case 'connectionDeleted':
-      state.wake(sweepPrefix + fact.name, undefined);
+      state.wake(orphanSweepKeyPrefix + fact.name, undefined);
       return deleteRecord(state, connectionKey(fact.name));
     case 'connectionReset':
       return updateConnection(state, at, fact.name, (before) => ({ ...before, resets: before.resets + 1 }));
@@ -54,7 +54,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): 
     case 'markerKeyGenerated':
       // Never replace the HMAC key that tags generated usernames, or existing accounts would no longer be recognized as
       // this mount's.
-      if (state.get(ownershipMarkKey) === undefined) state.put(ownershipMarkKey, fact.key);
+      if (state.get(usernameHmacSecretKey) === undefined) state.put(usernameHmacSecretKey, fact.key);
       return undefined;
     case 'userLeased':
       state.put(userKey(fact.username), emptyValue);
@@ -72,7 +72,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): 
       return undefined;
     case 'sweepStarted':
       if (state.get(connectionKey(fact.connection)) !== undefined)
-        state.wake(sweepPrefix + fact.connection, at.timeMs + sweepIntervalMs);
+        state.wake(orphanSweepKeyPrefix + fact.connection, at.timeMs + orphanSweepIntervalMs);
       return undefined;
     case 'orphansFound':
       // This fact changes no state. The orphaned accounts are dropped after it commits.
@@ -87,7 +87,7 @@ function deleteRecord(state: WritableState, key: string): undefined {
   state.wake(key, undefined);
 }
 
-function putConnection(state: WritableState, changed: Connection, at: AppliedAt): undefined {
+function putConnection(state: WritableState, changed: Connection, at: FactApplyContext): undefined {
   const key = connectionKey(changed.name);
   state.put(key, connectionCodec.encode(changed));
   const { nextPassword, isRotationDisabled, rotateAtMs } = changed;
@@ -98,7 +98,7 @@ function putConnection(state: WritableState, changed: Connection, at: AppliedAt)
   });
 }
 
-function putStaticRole(state: WritableState, changed: StaticRole, at: AppliedAt): undefined {
+function putStaticRole(state: WritableState, changed: StaticRole, at: FactApplyContext): undefined {
   const key = staticRoleKey(changed.name);
   state.put(key, staticRoleCodec.encode(changed));
   scheduleRotation(state, key, { isUnfinished: changed.next !== undefined, rotateAtMs: changed.rotateAtMs, at });
@@ -111,9 +111,9 @@ function putStaticRole(state: WritableState, changed: StaticRole, at: AppliedAt)
 function scheduleRotation(
   state: WritableState,
   key: string,
-  of: { readonly isUnfinished: boolean; readonly rotateAtMs: number; readonly at: AppliedAt },
+  options: { readonly isUnfinished: boolean; readonly rotateAtMs: number; readonly at: FactApplyContext },
 ): void {
-  const dueMs = of.isUnfinished ? of.at.timeMs + rotationRetryDelayMs : of.rotateAtMs;
+  const dueMs = options.isUnfinished ? options.at.timeMs + rotationRetryDelayMs : options.rotateAtMs;
   state.wake(key, dueMs === 0 ? undefined : dueMs);
 }
 
@@ -121,7 +121,7 @@ function scheduleRotation(
 
 function updateConnection(
   state: WritableState,
-  at: AppliedAt,
+  at: FactApplyContext,
   name: string,
   change: (before: Connection) => Connection,
 ): undefined {
@@ -131,7 +131,7 @@ function updateConnection(
 
 function updateStaticRole(
   state: WritableState,
-  at: AppliedAt,
+  at: FactApplyContext,
   name: string,
   change: (before: StaticRole) => StaticRole,
 ): undefined {
@@ -160,7 +160,7 @@ function bytesEqual(one: Uint8Array, other: Uint8Array): boolean {
 function applyCredentialChange(
   before: StaticRole,
   fact: DatabaseFact & { readonly type: 'staticCredentialChanged' },
-  at: AppliedAt,
+  at: FactApplyContext,
 ): StaticRole {
   const { next } = before;
   if (next === undefined || next.rotation !== fact.rotation) return before;

@@ -16,7 +16,7 @@ const databaseKinds: readonly DatabaseKind[] = [postgresql, mysql, legacyMysql, 
 export const builtInPluginNames: readonly string[] = databaseKinds.flatMap(({ names }) => names).toSorted();
 
 /** Throws `failed-precondition` unless this node has a plugin file that matches the pinned hash. */
-export async function checkPlugin(file: PluginFile): Promise<void> {
+export async function checkPluginFile(file: PluginFile): Promise<void> {
   await verifyPluginFile(file);
 }
 

@@ -14,11 +14,11 @@ import { apply } from './apply.ts';
 import { connectionRoutes } from './connections/connection-routes.ts';
 import { rotateRootPasswordIfDue } from './connections/rotate-root.ts';
 import { issueCredential } from './credentials/issue-credential.ts';
-import { dropUser, renewUser } from './credentials/leased-users.ts';
+import { dropLeasedUser, renewLeasedUser } from './credentials/leased-users.ts';
 import { sweepOrphanedAccounts } from './credentials/sweep-orphans.ts';
-import { tryRole } from './credentials/try-role.ts';
+import { testDatabaseRole } from './credentials/try-role.ts';
 import { type DatabaseFact, databaseFacts, leasedUserCodec } from './facts.generated.ts';
-import { parseSweepConnectionName, connectionPrefix, staticRolePrefix, sweepPrefix } from './keys.ts';
+import { parseSweepConnectionName, connectionKeyPrefix, staticRolePrefix, orphanSweepKeyPrefix } from './keys.ts';
 import { nameField } from './names.ts';
 import { roleRoutes } from './roles/role-routes.ts';
 import { findStaticRole } from './roles/find-role.ts';
@@ -41,14 +41,14 @@ const tryRoute: Route<DatabaseFact> = route({
   path: 'try/:name/:role',
   summary: 'Test a role: create, log in, renew and drop an account, reporting each step',
   fields: { name: nameField, role: nameField },
-  handle: tryRole,
+  handle: testDatabaseRole,
 });
 
 /** Runs a scheduled job: a credential rotation, or a scan for accounts that have no lease. */
 async function runScheduledJob(call: Call, key: string): Promise<Decision<DatabaseFact>> {
   if (key.startsWith(staticRolePrefix)) return rotateStaticRoleIfDue(call, key.slice(staticRolePrefix.length));
-  if (key.startsWith(sweepPrefix)) return sweepOrphanedAccounts(call, parseSweepConnectionName(key));
-  return rotateRootPasswordIfDue(call, key.slice(connectionPrefix.length));
+  if (key.startsWith(orphanSweepKeyPrefix)) return sweepOrphanedAccounts(call, parseSweepConnectionName(key));
+  return rotateRootPasswordIfDue(call, key.slice(connectionKeyPrefix.length));
 }
 
 function findConnectionName(job: ScheduledJob, state: ReadableState): string | undefined {
@@ -56,7 +56,7 @@ function findConnectionName(job: ScheduledJob, state: ReadableState): string | u
   const { key } = job;
   if (key.startsWith(staticRolePrefix))
     return findStaticRole(state, key.slice(staticRolePrefix.length))?.role.connection;
-  return key.startsWith(sweepPrefix) ? parseSweepConnectionName(key) : key.slice(connectionPrefix.length);
+  return key.startsWith(orphanSweepKeyPrefix) ? parseSweepConnectionName(key) : key.slice(connectionKeyPrefix.length);
 }
 
 export const database: Engine = defineEngine<DatabaseFact>({
@@ -65,8 +65,8 @@ export const database: Engine = defineEngine<DatabaseFact>({
   facts: databaseFacts,
   routes: [...connectionRoutes, ...roleRoutes, issueRoute, tryRoute, ...staticRoleRoutes],
   apply,
-  renew: renewUser,
-  revoke: dropUser,
+  renew: renewLeasedUser,
+  revoke: dropLeasedUser,
   due: runScheduledJob,
   externalSystem: findConnectionName,
 });

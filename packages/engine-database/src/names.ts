@@ -2,10 +2,14 @@ import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
-import { listedNamesMax, nameLengthMax } from './limits.ts';
+import { namesPerListResponseMax, connectionOrRoleNameLengthMax } from './limits.ts';
 
 const namePattern = /^\w(?:[\w.-]*\w)?$/;
-const text = textField({ description: 'Name of the connection or role', required: true, max: nameLengthMax });
+const text = textField({
+  description: 'Name of the connection or role',
+  required: true,
+  max: connectionOrRoleNameLengthMax,
+});
 
 /** Path field for a connection or role name: ASCII letters, digits and `_`, plus `-` and `.` except at either end. */
 export const nameField: FieldSpec<string> = {
@@ -22,7 +26,7 @@ export const nameField: FieldSpec<string> = {
 
 /** Lists the names under `prefix` in byte order. Throws `not-found` if there are none, as Vault does. */
 export async function listNames(call: Call, prefix: string, page: PageRequest): Promise<readonly string[]> {
-  const names = await listPage(call.state, prefix, page, listedNamesMax);
+  const names = await listPage(call.state, prefix, page, namesPerListResponseMax);
   if (names.length === 0) throw new LockstepError('not-found', '');
   return names;
 }

@@ -1,9 +1,9 @@
-import type { AppliedAt } from '@lockstep/contract/engine';
+import type { FactApplyContext } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { configKey, metadataKey, settingsKey, versionKey } from './keys.ts';
 import { retainedVersionsDefault } from './limits.ts';
-import { isDeletedOrDestroyed, readKvConfig, readMetadata, readSettings } from './records.ts';
+import { isDeletedOrDestroyed, readKvConfig, readMetadata, readSecretSettings } from './records.ts';
 import {
   kvConfigCodec,
   type KvFact,
@@ -17,7 +17,7 @@ import {
 import { formatVersionMetadata } from './replies.ts';
 
 /** Applies a KV fact. For `secretWritten`, returns the new version's metadata for the response. */
-export function apply(state: WritableState, fact: KvFact, at: AppliedAt): JsonObject | undefined {
+export function applyKvFact(state: WritableState, fact: KvFact, at: FactApplyContext): JsonObject | undefined {
   switch (fact.type) {
     case 'secretWritten':
       return writeSecret(state, fact, at.timeMs);
@@ -55,7 +55,7 @@ function writeSecret(
 ): JsonObject {
   const { path, data } = written;
   const config = readKvConfig(state);
-  const settings = readSettings(state, path);
+  const settings = readSecretSettings(state, path);
   const before = readOrInitMetadata(state, path, timeMs);
   const lifetimes = [config.deleteVersionAfterSeconds, settings.deleteVersionAfterSeconds].filter(
     (seconds) => seconds > 0,
@@ -127,7 +127,7 @@ function updateVersions(
 }
 
 function writeSettings(state: WritableState, update: MetadataWritten, timeMs: number): undefined {
-  const before = readSettings(state, update.path);
+  const before = readSecretSettings(state, update.path);
   const after = {
     maxVersions: update.maxVersions ?? before.maxVersions,
     isCasRequired: update.isCasRequired ?? before.isCasRequired,

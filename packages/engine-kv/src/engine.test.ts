@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { kv } from './engine.ts';
-import { pathLengthMax, secretBytesMax, retainedVersionsDefault, retainedVersionsMax } from './limits.ts';
+import { secretPathLengthMax, secretBytesMax, retainedVersionsDefault, retainedVersionsMax } from './limits.ts';
 
 const mount = () => tryEngine(kv, { random: randomBytes });
 const put = (engine: ReturnType<typeof mount>, value: unknown, options = {}) =>
@@ -19,7 +19,7 @@ test.each([
   },
   {
     name: 'a path over the length limit',
-    path: `data/${'p'.repeat(pathLengthMax + 1)}`,
+    path: `data/${'p'.repeat(secretPathLengthMax + 1)}`,
     fields: { data: {} },
     pattern: /path must be at most/,
   },

@@ -10,13 +10,13 @@ import {
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, objectField } from '@lockstep/contract/fields';
 import { withEvent } from '@lockstep/contract/engine-event';
-import { apply } from './apply.ts';
+import { applyKvFact } from './apply.ts';
 import { createSecretEventBuilder, createVersionsEventBuilder, createWriteEventBuilder } from './events.ts';
 import { changeVersions, deleteLatestVersion, versionsField } from './change-versions.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
 import { importFields, importVersions } from './import-versions.ts';
 import { secretDepthMax } from './limits.ts';
-import { listWithMetadata, listFields, listSecrets, scanSecrets } from './list-secrets.ts';
+import { listWithMetadata, listSecretsFields, listSecrets, scanSecrets } from './list-secrets.ts';
 import { readSecret, readSubkeys } from './read-secret.ts';
 import { readMetadata } from './records.ts';
 import { buildScanReply } from './replies.ts';
@@ -126,28 +126,28 @@ const metadataRoutes: readonly Route<KvFact>[] = [
     operation: 'list',
     path: 'metadata/:path*',
     summary: 'List secrets and folders',
-    fields: listFields,
+    fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: { data: { keys: await listSecrets(call, fields) } } }),
   }),
   route({
     operation: 'list',
     path: 'detailed-metadata/:path*',
     summary: 'List secrets and folders, including secret metadata',
-    fields: listFields,
+    fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: { data: await listWithMetadata(call, fields, listSecrets) } }),
   }),
   route({
     operation: 'scan',
     path: 'metadata/:path*',
     summary: 'List secrets recursively',
-    fields: listFields,
+    fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: buildScanReply(await scanSecrets(call, fields)) }),
   }),
   route({
     operation: 'scan',
     path: 'detailed-metadata/:path*',
     summary: 'List secrets recursively, including their metadata',
-    fields: listFields,
+    fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: { data: await listWithMetadata(call, fields, scanSecrets) } }),
   }),
   route({
@@ -223,5 +223,5 @@ export const kv: Engine = defineEngine<KvFact>({
   description: 'versioned secrets',
   facts: kvFacts,
   routes: [...secretRoutes, ...versionRoutes, importRoute, ...metadataRoutes, ...configRoutes, ...pathHintRoutes],
-  apply,
+  apply: applyKvFact,
 });

@@ -1,7 +1,7 @@
 const MiB = 1024 * 1024;
 
 /** Maximum length of a secret's path. With the mount's prefix, it stays below the state key limit. */
-export const pathLengthMax = 512;
+export const secretPathLengthMax = 512;
 /** Maximum JSON size of one version, as in OpenBao. It fits in one transaction together with its metadata. */
 export const secretBytesMax: number = 1 * MiB;
 /** Maximum nesting depth of secret data. Matches the listeners' limit for request bodies. */
@@ -27,9 +27,9 @@ export const customMetadataValueBytesMax = 512;
 /** Maximum keys in a list response. Longer lists must be paginated, because a truncated list would look complete. */
 export const listKeysMax = 20_000;
 /** Maximum total size of the names in a scan response, so that it fits in one gRPC message. */
-export const scannedBytesMax: number = 3 * MiB;
+export const scanResponseBytesMax: number = 3 * MiB;
 /** Number of storage keys fetched per range read while listing secrets. */
-export const listPageKeys = 256;
+export const listKeysPerRangeRead = 256;
 
 /** Maximum keys in a detailed list response. Each has up to several kilobytes of metadata. */
 export const detailedListKeysMax = 2_000;

@@ -7,7 +7,13 @@ import type { KeyRange } from '@lockstep/contract/state';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { kv } from './engine.ts';
 import { metadataKey } from './keys.ts';
-import { detailedListKeysMax, listKeysMax, listPageKeys, pathLengthMax, scannedBytesMax } from './limits.ts';
+import {
+  detailedListKeysMax,
+  listKeysMax,
+  listKeysPerRangeRead,
+  secretPathLengthMax,
+  scanResponseBytesMax,
+} from './limits.ts';
 import { unversionedKv } from './unversioned-engine.ts';
 
 function mountWith(paths: readonly string[], engine: Engine = kv): EngineHarness {
@@ -71,7 +77,7 @@ it('limits a scan by key count and total size', async () => {
   await expect(countScanned(names(listKeysMax + 1, 8))).rejects.toThrow(
     /more than 20000 keys below this path; scan them in/,
   );
-  const long = names(Math.floor(scannedBytesMax / pathLengthMax) + 1, pathLengthMax);
+  const long = names(Math.floor(scanResponseBytesMax / secretPathLengthMax) + 1, secretPathLengthMax);
   expect(await countScanned(long.slice(1))).toBe(long.length - 1);
   await expect(countScanned(long)).rejects.toThrow(/bytes of names below this path/);
   expect(await countScanned(long, 100)).toBe(100);
@@ -108,7 +114,7 @@ it('returns every name exactly once across pages', async () => {
 });
 
 it('skips the contents of a large folder', async () => {
-  const big = Array.from({ length: listPageKeys * 3 }, (_, i) => `big/${i}`);
+  const big = Array.from({ length: listKeysPerRangeRead * 3 }, (_, i) => `big/${i}`);
   const { readable } = mountWith([...big, 'last']).state;
   let reads = 0;
   const reply = await listWithStubState((range) => {

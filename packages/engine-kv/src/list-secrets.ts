@@ -2,22 +2,28 @@ import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { limitField } from '@lockstep/contract/list-page';
+import { createPageLimitField } from '@lockstep/contract/list-page';
 import { chargeWork } from '@lockstep/contract/work-budget';
 import { metadataPrefix } from './keys.ts';
-import { detailedListKeysMax, listKeysMax, listPageKeys, pathLengthMax, scannedBytesMax } from './limits.ts';
-import { readMetadata, readSettings } from './records.ts';
+import {
+  detailedListKeysMax,
+  listKeysMax,
+  listKeysPerRangeRead,
+  secretPathLengthMax,
+  scanResponseBytesMax,
+} from './limits.ts';
+import { readMetadata, readSecretSettings } from './records.ts';
 import { formatSecretMetadata, createNotFoundError } from './replies.ts';
 import { pathField, requireFolderPath } from './secret-path.ts';
 
-export const listFields: {
+export const listSecretsFields: {
   readonly path: FieldSpec<string>;
   readonly after: FieldSpec<string>;
   readonly limit: FieldSpec<number>;
 } = {
   path: pathField,
-  after: textField({ description: 'Start after this name', default: '', max: pathLengthMax }),
-  limit: limitField(listKeysMax),
+  after: textField({ description: 'Start after this name', default: '', max: secretPathLengthMax }),
+  limit: createPageLimitField(listKeysMax),
 };
 
 interface ListRequest {
@@ -35,26 +41,26 @@ interface ListRequest {
  */
 export async function listSecrets(
   call: Call,
-  asked: ListRequest,
-  most: number = listKeysMax,
+  request: ListRequest,
+  max: number = listKeysMax,
 ): Promise<readonly string[]> {
-  const prefix = `${metadataPrefix}${requireFolderPath(asked.path)}`;
-  const wanted = asked.limit > 0 ? asked.limit : most + 1;
+  const prefix = `${metadataPrefix}${requireFolderPath(request.path)}`;
+  const wanted = request.limit > 0 ? request.limit : max + 1;
   const names: string[] = [];
-  let from = asked.after === '' ? prefix : getKeyAfter(prefix, asked.after);
+  let from = request.after === '' ? prefix : getKeyAfter(prefix, request.after);
   while (names.length < wanted) {
-    const page = await call.state.keys({ prefix, from, limit: listPageKeys });
+    const page = await call.state.keys({ prefix, from, limit: listKeysPerRangeRead });
     for (const key of page) {
       const name = getChildName(key.slice(prefix.length));
       if (names.at(-1) !== name) names.push(name);
     }
-    if (page.length < listPageKeys) break;
+    if (page.length < listKeysPerRangeRead) break;
     from = getKeyAfter(prefix, names.at(-1) ?? '');
   }
-  if (asked.limit === 0 && names.length > most) {
+  if (request.limit === 0 && names.length > max) {
     throw new LockstepError(
       'failed-precondition',
-      `there are more than ${most} keys here; list them in pages with after and limit`,
+      `there are more than ${max} keys here; list them in pages with after and limit`,
     );
   }
   if (names.length === 0) throw createNotFoundError();
@@ -67,47 +73,51 @@ export async function listSecrets(
  */
 export async function scanSecrets(
   call: Call,
-  asked: ListRequest,
-  most: number = listKeysMax,
+  request: ListRequest,
+  max: number = listKeysMax,
 ): Promise<readonly string[]> {
-  const prefix = `${metadataPrefix}${requireFolderPath(asked.path)}`;
-  const wanted = asked.limit > 0 ? asked.limit : most + 1;
+  const prefix = `${metadataPrefix}${requireFolderPath(request.path)}`;
+  const wanted = request.limit > 0 ? request.limit : max + 1;
   const names: string[] = [];
   let bytes = 0;
-  let from = asked.after === '' ? prefix : `${prefix}${asked.after}\0`;
+  let from = request.after === '' ? prefix : `${prefix}${request.after}\0`;
   while (names.length < wanted) {
-    const page = await call.state.keys({ prefix, from, limit: Math.min(listPageKeys, wanted - names.length) });
+    const page = await call.state.keys({ prefix, from, limit: Math.min(listKeysPerRangeRead, wanted - names.length) });
     for (const key of page) {
       const name = key.slice(prefix.length);
       bytes += Buffer.byteLength(name);
       names.push(name);
     }
-    if (bytes > scannedBytesMax) throw createScanLimitError(`${scannedBytesMax} bytes of names`);
+    if (bytes > scanResponseBytesMax) throw createScanLimitError(`${scanResponseBytesMax} bytes of names`);
     const last = page.at(-1);
     if (last === undefined) break;
     from = `${last}\0`;
   }
-  if (asked.limit === 0 && names.length > most) throw createScanLimitError(`${most} keys`);
+  if (request.limit === 0 && names.length > max) throw createScanLimitError(`${max} keys`);
   return names;
 }
 
-function createScanLimitError(most: string): LockstepError {
+function createScanLimitError(max: string): LockstepError {
   return new LockstepError(
     'failed-precondition',
-    `there are more than ${most} below this path; scan them in pages with after and a smaller limit`,
+    `there are more than ${max} below this path; scan them in pages with after and a smaller limit`,
   );
 }
 
 /** Runs a list or scan and adds each secret's metadata as `key_info`. Folders get an empty object. */
-export async function listWithMetadata(call: Call, asked: ListRequest, find: typeof listSecrets): Promise<JsonObject> {
-  if (asked.limit > detailedListKeysMax) throw fieldError('limit', `must be at most ${detailedListKeysMax} here`);
-  const names = await find(call, asked, detailedListKeysMax);
+export async function listWithMetadata(
+  call: Call,
+  request: ListRequest,
+  find: typeof listSecrets,
+): Promise<JsonObject> {
+  if (request.limit > detailedListKeysMax) throw fieldError('limit', `must be at most ${detailedListKeysMax} here`);
+  const names = await find(call, request, detailedListKeysMax);
   if (names.length === 0) return {};
-  const folder = requireFolderPath(asked.path);
+  const folder = requireFolderPath(request.path);
   const describeSecret = (name: string): JsonObject => {
     const metadata = readMetadata(call.state, `${folder}${name}`);
     const reply =
-      metadata === undefined ? {} : formatSecretMetadata(metadata, readSettings(call.state, `${folder}${name}`));
+      metadata === undefined ? {} : formatSecretMetadata(metadata, readSecretSettings(call.state, `${folder}${name}`));
     chargeWork('listing metadata (set a lower limit)', 25 * JSON.stringify(reply).length);
     return reply;
   };

@@ -3,7 +3,7 @@ import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact } from './facts.generated.ts';
 import { versionKey } from './keys.ts';
-import { isDeletedOrDestroyed, readMetadata, readSettings } from './records.ts';
+import { isDeletedOrDestroyed, readMetadata, readSecretSettings } from './records.ts';
 import { createNotFoundError, createDeletedVersionError, formatVersionMetadata } from './replies.ts';
 import { decodeSecret, extractSubkeys } from './secret-json.ts';
 import { requireSecretPath } from './secret-path.ts';
@@ -20,33 +20,35 @@ interface FoundVersion {
  * @throws {LockstepError} `not-found` if the version is missing, deleted or destroyed. In the last two cases the
  * error's body is `{ [replyName]: null, metadata }`, or only the metadata if `replyName` is undefined.
  */
-export function findVersion(
+export function requireSecretVersion(
   call: Call,
-  asked: { readonly path: string; readonly version: number; readonly replyName: 'data' | 'subkeys' | undefined },
+  request: { readonly path: string; readonly version: number; readonly replyName: 'data' | 'subkeys' | undefined },
 ): FoundVersion {
-  const path = requireSecretPath(asked.path);
+  const path = requireSecretPath(request.path);
   const all = readMetadata(call.state, path);
-  const number = asked.version === 0 ? all?.currentVersion : asked.version;
+  const number = request.version === 0 ? all?.currentVersion : request.version;
   const version = all?.versions.find((one) => one.version === number);
   if (version === undefined) throw createNotFoundError();
-  const metadata = formatVersionMetadata(version, readSettings(call.state, path));
+  const metadata = formatVersionMetadata(version, readSecretSettings(call.state, path));
   if (isDeletedOrDestroyed(version, call.now))
-    throw createDeletedVersionError(asked.replyName === undefined ? metadata : { [asked.replyName]: null, metadata });
+    throw createDeletedVersionError(
+      request.replyName === undefined ? metadata : { [request.replyName]: null, metadata },
+    );
   const stored = call.state.get(versionKey(path, version.version));
   assert(stored !== undefined, 'a version that is not destroyed must have data');
   return { version: version.version, data: decodeSecret(stored), metadata };
 }
 
-export function readSecret(call: Call, asked: { readonly path: string; readonly version: number }): Decision<KvFact> {
-  const { data, metadata } = findVersion(call, { ...asked, replyName: 'data' });
+export function readSecret(call: Call, request: { readonly path: string; readonly version: number }): Decision<KvFact> {
+  const { data, metadata } = requireSecretVersion(call, { ...request, replyName: 'data' });
   return { reply: { data: { data, metadata } } };
 }
 
 /** Returns the key structure of a secret without its values. */
 export function readSubkeys(
   call: Call,
-  asked: { readonly path: string; readonly version: number; readonly depth: number },
+  request: { readonly path: string; readonly version: number; readonly depth: number },
 ): Decision<KvFact> {
-  const { data, metadata } = findVersion(call, { ...asked, replyName: 'subkeys' });
-  return { reply: { data: { metadata, subkeys: extractSubkeys(data, asked.depth) } } };
+  const { data, metadata } = requireSecretVersion(call, { ...request, replyName: 'subkeys' });
+  return { reply: { data: { metadata, subkeys: extractSubkeys(data, request.depth) } } };
 }

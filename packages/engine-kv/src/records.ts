@@ -22,7 +22,7 @@ export function readMetadata(state: PointState, path: string): SecretMetadata | 
   return stored === undefined ? undefined : parseMetadata(stored);
 }
 
-export function readSettings(state: PointState, path: string): SecretSettings {
+export function readSecretSettings(state: PointState, path: string): SecretSettings {
   const stored = state.get(settingsKey(path));
   return stored === undefined ? secretSettingsCodec.initial : parseSettings(stored);
 }
@@ -41,6 +41,6 @@ export function isDeletedOrDestroyed(version: SecretVersion, nowMs: number): boo
  * If the secret does not exist, returns a precondition that it is still absent when the write is applied. This stops a
  * caller with only the `create` capability from overwriting a secret that was created concurrently.
  */
-export function expectAbsentIfNew(state: PointState, path: string): readonly Expectation[] {
+export function expectSecretAbsentIfNew(state: PointState, path: string): readonly Expectation[] {
   return readMetadata(state, path) === undefined ? [{ kind: 'absent', key: metadataKey(path) }] : [];
 }

@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact, MetadataPair } from './facts.generated.ts';
 import { metadataKey, settingsKey } from './keys.ts';
 import { customMetadataKeyBytesMax, customMetadataKeysMax, customMetadataValueBytesMax } from './limits.ts';
-import { expectAbsentIfNew, readMetadata, readSettings } from './records.ts';
+import { expectSecretAbsentIfNew, readMetadata, readSecretSettings } from './records.ts';
 import { formatSecretMetadata, createNotFoundError } from './replies.ts';
 import { requireSecretPath } from './secret-path.ts';
 import type { SettingsRequest } from './settings.ts';
@@ -13,7 +13,7 @@ export function readSecretMetadata(call: Call, request: { readonly path: string 
   const path = requireSecretPath(request.path);
   const metadata = readMetadata(call.state, path);
   if (metadata === undefined) throw createNotFoundError();
-  return { reply: { data: formatSecretMetadata(metadata, readSettings(call.state, path)) } };
+  return { reply: { data: formatSecretMetadata(metadata, readSecretSettings(call.state, path)) } };
 }
 
 export interface MetadataRequest extends SettingsRequest {
@@ -33,7 +33,7 @@ export function writeSecretMetadata(call: Call, request: MetadataRequest): Decis
   const customMetadata = given === undefined ? undefined : checkCountAndSort(parseCustomMetadata(given));
   return {
     facts: [buildMetadataFact(path, request, customMetadata)],
-    expects: expectAbsentIfNew(call.state, path),
+    expects: expectSecretAbsentIfNew(call.state, path),
     reply: {},
   };
 }
@@ -83,7 +83,7 @@ function buildMetadataFact(
 }
 
 function mergeCustomMetadata(call: Call, path: string, given: JsonObject): readonly MetadataPair[] {
-  const retained = readSettings(call.state, path).customMetadata.filter(({ key }) => !Object.hasOwn(given, key));
+  const retained = readSecretSettings(call.state, path).customMetadata.filter(({ key }) => !Object.hasOwn(given, key));
   return [
     ...retained,
     ...parseCustomMetadata(Object.fromEntries(Object.entries(given).filter(([, value]) => value !== null))),

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
-import { pathLengthMax } from './limits.ts';
+import { secretPathLengthMax } from './limits.ts';
 
 /**
  * The secret path parameter. Handlers validate it themselves, because a list also accepts a folder or an empty path.
@@ -8,7 +8,7 @@ import { pathLengthMax } from './limits.ts';
 export const pathField: FieldSpec<string> = textField({
   description: 'Path of the secret',
   default: '',
-  max: pathLengthMax,
+  max: secretPathLengthMax,
 });
 
 /**
@@ -20,7 +20,7 @@ export function requireSecretPath(path: string): string {
     throw new LockstepError('invalid-input', `path ${rule}`);
   };
   if (path === '') refuse('must not be empty');
-  if (path.length > pathLengthMax) refuse(`must be at most ${pathLengthMax} characters long`);
+  if (path.length > secretPathLengthMax) refuse(`must be at most ${secretPathLengthMax} characters long`);
   const segments = path.split('/');
   if (segments.includes('')) refuse('must not have empty segments');
   if (segments.includes('.') || segments.includes('..')) refuse('must not have dot segments');

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { kv } from './engine.ts';
-import { pathLengthMax, secretBytesMax } from './limits.ts';
+import { secretPathLengthMax, secretBytesMax } from './limits.ts';
 import { unversionedKv } from './unversioned-engine.ts';
 
 const mount = (): EngineHarness => tryEngine(unversionedKv, { random: randomBytes });
@@ -12,10 +12,10 @@ test.each([
   { name: 'no path', path: '', fields: { a: 1 }, code: 'invalid-input', message: 'path must not be empty' },
   {
     name: 'a path over the length limit',
-    path: 'p'.repeat(pathLengthMax + 1),
+    path: 'p'.repeat(secretPathLengthMax + 1),
     fields: { a: 1 },
     code: 'invalid-input',
-    message: `path must be at most ${pathLengthMax} characters long`,
+    message: `path must be at most ${secretPathLengthMax} characters long`,
   },
   {
     name: 'a secret that is too large',

@@ -6,11 +6,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { bodyField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { withEvent } from '@lockstep/contract/engine-event';
-import { apply } from './apply.ts';
+import { applyKvFact } from './apply.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
-import { listFields, listSecrets, scanSecrets } from './list-secrets.ts';
-import { findVersion } from './read-secret.ts';
-import { expectAbsentIfNew, readMetadata } from './records.ts';
+import { listSecretsFields, listSecrets, scanSecrets } from './list-secrets.ts';
+import { requireSecretVersion } from './read-secret.ts';
+import { expectSecretAbsentIfNew, readMetadata } from './records.ts';
 import { buildScanReply } from './replies.ts';
 import { encodeSecret } from './secret-json.ts';
 import { removeSecret } from './secret-metadata.ts';
@@ -20,7 +20,7 @@ const route = createRouteFactory<KvFact>();
 const fields = { path: pathField };
 
 function readSecret(call: Call, { path }: { readonly path: string }): Decision<KvFact> {
-  const { data } = findVersion(call, { path, version: 0, replyName: 'data' });
+  const { data } = requireSecretVersion(call, { path, version: 0, replyName: 'data' });
   return { reply: { data, refreshSeconds: getRefreshSeconds(call, data) } };
 }
 
@@ -38,12 +38,12 @@ function getRefreshSeconds(call: Call, data: JsonObject): number {
   }
 }
 
-function writeSecret(call: Call, asked: { readonly path: string; readonly secret: JsonObject }): Decision<KvFact> {
-  const path = requireSecretPath(asked.path);
-  if (Object.keys(asked.secret).length === 0) throw new LockstepError('invalid-input', 'missing data fields');
+function writeSecret(call: Call, request: { readonly path: string; readonly secret: JsonObject }): Decision<KvFact> {
+  const path = requireSecretPath(request.path);
+  if (Object.keys(request.secret).length === 0) throw new LockstepError('invalid-input', 'missing data fields');
   return {
-    facts: [{ type: 'unversionedSecretWritten', path, data: encodeSecret(asked.secret) }],
-    expects: expectAbsentIfNew(call.state, path),
+    facts: [{ type: 'unversionedSecretWritten', path, data: encodeSecret(request.secret) }],
+    expects: expectSecretAbsentIfNew(call.state, path),
     reply: {},
   };
 }
@@ -75,16 +75,16 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
       operation: 'list',
       path: ':path*',
       summary: 'List secrets and folders',
-      fields: listFields,
-      handle: async (call, asked) => ({ reply: { data: { keys: await listSecrets(call, asked) } } }),
+      fields: listSecretsFields,
+      handle: async (call, request) => ({ reply: { data: { keys: await listSecrets(call, request) } } }),
     }),
     route({
       operation: 'scan',
       path: ':path*',
       summary: 'List secrets recursively',
-      fields: listFields,
-      handle: async (call, asked) => ({ reply: buildScanReply(await scanSecrets(call, asked)) }),
+      fields: listSecretsFields,
+      handle: async (call, request) => ({ reply: buildScanReply(await scanSecrets(call, request)) }),
     }),
   ],
-  apply,
+  apply: applyKvFact,
 });

@@ -9,7 +9,7 @@ import {
   customMetadataKeyBytesMax,
   customMetadataKeysMax,
   customMetadataValueBytesMax,
-  pathLengthMax,
+  secretPathLengthMax,
   secretBytesMax,
   secretDepthMax,
   secretKeyBytesMax,
@@ -121,7 +121,13 @@ describe('rejected requests leave the state unchanged', () => {
 
 describe('limits', () => {
   it.each<[string, (size: number) => Body, number, string, string]>([
-    ['a path', (size) => ({ path: 'p'.repeat(size) }), pathLengthMax, 'invalid-input', 'path must be at most 512'],
+    [
+      'a path',
+      (size) => ({ path: 'p'.repeat(size) }),
+      secretPathLengthMax,
+      'invalid-input',
+      'path must be at most 512',
+    ],
     [
       'data',
       (size) => ({ data: buildWithSize(size) }),

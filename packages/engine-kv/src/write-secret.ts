@@ -4,8 +4,8 @@ import { integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact } from './facts.generated.ts';
 import { configKey, metadataKey, settingsKey } from './keys.ts';
-import { findVersion } from './read-secret.ts';
-import { expectAbsentIfNew, readKvConfig, readMetadata, readSettings } from './records.ts';
+import { requireSecretVersion } from './read-secret.ts';
+import { expectSecretAbsentIfNew, readKvConfig, readMetadata, readSecretSettings } from './records.ts';
 import { encodeSecret, mergePatch } from './secret-json.ts';
 import { requireSecretPath } from './secret-path.ts';
 
@@ -31,7 +31,7 @@ export function patchSecret(call: Call, request: WriteRequest): Decision<KvFact>
   const patch = requireData(request);
   // Check the patch against the size and depth limits before merging it recursively.
   encodeSecret(patch);
-  const before = findVersion(call, { path, version: 0, replyName: undefined });
+  const before = requireSecretVersion(call, { path, version: 0, replyName: undefined });
   const data = encodeSecret(mergePatch(before.data, patch));
   // Even without check-and-set, the version that was patched must still be the latest when the write is applied.
   const expects = [
@@ -68,7 +68,7 @@ function parseCas(options: JsonObject): number | undefined {
  */
 function requireCas(call: Call, path: string, cas: number | undefined): readonly Expectation[] {
   const { state } = call;
-  const isRequired = readKvConfig(state).isCasRequired || readSettings(state, path).isCasRequired;
+  const isRequired = readKvConfig(state).isCasRequired || readSecretSettings(state, path).isCasRequired;
   if (isRequired && cas === undefined)
     throw new LockstepError('failed-precondition', 'check-and-set parameter required for this call');
   if (cas !== undefined && cas !== (readMetadata(state, path)?.currentVersion ?? 0))
@@ -76,6 +76,6 @@ function requireCas(call: Call, path: string, cas: number | undefined): readonly
   return [
     expectUnchanged(state, configKey),
     expectUnchanged(state, settingsKey(path)),
-    ...(cas === undefined ? expectAbsentIfNew(state, path) : [expectUnchanged(state, metadataKey(path))]),
+    ...(cas === undefined ? expectSecretAbsentIfNew(state, path) : [expectUnchanged(state, metadataKey(path))]),
   ];
 }

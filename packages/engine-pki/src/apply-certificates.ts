@@ -1,5 +1,5 @@
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
-import type { AppliedAt } from '@lockstep/contract/engine';
+import type { FactApplyContext } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { certificateOwnerKey } from './acme/keys.ts';
@@ -8,9 +8,9 @@ import { formatIsoTime } from './iso-time.ts';
 import * as key from './keys.ts';
 import { type Certificate, certificateCodec } from './facts.generated.ts';
 
-export function applyCertificateIssued(state: WritableState, happened: CertificateIssued): JsonObject {
-  const { serial, issuerId, notAfterSeconds, role, names } = happened;
-  putCertificate(state, serial, { ...happened, revokedAtMs: undefined, revocation: 0 });
+export function applyCertificateIssued(state: WritableState, fact: CertificateIssued): JsonObject {
+  const { serial, issuerId, notAfterSeconds, role, names } = fact;
+  putCertificate(state, serial, { ...fact, revokedAtMs: undefined, revocation: 0 });
   // If the request is retried with the same idempotency key, this serial number identifies the certificate that the
   // retry replaces.
   const result = { issued: serial };
@@ -31,8 +31,8 @@ export function putCertificate(state: WritableState, serial: string, certificate
 }
 
 /** Marks a certificate as revoked. If it already is, changes nothing and returns the original revocation time. */
-export function applyRevocation(state: WritableState, happened: CertificateRevoked, at: AppliedAt): JsonObject {
-  const { serial, issuerId, notAfterSeconds } = happened;
+export function applyRevocation(state: WritableState, fact: CertificateRevoked, at: FactApplyContext): JsonObject {
+  const { serial, issuerId, notAfterSeconds } = fact;
   const before = state.get(key.certificateKey(serial));
   const existing = before === undefined ? undefined : certificateCodec.decode(before);
   if (existing?.revokedAtMs !== undefined) return buildRevocationResult(existing.revokedAtMs);
@@ -41,7 +41,7 @@ export function applyRevocation(state: WritableState, happened: CertificateRevok
   const revokedAtSeconds = Math.floor(at.timeMs / 1000);
   state.put(key.revokedKey({ issuerId, ordinal, serial, revokedAtSeconds, notAfterSeconds }), emptyValue);
   putCertificate(state, serial, {
-    certificate: existing?.certificate ?? happened.certificate ?? emptyValue,
+    certificate: existing?.certificate ?? fact.certificate ?? emptyValue,
     issuerId,
     notAfterSeconds,
     revokedAtMs: at.timeMs,

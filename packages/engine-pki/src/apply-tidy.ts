@@ -1,26 +1,26 @@
-import type { AppliedAt } from '@lockstep/contract/engine';
+import type { FactApplyContext } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { WritableState } from '@lockstep/contract/state';
 import { removeCertificate } from './apply-certificates.ts';
 import type { TidyAdvanced } from './facts.ts';
-import { autoTidyKey, tidyKey } from './keys.ts';
+import { autoTidyKey, tidyStatusKey } from './keys.ts';
 import { autoTidyCodec, tidyRunCodec } from './facts.generated.ts';
 
-export function applyTidy(state: WritableState, { run, serials }: TidyAdvanced, at: AppliedAt): undefined {
+export function applyTidy(state: WritableState, { run, serials }: TidyAdvanced, at: FactApplyContext): undefined {
   assert(run !== undefined, 'the tidy run must be present');
   for (const serial of serials) removeCertificate(state, serial);
-  state.put(tidyKey, tidyRunCodec.encode(run));
+  state.put(tidyStatusKey, tidyRunCodec.encode(run));
   if (run.state !== 'running') return scheduleTidy(state, at);
-  state.wake(tidyKey, at.timeMs + (run.options?.pauseSeconds ?? 0) * 1000);
+  state.wake(tidyStatusKey, at.timeMs + (run.options?.pauseSeconds ?? 0) * 1000);
   return undefined;
 }
 
 /** Schedules the next automatic tidy one interval from now. Does nothing while a tidy is running. */
-export function scheduleTidy(state: WritableState, at: AppliedAt): undefined {
-  const last = state.get(tidyKey);
+export function scheduleTidy(state: WritableState, at: FactApplyContext): undefined {
+  const last = state.get(tidyStatusKey);
   if (last !== undefined && tidyRunCodec.decode(last).state === 'running') return undefined;
   const stored = state.get(autoTidyKey);
   const settings = stored === undefined ? undefined : autoTidyCodec.decode(stored);
-  state.wake(tidyKey, settings?.isEnabled === true ? at.timeMs + settings.intervalSeconds * 1000 : undefined);
+  state.wake(tidyStatusKey, settings?.isEnabled === true ? at.timeMs + settings.intervalSeconds * 1000 : undefined);
   return undefined;
 }

@@ -5,7 +5,7 @@ import { MemoryState } from '@lockstep/contract/memory-state';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { applyPki } from './apply.ts';
+import { applyPkiFact } from './apply.ts';
 import { pki } from './engine.ts';
 import { type Revocation, parseRevocationKey, revokedKey } from './keys.ts';
 import { type Issuer, type PkiFact, pkiFacts, roleCodec, tidyRunCodec } from './facts.generated.ts';
@@ -115,7 +115,7 @@ describe('apply', () => {
     for (const broken of [Buffer.alloc(0), Buffer.from([0xfa, 0x7f, 0]), Buffer.from([0x0a, 5, 1])])
       expect(() => state.transact(1, (writable) => pki.apply(writable, broken, at))).toThrow();
     expect(() =>
-      state.transact(1, (writable) => applyPki(writable, { type: 'roleWritten', name: 'x', role: undefined }, at)),
+      state.transact(1, (writable) => applyPkiFact(writable, { type: 'roleWritten', name: 'x', role: undefined }, at)),
     ).toThrow('invariant broken');
     expect(state.size).toBe(0);
   });
@@ -124,7 +124,7 @@ describe('apply', () => {
     const state = new MemoryState();
     const revoke = (serial: string, index: number): void =>
       void state.transact(index, (writable) =>
-        applyPki(
+        applyPkiFact(
           writable,
           { type: 'certificateRevoked', serial, issuerId: 'i', notAfterSeconds: 9, certificate: new Uint8Array(1) },
           { index: LogIndex(index), timeMs: TimeMs(5000), factVersion: 1 },

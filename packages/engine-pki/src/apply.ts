@@ -1,5 +1,5 @@
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
-import type { AppliedAt } from '@lockstep/contract/engine';
+import type { FactApplyContext } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
@@ -28,40 +28,40 @@ const textDecoder = new TextDecoder();
 const textEncoder = new TextEncoder();
 
 /** Applies one fact to a mount's state. The result is passed to the decision's reply. */
-export function applyPki(state: WritableState, happened: PkiFact, at: AppliedAt): JsonObject | undefined {
-  switch (happened.type) {
+export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyContext): JsonObject | undefined {
+  switch (fact.type) {
     case 'roleWritten':
-      assert(happened.role !== undefined, 'the role must be present');
-      state.put(key.roleKey(happened.name), roleCodec.encode(happened.role));
+      assert(fact.role !== undefined, 'the role must be present');
+      state.put(key.roleKey(fact.name), roleCodec.encode(fact.role));
       return undefined;
     case 'roleDeleted':
-      state.delete(key.roleKey(happened.name));
+      state.delete(key.roleKey(fact.name));
       return undefined;
     case 'celRoleWritten':
-      assert(happened.role !== undefined, 'the CEL role must be present');
-      state.put(key.celRoleKey(happened.name), celRoleCodec.encode(happened.role));
+      assert(fact.role !== undefined, 'the CEL role must be present');
+      state.put(key.celRoleKey(fact.name), celRoleCodec.encode(fact.role));
       return undefined;
     case 'celRoleDeleted':
-      state.delete(key.celRoleKey(happened.name));
+      state.delete(key.celRoleKey(fact.name));
       return undefined;
     case 'certificateIssued':
-      return applyCertificateIssued(state, happened);
+      return applyCertificateIssued(state, fact);
     case 'certificateRevoked':
-      return applyRevocation(state, happened, at);
+      return applyRevocation(state, fact, at);
     case 'crlRotated':
       return updateCrlConfig(state, at, {});
     case 'tidyAdvanced':
-      return applyTidy(state, happened, at);
+      return applyTidy(state, fact, at);
     case 'expiryScanChanged':
-      state.put(key.expiryScanKey, expiryScanCodec.encode(happened));
-      state.wake(key.expiryScanKey, happened.dueMs === 0 ? undefined : happened.dueMs);
+      state.put(key.expiryScanKey, expiryScanCodec.encode(fact));
+      state.wake(key.expiryScanKey, fact.dueMs === 0 ? undefined : fact.dueMs);
       return undefined;
     case 'issuersConfigured':
     case 'urlsConfigured':
     case 'crlConfigured':
     case 'clusterConfigured':
     case 'autoTidyConfigured':
-      return applySetting(state, happened, at);
+      return applySetting(state, fact, at);
     case 'acmeConfigured':
     case 'acmeBindingCreated':
     case 'acmeBindingDeleted':
@@ -72,60 +72,60 @@ export function applyPki(state: WritableState, happened: PkiFact, at: AppliedAt)
     case 'acmeNoncesDeleted':
     case 'acmeOrderDeleted':
     case 'acmeAccountsDeleted':
-      return applyAcme(state, happened, at);
+      return applyAcme(state, fact, at);
     default:
-      return applyCaFact(state, happened);
+      return applyCaFact(state, fact);
   }
 }
 
-function applyCaFact(state: WritableState, happened: CaFact): undefined {
-  switch (happened.type) {
+function applyCaFact(state: WritableState, fact: CaFact): undefined {
+  switch (fact.type) {
     case 'rootGenerated':
-      return applyRoot(state, happened);
+      return applyRoot(state, fact);
     case 'issuerAdded':
       incrementCaVersion(state);
-      return putIssuer(state, happened.issuerId, happened.issuer);
+      return putIssuer(state, fact.issuerId, fact.issuer);
     case 'issuerUpdated':
-      return putIssuer(state, happened.issuerId, happened.issuer);
+      return putIssuer(state, fact.issuerId, fact.issuer);
     case 'issuerDeleted':
-      return deleteIssuer(state, happened.issuerId);
+      return deleteIssuer(state, fact.issuerId);
     case 'keyAdded':
-      assert(happened.key !== undefined, 'the added key must be present');
-      state.put(key.caKeyStateKey(happened.keyId), caKeyCodec.encode(happened.key));
+      assert(fact.key !== undefined, 'the added key must be present');
+      state.put(key.caKeyStorageKey(fact.keyId), caKeyCodec.encode(fact.key));
       return incrementCaVersion(state);
     case 'keyRenamed': {
-      const before = state.get(key.caKeyStateKey(happened.keyId));
+      const before = state.get(key.caKeyStorageKey(fact.keyId));
       assert(before !== undefined, 'the renamed key must exist');
-      const renamed = { ...caKeyCodec.decode(before), name: happened.name };
-      state.put(key.caKeyStateKey(happened.keyId), caKeyCodec.encode(renamed));
+      const renamed = { ...caKeyCodec.decode(before), name: fact.name };
+      state.put(key.caKeyStorageKey(fact.keyId), caKeyCodec.encode(renamed));
       return undefined;
     }
     case 'keyDeleted':
-      state.delete(key.caKeyStateKey(happened.keyId));
-      clearDefault(state, key.defaultKeyIdKey, happened.keyId);
+      state.delete(key.caKeyStorageKey(fact.keyId));
+      clearDefault(state, key.defaultKeyIdKey, fact.keyId);
       return incrementCaVersion(state);
     case 'defaultIssuerSet':
-      state.put(key.defaultIssuerKey, textEncoder.encode(happened.issuerId));
+      state.put(key.defaultIssuerKey, textEncoder.encode(fact.issuerId));
       return undefined;
     case 'defaultKeySet':
-      state.put(key.defaultKeyIdKey, textEncoder.encode(happened.keyId));
+      state.put(key.defaultKeyIdKey, textEncoder.encode(fact.keyId));
       return undefined;
     default:
-      happened satisfies never;
+      fact satisfies never;
       return undefined;
   }
 }
 
 function incrementCaVersion(state: WritableState): undefined {
-  state.put(key.caVersionKey, encodeCounter(readCounter(state.get(key.caVersionKey)) + 1));
+  state.put(key.caChangeCounterKey, encodeCounter(readCounter(state.get(key.caChangeCounterKey)) + 1));
   return undefined;
 }
 
-function applyRoot(state: WritableState, happened: RootGenerated): undefined {
-  const { issuerId, issuer, serial, notAfterSeconds } = happened;
-  assert(issuer !== undefined && happened.key !== undefined, 'a generated root must have an issuer and a key');
+function applyRoot(state: WritableState, fact: RootGenerated): undefined {
+  const { issuerId, issuer, serial, notAfterSeconds } = fact;
+  assert(issuer !== undefined && fact.key !== undefined, 'a generated root must have an issuer and a key');
   state.put(key.issuerKey(issuerId), issuerCodec.encode(issuer));
-  state.put(key.caKeyStateKey(issuer.keyId), caKeyCodec.encode(happened.key));
+  state.put(key.caKeyStorageKey(issuer.keyId), caKeyCodec.encode(fact.key));
   if (issuer.name !== '') state.put(key.issuerNameKey(issuer.name), textEncoder.encode(issuerId));
   if (state.get(key.defaultIssuerKey) === undefined) state.put(key.defaultIssuerKey, textEncoder.encode(issuerId));
   putCertificate(state, serial, {
@@ -162,38 +162,38 @@ function deleteIssuer(state: WritableState, issuerId: string): undefined {
 /** Clears the default issuer or key if it refers to the deleted ID. */
 function clearDefault(state: WritableState, defaultKey: string, id: string): void {
   const chosen = state.get(defaultKey);
-  if (chosen !== undefined && decodeId(chosen) === id) state.delete(defaultKey);
+  if (chosen !== undefined && decodeStoredId(chosen) === id) state.delete(defaultKey);
 }
 
-function applySetting(state: WritableState, happened: SettingFact, at: AppliedAt): undefined {
-  switch (happened.type) {
+function applySetting(state: WritableState, fact: SettingFact, at: FactApplyContext): undefined {
+  switch (fact.type) {
     case 'issuersConfigured':
-      if (happened.followsLatest) state.put(key.followsLatestIssuerKey, emptyValue);
+      if (fact.followsLatest) state.put(key.followsLatestIssuerKey, emptyValue);
       else state.delete(key.followsLatestIssuerKey);
       return undefined;
     case 'urlsConfigured':
-      assert(happened.urls !== undefined, 'the URLs must be present');
-      state.put(key.urlsKey, storedUrlsCodec.encode(happened.urls));
+      assert(fact.urls !== undefined, 'the URLs must be present');
+      state.put(key.urlsConfigKey, storedUrlsCodec.encode(fact.urls));
       return undefined;
     case 'crlConfigured':
-      return updateCrlConfig(state, at, happened);
+      return updateCrlConfig(state, at, fact);
     case 'clusterConfigured':
-      assert(happened.address !== undefined, 'the cluster address must be present');
-      state.put(key.clusterKey, clusterAddressCodec.encode(happened.address));
+      assert(fact.address !== undefined, 'the cluster address must be present');
+      state.put(key.clusterConfigKey, clusterAddressCodec.encode(fact.address));
       return undefined;
     case 'autoTidyConfigured':
-      assert(happened.settings !== undefined, 'the auto-tidy settings must be present');
-      state.put(key.autoTidyKey, autoTidyCodec.encode(happened.settings));
+      assert(fact.settings !== undefined, 'the auto-tidy settings must be present');
+      state.put(key.autoTidyKey, autoTidyCodec.encode(fact.settings));
       return scheduleTidy(state, at);
     default:
-      happened satisfies never;
+      fact satisfies never;
       return undefined;
   }
 }
 
 function updateCrlConfig(
   state: WritableState,
-  at: AppliedAt,
+  at: FactApplyContext,
   changes: Partial<Pick<CrlConfig, 'expirySeconds' | 'settings'>>,
 ): undefined {
   const before = decodeCrlConfig(state.get(key.crlConfigKey));
@@ -213,4 +213,4 @@ export function decodeCrlConfig(value: Uint8Array | undefined): CrlConfig {
 }
 
 /** Decodes the ID stored as the value of an index entry. */
-export const decodeId = (value: Uint8Array): string => textDecoder.decode(value);
+export const decodeStoredId = (value: Uint8Array): string => textDecoder.decode(value);

@@ -4,15 +4,15 @@ import { parseIpAddress, formatIpAddress } from '@lockstep/x509/general-names';
 import { parseName } from '@lockstep/x509/hostnames';
 
 /** Converts the host in a hostname, wildcard or email address to lower-case ASCII. */
-export function canonicalName(text: string): string {
+export function canonicalizeName(text: string): string {
   return parseName(text)?.name ?? text;
 }
 
-export function canonicalIp(text: string): string {
+export function canonicalizeIp(text: string): string {
   const bytes = parseIpAddress(text);
   return bytes === undefined ? text : formatIpAddress(bytes);
 }
 
-export function canonicalKeyUsage(text: string): string {
+export function canonicalizeKeyUsage(text: string): string {
   return text.toLowerCase().replace(/^(?:ext)?keyusage/, '');
 }

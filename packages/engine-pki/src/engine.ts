@@ -2,40 +2,46 @@
 import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { type FieldSpec, type Fields, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
-import { serialTextMax } from '@lockstep/x509/limits';
-import { runDueAcmeWork } from './acme/due.ts';
+import { serialNumberTextLengthMax } from '@lockstep/x509/limits';
+import { runScheduledAcmeJob } from './acme/due.ts';
 import { authorizationPrefix } from './acme/keys.ts';
 import { acmeRoutes } from './acme/routes.ts';
-import { applyPki } from './apply.ts';
-import { intermediateFields, keyFields, rootFields } from './issuers/ca-fields.ts';
-import { deleteIssuer, deleteRoot } from './issuers/delete-issuers.ts';
+import { applyPkiFact } from './apply.ts';
+import { generateIntermediateFields, caKeyFields, generateRootFields } from './issuers/ca-fields.ts';
+import { deleteIssuer, deleteAllIssuersAndKeys } from './issuers/delete-issuers.ts';
 import { crossSign, crossSignFields, generateIntermediate } from './issuers/generate-intermediate.ts';
 import { generateRoot, rotateRoot } from './issuers/generate-root.ts';
-import { bundleFields, importBundle, importCertificates, importKey, keyImportFields } from './issuers/import-bundle.ts';
+import {
+  pemBundleFields,
+  importBundle,
+  importCertificates,
+  importKey,
+  keyImportFields,
+} from './issuers/import-bundle.ts';
 import * as keys from './issuers/manage-keys.ts';
 import * as issuers from './issuers/read-issuers.ts';
 import { revokeIssuer } from './issuers/revoke-issuer.ts';
 import { signIntermediate, signIntermediateFields } from './issuers/sign-intermediate.ts';
-import { selfIssuedFields, signSelfIssued } from './issuers/sign-self-issued.ts';
+import { signSelfIssuedFields, signSelfIssued } from './issuers/sign-self-issued.ts';
 import { issuerUpdateFields, patchIssuer, updateIssuer } from './issuers/update-issuer.ts';
 import { certificateGauges } from './certificates/expiring.ts';
 import { issueCertificate, revokeLeasedCertificate } from './certificates/issue-certificate.ts';
 import { issueFields, issuerPathFields, rolePathFields, signFields } from './certificates/issue-fields.ts';
-import { issueMany, batchFields, signMany } from './certificates/issue-many.ts';
+import { issueMany, batchIssuanceFields, signMany } from './certificates/issue-many.ts';
 import { detailedListFields, listCertificateDetails } from './certificates/list-detailed.ts';
 import { pageFields } from './certificates/list-page.ts';
 import * as certificates from './certificates/read-certificates.ts';
 import { signCsr } from './certificates/sign-csr.ts';
 import { signVerbatim, signVerbatimFields } from './certificates/sign-verbatim.ts';
 import { type PkiFact, pkiFacts } from './facts.generated.ts';
-import { expiryScanKey, tidyKey } from './keys.ts';
-import { nameLengthMax } from './limits.ts';
+import { expiryScanKey, tidyStatusKey } from './keys.ts';
+import { resourceNameLengthMax } from './limits.ts';
 import { handleOcspPost, handleOcspGet, ocspPathFields } from './revocation/ocsp-responder.ts';
 import {
-  readCrlDer,
-  readCrlJson,
-  readCrlPem,
-  readIssuerCrl,
+  createCrlDerHandler,
+  createCrlJsonHandler,
+  createCrlPemHandler,
+  createIssuerCrlHandler,
   readCrlShardDer,
   readCrlShardPem,
   rotateCrl,
@@ -53,15 +59,19 @@ import { crlConfigFields, readCrlConfig, writeCrlConfig } from './settings/crl-c
 import * as tidy from './tidy/tidy.ts';
 import { tidyFields } from './tidy/tidy-fields.ts';
 import { withRevocationEvents } from './events/certificate-events.ts';
-import { expiryFields, readExpiryConfig, writeExpiryConfig } from './events/expiry-config.ts';
-import { scanExpiry } from './events/scan-expiry.ts';
+import { expiryEventConfigFields, readExpiryEventConfig, writeExpiryEventConfig } from './events/expiry-config.ts';
+import { scanExpiringCertificates } from './events/scan-expiry.ts';
 
 const route = createRouteFactory<PkiFact>();
 
-const name: FieldSpec<string> = textField({ required: true, max: nameLengthMax, description: "the role's name" });
+const name: FieldSpec<string> = textField({
+  required: true,
+  max: resourceNameLengthMax,
+  description: "the role's name",
+});
 const serial: FieldSpec<string> = textField({
   required: true,
-  max: serialTextMax,
+  max: serialNumberTextLengthMax,
   description: 'serial number in hex, with colons or hyphens',
 });
 
@@ -75,10 +85,10 @@ const issuanceRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'write', path: 'sign-verbatim/:role', summary: 'Sign a CSR verbatim with a role\'s validity and issuer', fields: { ...signVerbatimFields, ...rolePathFields }, handle: signVerbatim }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim', summary: 'Sign a CSR verbatim with a specific issuer', fields: { ...signVerbatimFields, ...issuerPathFields }, handle: signVerbatim }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim/:role', summary: 'Sign a CSR verbatim with a specific issuer and role', fields: { ...signVerbatimFields, ...rolePathFields, ...issuerPathFields }, handle: signVerbatim }),
-  route({ operation: 'write', path: 'issue-many/:role', summary: 'Generate a batch of keys and certificates', fields: batchFields, onRepeat: 'supersede', handle: issueMany }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/issue-many/:role', summary: 'Generate a batch of keys and certificates with a specific issuer', fields: { ...batchFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueMany }),
-  route({ operation: 'write', path: 'sign-many/:role', summary: 'Sign a batch of CSRs', fields: batchFields, handle: signMany }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-many/:role', summary: 'Sign a batch of CSRs with a specific issuer', fields: { ...batchFields, ...issuerPathFields }, handle: signMany }),
+  route({ operation: 'write', path: 'issue-many/:role', summary: 'Generate a batch of keys and certificates', fields: batchIssuanceFields, onRepeat: 'supersede', handle: issueMany }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/issue-many/:role', summary: 'Generate a batch of keys and certificates with a specific issuer', fields: { ...batchIssuanceFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueMany }),
+  route({ operation: 'write', path: 'sign-many/:role', summary: 'Sign a batch of CSRs', fields: batchIssuanceFields, handle: signMany }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-many/:role', summary: 'Sign a batch of CSRs with a specific issuer', fields: { ...batchIssuanceFields, ...issuerPathFields }, handle: signMany }),
   route({ operation: 'write', path: 'revoke', summary: 'Revoke a certificate', fields: revokeFields, allowedWhenDiskFull: true, handle: revokeCertificate }),
   route({ operation: 'write', path: 'revoke-with-key', summary: 'Revoke a certificate by presenting its private key', fields: revokeWithKeyFields, allowedWhenDiskFull: true, handle: revokeWithKey }),
 ];
@@ -100,22 +110,22 @@ const withIssuerRef = <S extends Fields>(fields: S): S & typeof issuerPathFields
 
 // biome-ignore format: a table, one row for each route
 const caRoutes: readonly Route<PkiFact>[] = [
-  route({ operation: 'write', path: 'root/generate/:exported', summary: 'Generate a self-signed root CA', fields: rootFields, handle: generateRoot }),
-  route({ operation: 'write', path: 'issuers/generate/root/:exported', summary: 'Generate a self-signed root CA', fields: rootFields, handle: generateRoot }),
-  route({ operation: 'write', path: 'root/rotate/:exported', summary: 'Generate a successor root CA', fields: rootFields, handle: rotateRoot }),
+  route({ operation: 'write', path: 'root/generate/:exported', summary: 'Generate a self-signed root CA', fields: generateRootFields, handle: generateRoot }),
+  route({ operation: 'write', path: 'issuers/generate/root/:exported', summary: 'Generate a self-signed root CA', fields: generateRootFields, handle: generateRoot }),
+  route({ operation: 'write', path: 'root/rotate/:exported', summary: 'Generate a successor root CA', fields: generateRootFields, handle: rotateRoot }),
   route({ operation: 'write', path: 'root/replace', summary: 'Make the successor root the default issuer', fields: configure.replaceRootFields, handle: configure.replaceRoot }),
-  route({ operation: 'delete', path: 'root', summary: 'Delete all issuers and keys', fields: {}, needsSudo: true, handle: deleteRoot }),
-  route({ operation: 'write', path: 'intermediate/generate/:exported', summary: 'Generate a key and CSR for an intermediate CA', fields: intermediateFields, handle: generateIntermediate }),
-  route({ operation: 'write', path: 'issuers/generate/intermediate/:exported', summary: 'Generate a key and CSR for an intermediate CA', fields: intermediateFields, handle: generateIntermediate }),
+  route({ operation: 'delete', path: 'root', summary: 'Delete all issuers and keys', fields: {}, needsSudo: true, handle: deleteAllIssuersAndKeys }),
+  route({ operation: 'write', path: 'intermediate/generate/:exported', summary: 'Generate a key and CSR for an intermediate CA', fields: generateIntermediateFields, handle: generateIntermediate }),
+  route({ operation: 'write', path: 'issuers/generate/intermediate/:exported', summary: 'Generate a key and CSR for an intermediate CA', fields: generateIntermediateFields, handle: generateIntermediate }),
   route({ operation: 'write', path: 'intermediate/cross-sign', summary: 'Generate a cross-signing CSR for an existing key', fields: crossSignFields, handle: crossSign }),
-  route({ operation: 'write', path: 'intermediate/set-signed', summary: 'Import a signed intermediate CA certificate', fields: bundleFields, handle: importCertificates }),
-  route({ operation: 'write', path: 'issuers/import/cert', summary: 'Import CA certificates', fields: bundleFields, handle: importCertificates }),
-  route({ operation: 'write', path: 'issuers/import/bundle', summary: 'Import CA certificates and keys', fields: bundleFields, handle: importBundle }),
-  route({ operation: 'write', path: 'config/ca', summary: 'Import CA certificates and keys', fields: bundleFields, handle: importBundle }),
+  route({ operation: 'write', path: 'intermediate/set-signed', summary: 'Import a signed intermediate CA certificate', fields: pemBundleFields, handle: importCertificates }),
+  route({ operation: 'write', path: 'issuers/import/cert', summary: 'Import CA certificates', fields: pemBundleFields, handle: importCertificates }),
+  route({ operation: 'write', path: 'issuers/import/bundle', summary: 'Import CA certificates and keys', fields: pemBundleFields, handle: importBundle }),
+  route({ operation: 'write', path: 'config/ca', summary: 'Import CA certificates and keys', fields: pemBundleFields, handle: importBundle }),
   route({ operation: 'write', path: 'root/sign-intermediate', summary: 'Sign an intermediate CA\'s CSR', fields: signIntermediateFields, handle: signIntermediate }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign-intermediate', summary: 'Sign an intermediate CA\'s CSR with a specific issuer', fields: withIssuerRef(signIntermediateFields), handle: signIntermediate }),
-  route({ operation: 'write', path: 'root/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate', fields: selfIssuedFields, needsSudo: true, handle: signSelfIssued }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate with a specific issuer', fields: withIssuerRef(selfIssuedFields), needsSudo: true, handle: signSelfIssued }),
+  route({ operation: 'write', path: 'root/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate', fields: signSelfIssuedFields, needsSudo: true, handle: signSelfIssued }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate with a specific issuer', fields: withIssuerRef(signSelfIssuedFields), needsSudo: true, handle: signSelfIssued }),
   route({ operation: 'read', path: 'ca', summary: 'Read the default issuer\'s certificate in DER', fields: {}, isPublic: true, handle: issuers.readCaDer }),
   route({ operation: 'read', path: 'ca/pem', summary: 'Read the default issuer\'s certificate in PEM', fields: {}, isPublic: true, handle: issuers.readCaPem }),
   route({ operation: 'read', path: 'ca_chain', summary: 'Read the default issuer\'s chain in PEM', fields: {}, isPublic: true, handle: issuers.readCaChain }),
@@ -141,7 +151,7 @@ const issuerRoutes: readonly Route<PkiFact>[] = [
 const keyRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'list', path: 'keys', summary: 'List keys', fields: listPageFields, handle: keys.listKeys }),
   route({ operation: 'read', path: 'key/:key_ref', summary: 'Read a key\'s metadata', fields: keys.keyPathFields, handle: keys.readKey }),
-  route({ operation: 'write', path: 'key/:key_ref', summary: 'Rename a key', fields: { ...keys.keyPathFields, key_name: keyFields.key_name }, handle: keys.renameKey }),
+  route({ operation: 'write', path: 'key/:key_ref', summary: 'Rename a key', fields: { ...keys.keyPathFields, key_name: caKeyFields.key_name }, handle: keys.renameKey }),
   route({ operation: 'delete', path: 'key/:key_ref', summary: 'Delete an unused key', fields: keys.keyPathFields, handle: keys.deleteKey }),
   route({ operation: 'write', path: 'keys/generate/:exported', summary: 'Generate a key', fields: keys.generateKeyFields, handle: keys.generateCaKey }),
   route({ operation: 'write', path: 'keys/import', summary: 'Import a key', fields: keyImportFields, handle: importKey }),
@@ -149,18 +159,18 @@ const keyRoutes: readonly Route<PkiFact>[] = [
 
 // biome-ignore format: a table, one row for each route
 const crlRoutes: readonly Route<PkiFact>[] = [
-  route({ operation: 'read', path: 'crl', summary: 'Read the default issuer\'s CRL in DER', fields: {}, isPublic: true, handle: readCrlDer('complete') }),
-  route({ operation: 'read', path: 'crl/pem', summary: 'Read the default issuer\'s CRL in PEM', fields: {}, isPublic: true, handle: readCrlPem('complete') }),
-  route({ operation: 'read', path: 'crl/delta', summary: 'Read the default issuer\'s delta CRL in DER', fields: {}, isPublic: true, handle: readCrlDer('delta') }),
-  route({ operation: 'read', path: 'crl/delta/pem', summary: 'Read the default issuer\'s delta CRL in PEM', fields: {}, isPublic: true, handle: readCrlPem('delta') }),
-  route({ operation: 'read', path: 'cert/crl', summary: 'Read the default issuer\'s CRL', fields: {}, isPublic: true, handle: readCrlJson('complete') }),
-  route({ operation: 'read', path: 'cert/delta-crl', summary: 'Read the default issuer\'s delta CRL', fields: {}, isPublic: true, handle: readCrlJson('delta') }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl', summary: 'Read an issuer\'s CRL', fields: issuerPathFields, isPublic: true, handle: readIssuerCrl('complete') }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/der', summary: 'Read an issuer\'s CRL in DER', fields: issuerPathFields, isPublic: true, handle: readCrlDer('complete') }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/pem', summary: 'Read an issuer\'s CRL in PEM', fields: issuerPathFields, isPublic: true, handle: readCrlPem('complete') }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/delta', summary: 'Read an issuer\'s delta CRL', fields: issuerPathFields, isPublic: true, handle: readIssuerCrl('delta') }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/delta/der', summary: 'Read an issuer\'s delta CRL in DER', fields: issuerPathFields, isPublic: true, handle: readCrlDer('delta') }),
-  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/delta/pem', summary: 'Read an issuer\'s delta CRL in PEM', fields: issuerPathFields, isPublic: true, handle: readCrlPem('delta') }),
+  route({ operation: 'read', path: 'crl', summary: 'Read the default issuer\'s CRL in DER', fields: {}, isPublic: true, handle: createCrlDerHandler('complete') }),
+  route({ operation: 'read', path: 'crl/pem', summary: 'Read the default issuer\'s CRL in PEM', fields: {}, isPublic: true, handle: createCrlPemHandler('complete') }),
+  route({ operation: 'read', path: 'crl/delta', summary: 'Read the default issuer\'s delta CRL in DER', fields: {}, isPublic: true, handle: createCrlDerHandler('delta') }),
+  route({ operation: 'read', path: 'crl/delta/pem', summary: 'Read the default issuer\'s delta CRL in PEM', fields: {}, isPublic: true, handle: createCrlPemHandler('delta') }),
+  route({ operation: 'read', path: 'cert/crl', summary: 'Read the default issuer\'s CRL', fields: {}, isPublic: true, handle: createCrlJsonHandler('complete') }),
+  route({ operation: 'read', path: 'cert/delta-crl', summary: 'Read the default issuer\'s delta CRL', fields: {}, isPublic: true, handle: createCrlJsonHandler('delta') }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl', summary: 'Read an issuer\'s CRL', fields: issuerPathFields, isPublic: true, handle: createIssuerCrlHandler('complete') }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/der', summary: 'Read an issuer\'s CRL in DER', fields: issuerPathFields, isPublic: true, handle: createCrlDerHandler('complete') }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/pem', summary: 'Read an issuer\'s CRL in PEM', fields: issuerPathFields, isPublic: true, handle: createCrlPemHandler('complete') }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/delta', summary: 'Read an issuer\'s delta CRL', fields: issuerPathFields, isPublic: true, handle: createIssuerCrlHandler('delta') }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/delta/der', summary: 'Read an issuer\'s delta CRL in DER', fields: issuerPathFields, isPublic: true, handle: createCrlDerHandler('delta') }),
+  route({ operation: 'read', path: 'issuer/:issuer_ref/crl/delta/pem', summary: 'Read an issuer\'s delta CRL in PEM', fields: issuerPathFields, isPublic: true, handle: createCrlPemHandler('delta') }),
   route({ operation: 'read', path: 'issuer/:issuer_ref/crl/shard/:shard/der', summary: 'Read a CRL shard (see {{crl_shard}}) in DER', fields: withIssuerRef(shardPathFields), isPublic: true, handle: readCrlShardDer }),
   route({ operation: 'read', path: 'issuer/:issuer_ref/crl/shard/:shard/pem', summary: 'Read a CRL shard in PEM', fields: withIssuerRef(shardPathFields), isPublic: true, handle: readCrlShardPem }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/resign-crls', summary: 'Merge and re-sign an issuer\'s CRLs from several clusters', fields: withIssuerRef(resignCrlsFields), handle: resignCrls }),
@@ -192,8 +202,8 @@ const configRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'write', path: 'config/cluster', summary: 'Set the mount\'s external URLs', fields: configure.clusterConfigFields, handle: configure.writeClusterConfig }),
   route({ operation: 'read', path: 'config/crl', summary: 'Read the CRL and OCSP configuration', fields: {}, handle: readCrlConfig }),
   route({ operation: 'write', path: 'config/crl', summary: 'Configure CRLs and OCSP', fields: crlConfigFields, handle: writeCrlConfig }),
-  route({ operation: 'read', path: 'config/expiry-events', summary: 'Read the expiry event configuration', fields: {}, handle: readExpiryConfig }),
-  route({ operation: 'write', path: 'config/expiry-events', summary: 'Configure events for expiring certificates and issuers', fields: expiryFields, handle: writeExpiryConfig }),
+  route({ operation: 'read', path: 'config/expiry-events', summary: 'Read the expiry event configuration', fields: {}, handle: readExpiryEventConfig }),
+  route({ operation: 'write', path: 'config/expiry-events', summary: 'Configure events for expiring certificates and issuers', fields: expiryEventConfigFields, handle: writeExpiryEventConfig }),
   route({ operation: 'read', path: 'config/auto-tidy', summary: 'Read the automatic tidy configuration', fields: {}, handle: tidy.readAutoTidy }),
   route({ operation: 'write', path: 'config/auto-tidy', summary: 'Configure automatic tidy', fields: tidy.autoTidyFields, handle: tidy.writeAutoTidy }),
   route({ operation: 'write', path: 'tidy', summary: 'Start deleting expired certificates, issuers or ACME accounts', fields: tidyFields, allowedWhenDiskFull: true, handle: tidy.startTidy }),
@@ -218,13 +228,13 @@ export const pki: Engine = defineEngine<PkiFact>({
     ...configRoutes,
     ...acmeRoutes,
   ].map((row) => ({ ...row, handle: withRevocationEvents(row.handle) })),
-  apply: applyPki,
+  apply: applyPkiFact,
   gauges: certificateGauges,
   revoke: withRevocationEvents(revokeLeasedCertificate),
   isSelfContained: true,
   externalSystem: (job) => (job.kind === 'due' && job.key.startsWith(authorizationPrefix) ? 'acme' : undefined),
   due: async (call, key) => {
-    if (key === expiryScanKey) return await scanExpiry(call);
-    return await (key === tidyKey ? tidy.advanceTidy(call) : runDueAcmeWork(call, key));
+    if (key === expiryScanKey) return await scanExpiringCertificates(call);
+    return await (key === tidyStatusKey ? tidy.advanceTidy(call) : runScheduledAcmeJob(call, key));
   },
 });

@@ -1,6 +1,6 @@
 // Verifies each kind of certificate and CRL that a mount produces with OpenSSL, GnuTLS and Node.js.
 import { X509Certificate } from 'node:crypto';
-import { hasCerttool, hasOpenssl, openssl, runWithFiles } from '@lockstep/x509/csr.fixture';
+import { hasCerttool, hasOpenssl, runOpenssl, runWithFiles } from '@lockstep/x509/csr.fixture';
 import { beforeEach, describe, expect, test } from 'vitest';
 import {
   issue,
@@ -8,7 +8,7 @@ import {
   getString,
   type TestPkiMount,
   createTestPkiMount,
-  webRole,
+  buildWebRole,
 } from './pki-mount.fixture.ts';
 
 const issuers: readonly (readonly [string, RawFields, RawFields])[] = [
@@ -30,7 +30,7 @@ const fullRequest = {
   user_ids: 'me',
   serial_number: '7',
 };
-const fullRole = webRole({
+const fullRole = buildWebRole({
   allowed_uri_sans: '*',
   allowed_other_sans: '*',
   allowed_user_ids: '*',
@@ -59,7 +59,7 @@ describe('other implementations accept certificates and CRLs, by issuer key type
     for (const key_type of ['ec', 'ed25519']) {
       const leaf = getString(await issue(mount, { ...fullRequest, key_type }, 'issue/full'), 'certificate');
       const files = { 'r.pem': issuer, 'l.pem': leaf };
-      const verified = openssl(['verify', '-x509_strict', '-CAfile', 'r.pem', 'l.pem'], files);
+      const verified = runOpenssl(['verify', '-x509_strict', '-CAfile', 'r.pem', 'l.pem'], files);
       expect(verified.output.trim()).toBe('l.pem: OK');
       const gnutlsResult = runWithFiles(
         'certtool',
@@ -77,7 +77,7 @@ describe('other implementations accept certificates and CRLs, by issuer key type
     await mount.request('write', 'config/crl', { auto_rebuild: true, enable_delta: true });
     for (const path of ['crl/pem', 'crl/delta/pem']) {
       const files = { 'r.pem': issuer, 'c.pem': await readCrl(mount, path) };
-      const read = openssl(['crl', '-in', 'c.pem', '-CAfile', 'r.pem', '-noout', '-text'], files);
+      const read = runOpenssl(['crl', '-in', 'c.pem', '-CAfile', 'r.pem', '-noout', '-text'], files);
       expect(read.output).toContain('verify OK');
       const args = ['--verify-crl', '--load-ca-certificate', 'r.pem', '--infile', 'c.pem'];
       expect(runWithFiles('certtool', args, files).output).toContain('Verified');

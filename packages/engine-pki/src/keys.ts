@@ -9,14 +9,14 @@ export const issuerKey = (id: string): string => `issuer/${id}`;
 export const issuerPrefix = 'issuer/';
 /** Returns the storage key that maps an issuer's name to its ID. */
 export const issuerNameKey = (name: string): string => `issuer-name/${name}`;
-export const caKeyStateKey = (id: string): string => `${caKeyPrefix}${id}`;
+export const caKeyStorageKey = (id: string): string => `${caKeyPrefix}${id}`;
 export const caKeyPrefix = 'key/';
 
 /**
  * Storage key of a counter that is incremented whenever an issuer or CA key is added or deleted. Writes use it to
  * detect concurrent changes to either set.
  */
-export const caVersionKey = 'authorities';
+export const caChangeCounterKey = 'authorities';
 
 /** Storage key of the default issuer's ID. */
 export const defaultIssuerKey = 'config/default-issuer';
@@ -24,13 +24,13 @@ export const defaultIssuerKey = 'config/default-issuer';
 export const defaultKeyIdKey = 'config/default-key';
 /** Storage key that exists only while `default_follows_latest_issuer` is enabled. */
 export const followsLatestIssuerKey = 'config/follows-latest';
-export const clusterKey = 'config/cluster';
+export const clusterConfigKey = 'config/cluster';
 export const autoTidyKey = 'config/auto-tidy';
 /** Storage key of the latest tidy operation's status. It also identifies the scheduled tidy job. */
-export const tidyKey = 'tidy';
+export const tidyStatusKey = 'tidy';
 /** Storage key of the progress of the scan for expiring certificates. It also identifies the scan's scheduled job. */
 export const expiryScanKey = 'expiry-scan';
-export const urlsKey = 'config/urls';
+export const urlsConfigKey = 'config/urls';
 export const crlConfigKey = 'config/crl';
 
 export const certificateKey = (serial: string): string => `cert/${serial}`;
@@ -43,10 +43,10 @@ export const legacyExpiryPrefix = 'due/';
 
 /** Storage prefix of the inventory, an index of certificates by issuer, role and expiry time. */
 export const inventoryPrefix = 'by/';
-export const inventoryGroupPrefix = (issuerId: string, role: string): string =>
+export const issuerRoleIndexPrefix = (issuerId: string, role: string): string =>
   `${inventoryPrefix}${issuerId}/${role}/`;
 export const inventoryKey = (issuerId: string, role: string, tail: InventoryKeySuffix): string =>
-  `${inventoryGroupPrefix(issuerId, role)}${encodeExpiry(tail.notAfterSeconds)}/${tail.serial}`;
+  `${issuerRoleIndexPrefix(issuerId, role)}${encodeExpiry(tail.notAfterSeconds)}/${tail.serial}`;
 export const encodeExpiry = (seconds: number): string => padNumber(seconds);
 
 export interface InventoryKeySuffix {

@@ -10,31 +10,31 @@ export const uriLengthMax = 2048;
 export const otherNameLengthMax = 1024;
 
 /** Maximum length of a role or issuer name, which appears in paths and state keys. */
-export const nameLengthMax = 128;
+export const resourceNameLengthMax = 128;
 
 /** Maximum issuers per mount. Revoking an unstored certificate checks it against each of them. */
-export const issuersMax = 1_000;
+export const issuersPerMountMax = 1_000;
 /** Default page size of a list. A truncated list carries a warning. */
 export const listLimitDefault = 100_000;
 /**
  * Default page size of `certs/detailed`. Parsing takes about 40 µs per certificate, so a page blocks the event loop for
  * 20 ms.
  */
-export const detailedListLimitDefault = 500;
-export const detailedListLimitMax = 1_000;
+export const certificateDetailsPageSizeDefault = 500;
+export const certificateDetailsPageSizeMax = 1_000;
 /** Maximum DER bytes per page of `certs/detailed`, which keeps the reply within the 4 MiB limit of gRPC clients. */
-export const detailedListBytesMax: number = 1024 * 1024;
+export const certificateDetailsPageBytesMax: number = 1024 * 1024;
 /**
  * Maximum certificates per batch request. A typical full batch fills a third of a transaction and takes about 50 ms of
  * CPU.
  */
-export const batchMax = 256;
+export const certificatesPerBatchMax = 256;
 /** Longest window of the certificate expiry metric: 30 days. */
-export const expiringHoursMax = 720;
+export const expiryMetricWindowHoursMax = 720;
 /** Maximum certificates examined per search request. Each non-matching one costs about 10 µs. */
-export const searchCandidatesMax = 5_000;
+export const certificatesScannedPerSearchMax = 5_000;
 /** Number of index keys that a search reads at once. */
-export const inventoryPageSize = 256;
+export const certificateIndexPageSize = 256;
 /** Minimum number of cached CRL entries before expired ones are compacted away. */
 export const crlCompactionEntriesMin = 10_000;
 
@@ -54,41 +54,41 @@ export const crlPageSize = 1_000;
  * Granularity of CRL timestamps. Rounding lets all nodes build the same CRL and re-sign an unchanged one only once a
  * minute.
  */
-export const crlEpochSeconds = 60;
+export const crlTimeGranularitySeconds = 60;
 /**
  * Minimum CRL lifetime. CRL timestamps are rounded down to the minute, so a much shorter CRL could be stale when it is
  * built.
  */
-export const crlExpirySecondsMin: number = 5 * crlEpochSeconds;
+export const crlExpirySecondsMin: number = 5 * crlTimeGranularitySeconds;
 
 /** Maximum URLs of each kind in a certificate. */
-export const urlsMax = 8;
+export const certificateUrlsPerKindMax = 8;
 /** Latest time that a certificate can encode: 9999-12-31T23:59:59Z (RFC 5280 §4.1.2.5). */
 export const certificateTimeMsMax = 253_402_300_799_000;
 
 /** Default CRL lifetime: three days, as in Vault. */
 export const crlExpirySecondsDefault: number = 72 * 3600;
 /** Default backdating of notBefore to allow for clock skew, as in Vault. */
-export const notBeforeSecondsDefault = 30;
+export const notBeforeBackdateSecondsDefault = 30;
 
 /** Maximum length of an imported PEM bundle, enough for about 100 CAs with their keys. */
-export const bundleTextMax: number = 512 * 1024;
+export const pemBundleLengthMax: number = 512 * 1024;
 /** Maximum certificates per chain. Real chains have up to five, and TLS clients accept ten or more. */
-export const chainLinksMax = 16;
+export const caChainLengthMax = 16;
 
 /** Vault's defaults for `config/crl`. */
 export const ocspExpirySecondsDefault: number = 12 * 3600;
 export const crlGraceSecondsDefault: number = 12 * 3600;
-export const deltaSecondsDefault: number = 15 * 60;
+export const deltaCrlIntervalSecondsDefault: number = 15 * 60;
 
 /**
  * Default number of certificates that tidy deletes per transaction. Each adds 40 bytes to the fact and about 20 µs to
  * apply.
  */
-export const tidyPageDefault = 1_000;
-export const tidyPageMax = 5_000;
+export const tidyPageSizeDefault = 1_000;
+export const tidyPageSizeMax = 5_000;
 /** Maximum issuer and role pairs visited per tidy step. Each costs a range read of about 50 µs. */
-export const tidySkipsMax = 500;
+export const tidyRangeReadsPerStepMax = 500;
 /** Minimum interval between automatic tidy runs, each of which scans all issuers and roles. */
 export const tidyIntervalSecondsMin = 60;
 
@@ -98,17 +98,17 @@ export const mergedCrlBytesMax: number = 512 * 1024;
 export const signedCrlEntriesMax = 10_000;
 
 /** Maximum total length of a CEL program. OpenBao's examples are a few hundred bytes. */
-export const celTextMax = 16_384;
+export const celProgramLengthMax = 16_384;
 export const celVariablesMax = 64;
 /** Time limit for a CEL program. Typical programs take a few milliseconds. */
-export const celMillisecondsMax = 1_000;
+export const celProgramTimeoutMs = 1_000;
 
 /** Interval between scans for certificates that are about to expire. Each scan writes at least one Raft log entry. */
-export const expiryPassIntervalMs = 60_000;
+export const expiryScanIntervalMs = 60_000;
 /** Maximum certificate index entries that the expiry scan reads per batch. This bounds the rate of expiry events. */
-export const expiryStepKeysMax = 256;
-export const expiryStepIntervalMs = 500;
+export const expiryScanBatchSizeMax = 256;
+export const expiryScanBatchIntervalMs = 500;
 /** Maximum roles in the expiry event filter, which is recorded with every scan step. */
-export const expiryRolesMax = 64;
+export const expiryEventFilterRolesMax = 64;
 /** Interval between repeated events for an expiring issuer, whose expiry would invalidate all its certificates. */
-export const issuerReminderMs: number = 24 * 3600_000;
+export const issuerExpiryReminderIntervalMs: number = 24 * 3600_000;

@@ -38,11 +38,11 @@ export async function createTestPkiMount({
     ttl: '720h',
     ...root,
   });
-  await engine.request('write', 'roles/web', webRole(role));
+  await engine.request('write', 'roles/web', buildWebRole(role));
   return { ...engine, root: getReplyData(made) };
 }
 
-export function webRole(changes: RawFields): RawFields {
+export function buildWebRole(changes: RawFields): RawFields {
   return { allowed_domains: 'example.com', allow_subdomains: true, key_type: 'any', ttl: '24h', ...changes };
 }
 

@@ -1,15 +1,15 @@
 import { isIP } from 'node:net';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
-import { networksMax } from './limits.ts';
+import { roleCidrBlocksMax } from './limits.ts';
 import { splitCommaList } from './comma-list.ts';
 
 /** Parses a comma-separated list of CIDR blocks. Returns undefined if the list is empty. */
 export function parseCidrList(text: string, field: string): readonly string[] | undefined {
   const networks = splitCommaList(text);
   if (networks.length === 0) return undefined;
-  if (networks.length > networksMax)
-    throw new LockstepError('invalid-input', `${field} must have at most ${networksMax} networks`);
+  if (networks.length > roleCidrBlocksMax)
+    throw new LockstepError('invalid-input', `${field} must have at most ${roleCidrBlocksMax} networks`);
   for (const network of networks) {
     const [address = '', prefix = '', more] = network.split('/');
     const version = isIP(address);

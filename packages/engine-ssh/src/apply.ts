@@ -7,10 +7,10 @@ import {
   storedIssuersCodec,
   zeroAddressRolesSetCodec,
 } from './facts.generated.ts';
-import { issuersKey, passwordKey, roleKey, zeroAddressKey } from './keys.ts';
+import { issuersKey, otpStorageKey, roleKey, zeroAddressRolesKey } from './keys.ts';
 import { type Issuers, readIssuers } from './records.ts';
 
-export function apply(state: WritableState, fact: SshFact): JsonObject | undefined {
+export function applySshFact(state: WritableState, fact: SshFact): JsonObject | undefined {
   switch (fact.type) {
     case 'issuerAdded':
       return updateIssuers(state, ({ defaultId, issuers }) => ({
@@ -36,14 +36,14 @@ export function apply(state: WritableState, fact: SshFact): JsonObject | undefin
       state.delete(roleKey(fact.name));
       return undefined;
     case 'zeroAddressRolesSet':
-      if (fact.roles.length === 0) state.delete(zeroAddressKey);
-      else state.put(zeroAddressKey, zeroAddressRolesSetCodec.encode(fact));
+      if (fact.roles.length === 0) state.delete(zeroAddressRolesKey);
+      else state.put(zeroAddressRolesKey, zeroAddressRolesSetCodec.encode(fact));
       return undefined;
     case 'otpGenerated':
-      state.put(passwordKey(fact.hash), otpRecordCodec.encode(fact));
+      state.put(otpStorageKey(fact.hash), otpRecordCodec.encode(fact));
       return undefined;
     case 'otpConsumed':
-      state.delete(passwordKey(fact.hash));
+      state.delete(otpStorageKey(fact.hash));
       return undefined;
     default:
       return fact satisfies never;

@@ -1,9 +1,9 @@
 // Encodes and signs OpenSSH certificates (PROTOCOL.certkeys).
 import { type KeyObject, sign } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
-import { inlineRsaBitsMax } from './limits.ts';
+import { mainThreadRsaBitsMax } from './limits.ts';
 import { toSshPublicKey, type SshPublicKey } from './public-key.ts';
-import { mpint, string, uint32, uint64 } from './ssh-wire.ts';
+import { encodeMpint, encodeSshString, encodeUint32, encodeUint64 } from './ssh-wire.ts';
 
 export interface SshCertificateFields {
   readonly serial: bigint;
@@ -33,23 +33,23 @@ export async function signCertificate(
 ): Promise<string> {
   const algorithm = `${key.algorithm.replace('@openssh.com', '')}-cert-v01@openssh.com`;
   const body = Buffer.concat([
-    string(algorithm),
-    string(call.random(32)),
+    encodeSshString(algorithm),
+    encodeSshString(call.random(32)),
     // The public key's fields, without the leading algorithm name.
     key.blob.subarray(4 + key.algorithm.length),
-    uint64(fields.serial),
-    uint32(fields.type === 'user' ? 1 : 2),
-    string(fields.keyId),
-    string(Buffer.concat(fields.principals.map(string))),
-    uint64(BigInt(fields.validAfter)),
-    uint64(BigInt(fields.validBefore)),
-    string(encodeOptions(fields.criticalOptions)),
-    string(encodeOptions(fields.extensions)),
-    string(''),
-    string(toSshPublicKey(signer.key).blob),
+    encodeUint64(fields.serial),
+    encodeUint32(fields.type === 'user' ? 1 : 2),
+    encodeSshString(fields.keyId),
+    encodeSshString(Buffer.concat(fields.principals.map(encodeSshString))),
+    encodeUint64(BigInt(fields.validAfter)),
+    encodeUint64(BigInt(fields.validBefore)),
+    encodeSshString(encodeOptions(fields.criticalOptions)),
+    encodeSshString(encodeOptions(fields.extensions)),
+    encodeSshString(''),
+    encodeSshString(toSshPublicKey(signer.key).blob),
   ]);
   const signature = Buffer.from(await signBody(call, { ...signer, body }));
-  return `${algorithm} ${Buffer.concat([body, string(signature)]).toString('base64')}\n`;
+  return `${algorithm} ${Buffer.concat([body, encodeSshString(signature)]).toString('base64')}\n`;
 }
 
 /** Encodes options sorted by name, as OpenSSH requires. A non-empty value is wrapped in a second SSH string. */
@@ -58,7 +58,7 @@ function encodeOptions(given: Options): Buffer {
   return Buffer.concat(
     names.flatMap((name) => {
       const value = given[name] ?? '';
-      return [string(name), string(value === '' ? '' : string(value))];
+      return [encodeSshString(name), encodeSshString(value === '' ? '' : encodeSshString(value))];
     }),
   );
 }
@@ -68,7 +68,7 @@ interface SigningJob extends CaSigner {
 }
 
 async function signBody(call: Pick<Call, 'offload'>, work: SigningJob): Promise<Uint8Array> {
-  if ((work.key.asymmetricKeyDetails?.modulusLength ?? 0) <= inlineRsaBitsMax) return signatureBlob(work);
+  if ((work.key.asymmetricKeyDetails?.modulusLength ?? 0) <= mainThreadRsaBitsMax) return signatureBlob(work);
   return await call.offload({ module: new URL(import.meta.url), exportName: 'signatureBlob', argument: work });
 }
 
@@ -84,8 +84,8 @@ const hashes: { readonly [algorithm: string]: string | undefined } = {
 /** Signs `body` and returns the signature in SSH wire format. Exported so that it can run in a worker thread. */
 export function signatureBlob({ key, algorithm, body }: SigningJob): Uint8Array {
   const bytes = sign(hashes[algorithm], body, { key, dsaEncoding: 'ieee-p1363' });
-  if (!algorithm.startsWith('ecdsa')) return Buffer.concat([string(algorithm), string(bytes)]);
+  if (!algorithm.startsWith('ecdsa')) return Buffer.concat([encodeSshString(algorithm), encodeSshString(bytes)]);
   const half = bytes.length / 2;
-  const numbers = Buffer.concat([mpint(bytes.subarray(0, half)), mpint(bytes.subarray(half))]);
-  return Buffer.concat([string(algorithm), string(numbers)]);
+  const numbers = Buffer.concat([encodeMpint(bytes.subarray(0, half)), encodeMpint(bytes.subarray(half))]);
+  return Buffer.concat([encodeSshString(algorithm), encodeSshString(numbers)]);
 }

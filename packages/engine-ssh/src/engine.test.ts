@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, it, test } from 'vitest';
 import { ssh } from './engine.ts';
-import { issuersMax, optionsMax, principalsMax } from './limits.ts';
+import { issuersPerMountMax, certificateOptionsMax, principalsPerCertificateMax } from './limits.ts';
 
 type Body = { readonly [name: string]: unknown };
 const ed25519 = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIMbp2KYxhKy7vcGEsFzukco7hIFy2cjHcfr6316Yyy0E ada@example.com';
@@ -68,8 +68,8 @@ it.each<[Operation, string, Body, string]>([
   [
     'write',
     'sign/people',
-    { public_key: ed25519, valid_principals: names(principalsMax + 1).join(',') },
-    `valid_principals must have at most ${principalsMax}`,
+    { public_key: ed25519, valid_principals: names(principalsPerCertificateMax + 1).join(',') },
+    `valid_principals must have at most ${principalsPerCertificateMax}`,
   ],
   ['write', 'sign/people', { public_key: ed25519, ttl: '9000h' }, 'ttl is larger than maximum allowed 2764800'],
   ['write', 'sign/people', { public_key: ed25519, key_id: 'x' }, 'setting key_id is not allowed by role'],
@@ -77,8 +77,11 @@ it.each<[Operation, string, Body, string]>([
   [
     'write',
     'sign/people',
-    { public_key: ed25519, critical_options: Object.fromEntries(names(optionsMax + 1).map((name) => [name, ''])) },
-    `there may be at most ${optionsMax}`,
+    {
+      public_key: ed25519,
+      critical_options: Object.fromEntries(names(certificateOptionsMax + 1).map((name) => [name, ''])),
+    },
+    `there may be at most ${certificateOptionsMax}`,
   ],
   ['write', 'issue/people', { key_type: 'dsa' }, 'unknown ssh key pair algorithm: dsa'],
   ['write', 'creds/hosts', {}, 'Missing ip'],
@@ -145,8 +148,10 @@ test('manages named and default issuers and enforces the issuer limit', async ()
   expect(await write('sign/people', { public_key: ed25519 })).toMatchObject({ issuer_id: second });
   await write('config/issuers', { default: 'second' });
   expect((await engine.request('read', 'config/issuers')).data).toEqual({ default: second });
-  for (let count = 2; count < issuersMax; count++) await write('issuers/import', { key_type: 'ed25519' });
-  await expect(write('issuers/import', { key_type: 'ed25519' })).rejects.toThrow(`at most ${issuersMax} issuers`);
+  for (let count = 2; count < issuersPerMountMax; count++) await write('issuers/import', { key_type: 'ed25519' });
+  await expect(write('issuers/import', { key_type: 'ed25519' })).rejects.toThrow(
+    `at most ${issuersPerMountMax} issuers`,
+  );
   await engine.request('delete', 'issuer/second');
   await expect(engine.request('read', 'config/ca')).rejects.toThrow('no default issuer currently configured');
 });

@@ -3,7 +3,7 @@ import { defineEngine, type Engine, type Reply, type Route, createRouteFactory }
 import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
-import { apply } from './apply.ts';
+import { applySshFact } from './apply.ts';
 import { type SshFact, sshFacts } from './facts.generated.ts';
 import {
   addIssuer,
@@ -17,10 +17,10 @@ import {
   requireIssuer,
   addIssuerFields,
 } from './issuers.ts';
-import { nameLengthMax, rolesListedMax } from './limits.ts';
+import { roleOrIssuerNameLengthMax, rolesListedMax } from './limits.ts';
 import { revokeOtp, findRolesByAddress, generateOtp, listRoleNames, verifyOtp } from './one-time-passwords.ts';
 import { readIssuers, readRole, readZeroAddressRoles } from './records.ts';
-import { issueFields, issueKey, signFields, signKey } from './sign-key.ts';
+import { issueFields, generateAndSignKey, signFields, signKey } from './sign-key.ts';
 import { deleteRole, roleFields, roleNameField, formatRole, writeRole } from './write-role.ts';
 
 const route = createRouteFactory<SshFact>();
@@ -44,7 +44,7 @@ const caRoutes: readonly Route<SshFact>[] = [
     path: 'config/ca',
     summary: 'Generate or import an issuer and make it the default',
     fields: addIssuerFields,
-    handle: (call, asked) => addIssuer(call, asked, { isDefault: true }),
+    handle: (call, request) => addIssuer(call, request, { isDefault: true }),
   }),
   route({
     operation: 'delete',
@@ -77,7 +77,7 @@ const issuers: readonly Route<SshFact>[] = [
       path,
       summary: 'Generate or import an issuer',
       fields: addIssuerFields,
-      handle: (call, asked) => addIssuer(call, asked, { isDefault: asked.set_default }),
+      handle: (call, request) => addIssuer(call, request, { isDefault: request.set_default }),
     }),
   ),
   route({
@@ -85,7 +85,7 @@ const issuers: readonly Route<SshFact>[] = [
     path: 'issuer/:issuer_ref',
     summary: 'Read an issuer',
     fields: reference,
-    handle: (call, asked) => ({ reply: { data: formatIssuer(requireIssuer(call, asked.issuer_ref)) } }),
+    handle: (call, request) => ({ reply: { data: formatIssuer(requireIssuer(call, request.issuer_ref)) } }),
   }),
   route({
     operation: 'write',
@@ -93,7 +93,7 @@ const issuers: readonly Route<SshFact>[] = [
     summary: 'Rename an issuer',
     fields: {
       ...reference,
-      issuer_name: textField({ description: 'Name of the issuer', default: '', max: nameLengthMax }),
+      issuer_name: textField({ description: 'Name of the issuer', default: '', max: roleOrIssuerNameLengthMax }),
     },
     handle: renameIssuer,
   }),
@@ -110,7 +110,7 @@ const issuers: readonly Route<SshFact>[] = [
     summary: "Read an issuer's public key in OpenSSH format",
     fields: reference,
     isPublic: true,
-    handle: (call, asked) => ({ reply: publicKeyReply(requireIssuer(call, asked.issuer_ref).publicKey) }),
+    handle: (call, request) => ({ reply: publicKeyReply(requireIssuer(call, request.issuer_ref).publicKey) }),
   }),
   route({
     operation: 'read',
@@ -127,7 +127,9 @@ const issuers: readonly Route<SshFact>[] = [
     operation: 'write',
     path: 'config/issuers',
     summary: 'Set the default issuer',
-    fields: { default: textField({ description: 'Name or ID of the issuer', required: true, max: nameLengthMax }) },
+    fields: {
+      default: textField({ description: 'Name or ID of the issuer', required: true, max: roleOrIssuerNameLengthMax }),
+    },
     handle: setDefaultIssuer,
   }),
 ];
@@ -152,8 +154,8 @@ const roles: readonly Route<SshFact>[] = [
     path: 'roles/:role',
     summary: 'Read a role',
     fields: { role: roleNameField },
-    handle: (call, asked) => {
-      const role = readRole(call.state, asked.role);
+    handle: (call, request) => {
+      const role = readRole(call.state, request.role);
       return { reply: role === undefined ? {} : { data: formatRole(role) } };
     },
   }),
@@ -174,7 +176,7 @@ const certificates: readonly Route<SshFact>[] = [
     path: 'issue/:role',
     summary: 'Generate a key pair and sign its public key',
     fields: issueFields,
-    handle: issueKey,
+    handle: generateAndSignKey,
   }),
 ];
 
@@ -223,11 +225,11 @@ const passwords: readonly Route<SshFact>[] = [
     path: 'config/zeroaddress',
     summary: 'Set the roles that allow any IP address',
     fields: { roles: listField({ description: 'Names of roles', required: true, max: rolesListedMax }) },
-    handle: (call, asked) => {
-      const missing = asked.roles.find((name) => readRole(call.state, name)?.keyType !== 'otp');
+    handle: (call, request) => {
+      const missing = request.roles.find((name) => readRole(call.state, name)?.keyType !== 'otp');
       if (missing !== undefined) throw new LockstepError('invalid-input', `Role "${missing}" does not exist for OTP`);
-      if (asked.roles.length === 0) throw new LockstepError('invalid-input', 'Missing roles');
-      return { facts: [{ type: 'zeroAddressRolesSet', roles: asked.roles }], reply: {} };
+      if (request.roles.length === 0) throw new LockstepError('invalid-input', 'Missing roles');
+      return { facts: [{ type: 'zeroAddressRolesSet', roles: request.roles }], reply: {} };
     },
   }),
   route({
@@ -244,7 +246,7 @@ export const ssh: Engine = defineEngine<SshFact>({
   description: 'certificates and one-time passwords for SSH',
   facts: sshFacts,
   routes: [...caRoutes, ...issuers, ...roles, ...certificates, ...passwords],
-  apply,
+  apply: applySshFact,
   // One-time passwords exist only in this mount's state, so revocation calls no external system.
   isSelfContained: true,
   revoke: async (_call, held) => revokeOtp(held),

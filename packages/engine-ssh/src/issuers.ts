@@ -10,7 +10,13 @@ import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-ke
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { Issuer, SshFact } from './facts.generated.ts';
 import { issuersKey } from './keys.ts';
-import { issuersMax, nameLengthMax, privateKeyLengthMax, publicKeyLengthMax, rsaBitsMin } from './limits.ts';
+import {
+  issuersPerMountMax,
+  roleOrIssuerNameLengthMax,
+  privateKeyLengthMax,
+  publicKeyLengthMax,
+  rsaBitsMin,
+} from './limits.ts';
 import { parsePrivateKey } from './private-key.ts';
 import { parsePublicKey, toSshPublicKey, formatPublicKey } from './public-key.ts';
 import { type Issuers, readIssuers } from './records.ts';
@@ -36,30 +42,30 @@ export const addIssuerFields: FieldSpecs<AddIssuerRequest> = {
   }),
   key_type: textField({ description: 'Key type: rsa, ec, ed25519 or an SSH algorithm name', default: 'ssh-rsa' }),
   key_bits: integerField({ description: 'Key size in bits; 0 selects 4096 for RSA and 256 for EC', default: 0 }),
-  issuer_name: textField({ description: 'Name of the issuer', default: '', max: nameLengthMax }),
+  issuer_name: textField({ description: 'Name of the issuer', default: '', max: roleOrIssuerNameLengthMax }),
   set_default: booleanField({ description: 'Make this issuer the default', default: false }),
 };
 export const issuerRefField: FieldSpec<string> = textField({
   description: 'Name or id of an issuer, or default',
   default: 'default',
-  max: nameLengthMax,
+  max: roleOrIssuerNameLengthMax,
 });
 
 /** Generates or imports an issuer. If the key already belongs to an issuer, returns that issuer with a warning. */
 export async function addIssuer(
   call: Call,
-  asked: AddIssuerRequest,
+  request: AddIssuerRequest,
   { isDefault }: { readonly isDefault: boolean },
 ): Promise<Decision<SshFact>> {
   const before = readIssuers(call.state);
   const expects = [expectUnchanged(call.state, issuersKey)];
-  if (before.issuers.length >= issuersMax)
+  if (before.issuers.length >= issuersPerMountMax)
     throw new LockstepError(
       'failed-precondition',
-      `a mount can have at most ${issuersMax} issuers; delete unused issuers`,
+      `a mount can have at most ${issuersPerMountMax} issuers; delete unused issuers`,
     );
-  requireIssuerName(before, asked.issuer_name);
-  const pair = await generateOrImportKeyPair(call, asked);
+  requireIssuerName(before, request.issuer_name);
+  const pair = await generateOrImportKeyPair(call, request);
   const existing = before.issuers.find(({ pkcs8 }) => Buffer.compare(pkcs8, pair.pkcs8) === 0);
   if (existing !== undefined) {
     const warnings = ['An issuer with the provided public key already exists, returning the existing issuer'];
@@ -70,7 +76,7 @@ export async function addIssuer(
     };
   }
   const id = generateUuid(call.random);
-  const issuer: Issuer = { id, name: asked.issuer_name, ...pair };
+  const issuer: Issuer = { id, name: request.issuer_name, ...pair };
   return {
     facts: [{ type: 'issuerAdded', ...issuer, isDefault: isDefault || before.issuers.length === 0 }],
     expects,
@@ -80,22 +86,22 @@ export async function addIssuer(
 
 async function generateOrImportKeyPair(
   call: Call,
-  asked: AddIssuerRequest,
+  request: AddIssuerRequest,
 ): Promise<Pick<Issuer, 'pkcs8' | 'publicKey'>> {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
-  const { private_key: privateKey, public_key: publicKey } = asked;
+  const { private_key: privateKey, public_key: publicKey } = request;
   if ((privateKey === '') !== (publicKey === ''))
     refuse(
       'only one of public_key and private_key set; both must be set to use, or both must be blank to auto-generate',
     );
   // SSH servers trust every line of the published key, so a second line could inject another CA.
   if (/[\r\n]/.test(publicKey.trim())) refuse('public_key must be one line');
-  const generates = asked.generate_signing_key ?? privateKey === '';
+  const generates = request.generate_signing_key ?? privateKey === '';
   if (generates && privateKey !== '') refuse('public_key and private_key must not be set when generate_signing_key is');
   if (!generates && privateKey === '') refuse('missing public_key');
-  const key = generates ? await generateSshKeyPair(call, asked) : parsePrivateKey(privateKey, 'private_key');
+  const key = generates ? await generateSshKeyPair(call, request) : parsePrivateKey(privateKey, 'private_key');
   const derivedPublicKey = toSshPublicKey(extractPublicKey(key));
   if (!generates && !parsePublicKey(publicKey, 'public_key').blob.equals(derivedPublicKey.blob))
     refuse('public_key does not match private_key');
@@ -125,9 +131,9 @@ const rsaBitsDefault = 4096;
 /** Generates a key pair of the requested type and size. Rejects weak RSA sizes, as Vault does. */
 export async function generateSshKeyPair(
   call: Call,
-  asked: { readonly key_type: string; readonly key_bits: number },
+  request: { readonly key_type: string; readonly key_bits: number },
 ): Promise<KeyObject> {
-  const { key_type: name, key_bits: bits } = asked;
+  const { key_type: name, key_bits: bits } = request;
   const family = Object.hasOwn(families, name) ? families[name] : undefined;
   if (family === undefined) throw new LockstepError('invalid-input', `unknown ssh key pair algorithm: ${name}`);
   if (family.type === 'rsa' && bits !== 0 && bits < rsaBitsMin)
@@ -187,10 +193,10 @@ export function listIssuers(call: Call, page: PageRequest): Decision<SshFact> {
 
 export function renameIssuer(
   call: Call,
-  asked: { readonly issuer_ref: string; readonly issuer_name: string },
+  request: { readonly issuer_ref: string; readonly issuer_name: string },
 ): Decision<SshFact> {
-  const issuer = requireIssuer(call, asked.issuer_ref);
-  const name = asked.issuer_name;
+  const issuer = requireIssuer(call, request.issuer_ref);
+  const name = request.issuer_name;
   if (name !== issuer.name) requireIssuerName(readIssuers(call.state), name);
   return {
     facts: [{ type: 'issuerRenamed', id: issuer.id, name }],
@@ -199,8 +205,8 @@ export function renameIssuer(
   };
 }
 
-export function setDefaultIssuer(call: Call, asked: { readonly default: string }): Decision<SshFact> {
-  const { id } = requireIssuer(call, asked.default);
+export function setDefaultIssuer(call: Call, request: { readonly default: string }): Decision<SshFact> {
+  const { id } = requireIssuer(call, request.default);
   return {
     facts: [{ type: 'defaultIssuerSet', id }],
     expects: [expectUnchanged(call.state, issuersKey)],
@@ -209,9 +215,9 @@ export function setDefaultIssuer(call: Call, asked: { readonly default: string }
 }
 
 /** Deletes an issuer. As in Vault, deleting an unknown issuer succeeds. */
-export function removeIssuer(call: Call, asked: { readonly issuer_ref: string }): Decision<SshFact> {
+export function removeIssuer(call: Call, request: { readonly issuer_ref: string }): Decision<SshFact> {
   const { defaultId, issuers } = readIssuers(call.state);
-  const reference = asked.issuer_ref === 'default' ? defaultId : asked.issuer_ref;
+  const reference = request.issuer_ref === 'default' ? defaultId : request.issuer_ref;
   const found = issuers.find(({ id, name }) => id === reference || (name !== '' && name === reference));
   if (found === undefined) return { reply: {} };
   const warning = `Deleted issuer ${found.id}; it was the default. Roles that use the default issuer cannot sign until a new default is set.`;

@@ -2,7 +2,7 @@
 
 /** Storage key of the record that holds all issuers and the default issuer's ID. */
 export const issuersKey = 'issuers';
-export const zeroAddressKey = 'zero-address';
+export const zeroAddressRolesKey = 'zero-address';
 
 export const rolePrefix = 'role/';
 
@@ -11,6 +11,6 @@ export function roleKey(name: string): string {
 }
 
 /** Returns the storage key of a one-time password, given the password's hash. */
-export function passwordKey(hash: string): string {
+export function otpStorageKey(hash: string): string {
   return `password/${hash}`;
 }

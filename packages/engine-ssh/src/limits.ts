@@ -1,29 +1,29 @@
 const KiB = 1024;
 
 /** Maximum length of a role or issuer name, in characters. */
-export const nameLengthMax = 128;
+export const roleOrIssuerNameLengthMax = 128;
 /**
  * Maximum issuers per mount. They share one record that every signing request reads. Allows years of quarterly
  * rotation.
  */
-export const issuersMax = 32;
+export const issuersPerMountMax = 32;
 /** Maximum length of a public key in OpenSSH format. Fits a 16,384-bit RSA key and a comment. */
 export const publicKeyLengthMax: number = 8 * KiB;
 /** Maximum length of an imported private key, in characters. */
 export const privateKeyLengthMax: number = 32 * KiB;
 /** Maximum length of a comma-separated list of users, domains or options. */
-export const listTextLengthMax: number = 16 * KiB;
+export const commaSeparatedListLengthMax: number = 16 * KiB;
 /** Maximum principals per certificate. Matches OpenSSH's limit. */
-export const principalsMax = 256;
+export const principalsPerCertificateMax = 256;
 /** Maximum critical options or extensions per certificate. */
-export const optionsMax = 64;
+export const certificateOptionsMax = 64;
 /** Minimum and maximum RSA key sizes, following Vault and OpenSSH. */
 export const rsaBitsMin = 2_048;
 export const rsaBitsMax = 16_384;
 /** Largest RSA key that signs on the event loop. Larger keys take several milliseconds and use a worker thread. */
-export const inlineRsaBitsMax = 2_048;
+export const mainThreadRsaBitsMax = 2_048;
 /** Maximum CIDR blocks in one list of a role. */
-export const networksMax = 1_000;
+export const roleCidrBlocksMax = 1_000;
 /**
  * Maximum roles in a listing or IP lookup. Larger results are rejected, because a truncated list would look complete.
  */

@@ -9,10 +9,10 @@ import { predatesRollback } from '@lockstep/contract/rollback';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { containsAddress, parseCidrList } from './addresses.ts';
 import type { Role, SshFact } from './facts.generated.ts';
-import { passwordKey, rolePrefix } from './keys.ts';
+import { otpStorageKey, rolePrefix } from './keys.ts';
 import { rolesListedMax } from './limits.ts';
 import { splitCommaList } from './comma-list.ts';
-import { readPassword, readRole, readZeroAddressRoles } from './records.ts';
+import { readOtpRecord, readRole, readZeroAddressRoles } from './records.ts';
 
 export interface OtpRequest {
   readonly role: string;
@@ -21,21 +21,21 @@ export interface OtpRequest {
 }
 
 /** Generates a one-time password and stores only its hash. An unused password expires with its lease. */
-export function generateOtp(call: Call, asked: OtpRequest): Decision<SshFact> {
+export function generateOtp(call: Call, request: OtpRequest): Decision<SshFact> {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
-  const role = readRole(call.state, asked.role);
-  if (role === undefined) return refuse(`Role "${asked.role}" not found`);
-  const ip = requireAddress(asked.ip);
-  if (!roleAllowsAddress(call, asked.role, role, ip)) refuse('Error validating IP: IP does not belong to role');
-  const username = asked.username || role.defaultUser;
+  const role = readRole(call.state, request.role);
+  if (role === undefined) return refuse(`Role "${request.role}" not found`);
+  const ip = requireAddress(request.ip);
+  if (!roleAllowsAddress(call, request.role, role, ip)) refuse('Error validating IP: IP does not belong to role');
+  const username = request.username || role.defaultUser;
   const users = splitCommaList(role.allowedUsers);
   if (username !== role.defaultUser && !users.includes(username) && role.allowedUsers.trim() !== '*')
     refuse('Username is not present is allowed users list');
   const password = generateUuid(call.random);
   return {
-    facts: [{ type: 'otpGenerated', hash: hashOtp(password), ip, username, role: asked.role }],
+    facts: [{ type: 'otpGenerated', hash: hashOtp(password), ip, username, role: request.role }],
     lease: { ttlSeconds: 0, maxTtlSeconds: 0, isRenewable: false, payload: Buffer.from(hashOtp(password)) },
     reply: { data: { ip, key: password, key_type: 'otp', port: role.port, username } },
     isSecret: true,
@@ -63,17 +63,17 @@ function roleAllowsAddress(call: Call, name: string, role: Role, ip: string): bo
 }
 
 /** Verifies and consumes a one-time password. SSH servers call this during login. */
-export function verifyOtp(call: Call, asked: { readonly otp: string }): Decision<SshFact> {
+export function verifyOtp(call: Call, request: { readonly otp: string }): Decision<SshFact> {
   // `vault-ssh-helper -verify-only` sends this fixed value to test its connection to the server.
-  if (asked.otp === 'verify-echo-request') return { reply: { data: { message: 'verify-echo-response' } } };
-  const otpHash = hashOtp(asked.otp);
-  const record = readPassword(call.state, otpHash);
-  if (record === undefined || predatesRollback(call, passwordKey(otpHash)))
+  if (request.otp === 'verify-echo-request') return { reply: { data: { message: 'verify-echo-response' } } };
+  const otpHash = hashOtp(request.otp);
+  const record = readOtpRecord(call.state, otpHash);
+  if (record === undefined || predatesRollback(call, otpStorageKey(otpHash)))
     throw new LockstepError('invalid-input', 'OTP not found');
   return {
     facts: [{ type: 'otpConsumed', hash: otpHash }],
     // If two servers verify the same password concurrently, only one succeeds.
-    expects: [{ kind: 'unchanged', key: passwordKey(otpHash), version: call.state.version(passwordKey(otpHash)) }],
+    expects: [{ kind: 'unchanged', key: otpStorageKey(otpHash), version: call.state.version(otpStorageKey(otpHash)) }],
     reply: { data: { ip: record.ip, role_name: record.role, username: record.username } },
   };
 }
@@ -83,8 +83,8 @@ export function revokeOtp(lease: IssuedCredential): Decision<SshFact> {
 }
 
 /** Lists the OTP roles that allow an IP address. */
-export async function findRolesByAddress(call: Call, asked: { readonly ip: string }): Promise<Decision<SshFact>> {
-  const ip = requireAddress(asked.ip);
+export async function findRolesByAddress(call: Call, request: { readonly ip: string }): Promise<Decision<SshFact>> {
+  const ip = requireAddress(request.ip);
   const names = await listRoleNames(call, { after: '', limit: 0 });
   const roles: string[] = [];
   for (const name of names) {

@@ -1,9 +1,9 @@
 // Parses and formats unencrypted private keys in PEM or OpenSSH format (PROTOCOL.key).
 import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
-import { SshReader, string, uint32 } from './ssh-wire.ts';
+import { SshReader, encodeSshString, encodeUint32 } from './ssh-wire.ts';
 
 const openSshLabel = 'OPENSSH PRIVATE KEY';
 const magic = Buffer.from('openssh-key-v1\0', 'latin1');
@@ -83,9 +83,23 @@ export function formatPrivateKey(key: KeyObject, { publicBlob, check }: { public
   const { x = '', d = '' } = key.export({ format: 'jwk' });
   const [point, seed] = [Buffer.from(x, 'base64url'), Buffer.from(d, 'base64url')];
   // The format repeats a 4-byte check value to detect a wrong passphrase, even if the key is unencrypted.
-  const secret = [check, check, string('ssh-ed25519'), string(point), string(Buffer.concat([seed, point])), string('')];
+  const secret = [
+    check,
+    check,
+    encodeSshString('ssh-ed25519'),
+    encodeSshString(point),
+    encodeSshString(Buffer.concat([seed, point])),
+    encodeSshString(''),
+  ];
   const length = secret.reduce((sum, part) => sum + part.length, 0);
   const padding = Buffer.from(Array.from({ length: (8 - (length % 8)) % 8 }, (_, at) => at + 1));
-  const head = [magic, string('none'), string('none'), string(''), uint32(1), string(publicBlob)];
-  return `${pem(openSshLabel, Buffer.concat([...head, string(Buffer.concat([...secret, padding]))]))}\n`;
+  const head = [
+    magic,
+    encodeSshString('none'),
+    encodeSshString('none'),
+    encodeSshString(''),
+    encodeUint32(1),
+    encodeSshString(publicBlob),
+  ];
+  return `${encodePem(openSshLabel, Buffer.concat([...head, encodeSshString(Buffer.concat([...secret, padding]))]))}\n`;
 }

@@ -3,7 +3,7 @@ import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { checkEdwardsPoint, checkRsaNumbers } from '@lockstep/x509/untrusted-key';
 import { rsaBitsMax } from './limits.ts';
-import { mpint, SshReader, string } from './ssh-wire.ts';
+import { encodeMpint, SshReader, encodeSshString } from './ssh-wire.ts';
 
 export type KeyFamily = 'rsa' | 'ecdsa' | 'ed25519';
 
@@ -72,19 +72,19 @@ export function toSshPublicKey(key: KeyObject): SshPublicKey {
   const part = (text: string | undefined): Buffer => Buffer.from(text ?? '', 'base64url');
   const made = (algorithm: string, ...parts: readonly Buffer[]): Pick<SshPublicKey, 'algorithm' | 'blob'> => ({
     algorithm,
-    blob: Buffer.concat([string(algorithm), ...parts]),
+    blob: Buffer.concat([encodeSshString(algorithm), ...parts]),
   });
   if (kty === 'RSA')
     return {
-      ...made('ssh-rsa', mpint(part(e)), mpint(part(n))),
+      ...made('ssh-rsa', encodeMpint(part(e)), encodeMpint(part(n))),
       family: 'rsa',
       bits: key.asymmetricKeyDetails?.modulusLength ?? 0,
     };
-  if (kty === 'OKP') return { ...made('ssh-ed25519', string(part(x))), family: 'ed25519', bits: 0 };
+  if (kty === 'OKP') return { ...made('ssh-ed25519', encodeSshString(part(x))), family: 'ed25519', bits: 0 };
   const bits = Number(crv?.slice('P-'.length));
   const curve = `nistp${bits}`;
   const point = Buffer.concat([Buffer.from([4]), part(x), part(y)]);
-  return { ...made(`ecdsa-sha2-${curve}`, string(curve), string(point)), family: 'ecdsa', bits };
+  return { ...made(`ecdsa-sha2-${curve}`, encodeSshString(curve), encodeSshString(point)), family: 'ecdsa', bits };
 }
 
 /** Formats a public key as a newline-terminated line for `authorized_keys` or `TrustedUserCAKeys`. */

@@ -8,7 +8,7 @@ import {
   storedIssuersCodec,
   zeroAddressRolesSetCodec,
 } from './facts.generated.ts';
-import { issuersKey, passwordKey, roleKey, zeroAddressKey } from './keys.ts';
+import { issuersKey, otpStorageKey, roleKey, zeroAddressRolesKey } from './keys.ts';
 
 type PointState = Pick<ReadableState, 'get'>;
 
@@ -31,13 +31,13 @@ export function readRole(state: PointState, name: string): Role | undefined {
   return stored === undefined ? undefined : parseRole(stored);
 }
 
-export function readPassword(state: PointState, hash: string): OtpRecord | undefined {
-  const stored = state.get(passwordKey(hash));
+export function readOtpRecord(state: PointState, hash: string): OtpRecord | undefined {
+  const stored = state.get(otpStorageKey(hash));
   return stored === undefined ? undefined : otpRecordCodec.decode(stored);
 }
 
 /** Returns the roles that allow any IP address, or undefined if none are configured. */
 export function readZeroAddressRoles(state: PointState): readonly string[] | undefined {
-  const stored = state.get(zeroAddressKey);
+  const stored = state.get(zeroAddressRolesKey);
   return stored === undefined ? undefined : zeroAddressRolesSetCodec.decode(stored).roles;
 }

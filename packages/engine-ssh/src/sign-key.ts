@@ -11,7 +11,12 @@ import { chargeWork } from '@lockstep/contract/work-budget';
 import { type SshCertificateFields, signCertificate, type CaSigner } from './certificate.ts';
 import type { Issuer, Role, SshFact } from './facts.generated.ts';
 import { generateSshKeyPair, requireIssuer } from './issuers.ts';
-import { listTextLengthMax, optionsMax, principalsMax, publicKeyLengthMax } from './limits.ts';
+import {
+  commaSeparatedListLengthMax,
+  certificateOptionsMax,
+  principalsPerCertificateMax,
+  publicKeyLengthMax,
+} from './limits.ts';
 import { splitCommaList } from './comma-list.ts';
 import { formatPrivateKey } from './private-key.ts';
 import { parsePublicKey, toSshPublicKey, type SshPublicKey } from './public-key.ts';
@@ -34,7 +39,7 @@ const certificateFields: FieldSpecs<CertificateRequest> = {
   role: roleNameField,
   ttl: durationField({ description: "Certificate TTL; defaults to the role's TTL", default: 0 }),
   valid_principals: commaSeparatedField(
-    textField({ description: 'Users or hosts, separated by commas', max: listTextLengthMax }),
+    textField({ description: 'Users or hosts, separated by commas', max: commaSeparatedListLengthMax }),
   ),
   cert_type: textField({ description: 'Certificate type: user or host', default: 'user' }),
   key_id: textField({ description: 'Key ID, which SSH servers log at login', default: '' }),
@@ -68,7 +73,7 @@ export async function signKey(call: Call, asked: SignRequest): Promise<Decision<
 }
 
 /** Generates a key pair and signs its public key. The private key is returned but never stored. */
-export async function issueKey(call: Call, asked: IssueRequest): Promise<Decision<SshFact>> {
+export async function generateAndSignKey(call: Call, asked: IssueRequest): Promise<Decision<SshFact>> {
   const role = requireRole(call, asked.role);
   // Validate the request first, because key generation is slow.
   buildCertificateFields(call, role, { ...asked, key: undefined });
@@ -137,7 +142,8 @@ function resolvePrincipals(role: Role, type: 'user' | 'host', asked: string | un
     throw new LockstepError('invalid-input', rule);
   };
   const principals = splitCommaList(asked ?? (type === 'user' ? role.defaultUser : ''));
-  if (principals.length > principalsMax) refuse(`valid_principals must have at most ${principalsMax} entries`);
+  if (principals.length > principalsPerCertificateMax)
+    refuse(`valid_principals must have at most ${principalsPerCertificateMax} entries`);
   if (principals.length === 0)
     return role.allowsEmptyPrincipals
       ? []
@@ -185,8 +191,8 @@ function resolveOptions(asked: StringMap, role: Role, which: 'critical' | 'exten
   const names = Object.keys(asked);
   const isCritical = which === 'critical';
   if (names.length === 0) return fromNameValuePairs(isCritical ? role.defaultCriticalOptions : role.defaultExtensions);
-  if (names.length > optionsMax)
-    throw new LockstepError('invalid-input', `there may be at most ${optionsMax} ${which}`);
+  if (names.length > certificateOptionsMax)
+    throw new LockstepError('invalid-input', `there may be at most ${certificateOptionsMax} ${which}`);
   const list = isCritical ? role.allowedCriticalOptions : role.allowedExtensions;
   // As in Vault: an empty list allows any critical option, and no extension.
   if (list.trim() === '*' || (isCritical && list.trim() === '')) return asked;

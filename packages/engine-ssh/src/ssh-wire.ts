@@ -1,29 +1,29 @@
 // Encodes and decodes SSH data types (RFC 4251 §5).
 import { LockstepError } from '@lockstep/contract/errors';
 
-export function uint32(n: number): Buffer {
+export function encodeUint32(n: number): Buffer {
   const bytes = Buffer.allocUnsafe(4);
   bytes.writeUInt32BE(n);
   return bytes;
 }
 
-export function uint64(n: bigint): Buffer {
+export function encodeUint64(n: bigint): Buffer {
   const bytes = Buffer.allocUnsafe(8);
   bytes.writeBigUInt64BE(n);
   return bytes;
 }
 
 /** Encodes a length-prefixed string. */
-export function string(content: string | Uint8Array): Buffer {
+export function encodeSshString(content: string | Uint8Array): Buffer {
   const bytes = typeof content === 'string' ? Buffer.from(content, 'utf8') : content;
-  return Buffer.concat([uint32(bytes.length), bytes]);
+  return Buffer.concat([encodeUint32(bytes.length), bytes]);
 }
 
 /** Encodes an unsigned integer as a minimal mpint, with a leading zero byte if the high bit is set. */
-export function mpint(bytes: Uint8Array): Buffer {
+export function encodeMpint(bytes: Uint8Array): Buffer {
   const first = bytes.findIndex((byte) => byte !== 0);
   const short = first < 0 ? Buffer.alloc(0) : bytes.subarray(first);
-  return string((short[0] ?? 0) >= 0x80 ? Buffer.concat([Buffer.alloc(1), short]) : short);
+  return encodeSshString((short[0] ?? 0) >= 0x80 ? Buffer.concat([Buffer.alloc(1), short]) : short);
 }
 
 /** Bounds-checked reader for untrusted data in SSH wire format. */

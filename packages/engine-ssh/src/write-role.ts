@@ -15,8 +15,8 @@ import type { Json, JsonObject } from '@lockstep/contract/json';
 import { commaSeparatedField } from '@lockstep/contract/canonical';
 import { parseCidrList } from './addresses.ts';
 import type { KeyLengths, NamedText, Role, SshFact } from './facts.generated.ts';
-import { zeroAddressKey } from './keys.ts';
-import { listTextLengthMax, nameLengthMax } from './limits.ts';
+import { zeroAddressRolesKey } from './keys.ts';
+import { commaSeparatedListLengthMax, roleOrIssuerNameLengthMax } from './limits.ts';
 import { splitCommaList } from './comma-list.ts';
 import { readZeroAddressRoles } from './records.ts';
 import { checkTemplates } from './templates.ts';
@@ -62,11 +62,11 @@ const sshPort = 22;
 export const roleNameField: FieldSpec<string> = textField({
   description: 'Name of the role',
   required: true,
-  max: nameLengthMax,
+  max: roleOrIssuerNameLengthMax,
 });
 const list = (description: string): FieldSpec<string> =>
   commaSeparatedField(
-    textField({ description: `${description}, separated by commas`, default: '', max: listTextLengthMax }),
+    textField({ description: `${description}, separated by commas`, default: '', max: commaSeparatedListLengthMax }),
   );
 const flag = (description: string): FieldSpec<boolean> => booleanField({ description, default: false });
 
@@ -103,7 +103,11 @@ export const roleFields: FieldSpecs<RoleRequest> = {
   ttl: durationField({ description: "Default certificate TTL; defaults to the mount's default TTL", default: 0 }),
   max_ttl: durationField({ description: "Maximum certificate TTL; defaults to the mount's maximum TTL", default: 0 }),
   not_before_duration: durationField({ description: 'Duration by which certificates are backdated', default: 30 }),
-  issuer_ref: textField({ description: 'Name or ID of the signing issuer', default: 'default', max: nameLengthMax }),
+  issuer_ref: textField({
+    description: 'Name or ID of the signing issuer',
+    default: 'default',
+    max: roleOrIssuerNameLengthMax,
+  }),
   port: integerField({ description: 'SSH port returned with one-time passwords', default: sshPort, max: 65_535 }),
   cidr_list: list('CIDR blocks for which one-time passwords may be issued'),
   exclude_cidr_list: list('CIDR blocks to exclude from cidr_list'),
@@ -115,33 +119,33 @@ export const roleFields: FieldSpecs<RoleRequest> = {
   allow_wildcards_in_identity_templates: flag('An identity value may contain wildcards'),
 };
 
-export const algorithmSigners: readonly string[] = ['default', 'ssh-rsa', 'rsa-sha2-256', 'rsa-sha2-512'];
+export const allowedSigningAlgorithms: readonly string[] = ['default', 'ssh-rsa', 'rsa-sha2-256', 'rsa-sha2-512'];
 
 /** Creates or replaces a role. Omitted fields are reset to their defaults. */
 export function writeRole(call: Call, given: RoleRequest): Decision<SshFact> {
-  const asked = { ...given, key_type: given.key_type.toLowerCase() };
+  const request = { ...given, key_type: given.key_type.toLowerCase() };
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
-  if (!/^\w([\w.@-]*\w)?$/.test(asked.role))
+  if (!/^\w([\w.@-]*\w)?$/.test(request.role))
     refuse('role name may contain letters, digits and "_", and also ".", "@" and "-" except at either end');
-  for (const [name, value] of Object.entries(asked))
+  for (const [name, value] of Object.entries(request))
     if (value === true && /template/.test(name)) requireFactVersion(call, 3, name);
-  if (asked.key_type === '') refuse('missing key type');
-  if (asked.key_type === 'dynamic') refuse('dynamic key type roles are no longer supported');
-  if (asked.key_type !== 'ca' && asked.key_type !== 'otp') refuse('invalid key type: it must be ca or otp');
-  if (asked.key_type === 'otp' && asked.default_user === '') refuse('missing default user');
-  if (asked.key_type === 'ca' && !asked.allow_user_certificates && !asked.allow_host_certificates)
+  if (request.key_type === '') refuse('missing key type');
+  if (request.key_type === 'dynamic') refuse('dynamic key type roles are no longer supported');
+  if (request.key_type !== 'ca' && request.key_type !== 'otp') refuse('invalid key type: it must be ca or otp');
+  if (request.key_type === 'otp' && request.default_user === '') refuse('missing default user');
+  if (request.key_type === 'ca' && !request.allow_user_certificates && !request.allow_host_certificates)
     refuse("Either 'allow_user_certificates' or 'allow_host_certificates' must be set to 'true'");
-  const signer = asked.algorithm_signer || 'default';
-  if (!algorithmSigners.includes(signer)) refuse(`unknown algorithm signer "${signer}"`);
-  if (asked.ttl > 0 && asked.max_ttl > 0 && asked.ttl > asked.max_ttl)
+  const signer = request.algorithm_signer || 'default';
+  if (!allowedSigningAlgorithms.includes(signer)) refuse(`unknown algorithm signer "${signer}"`);
+  if (request.ttl > 0 && request.max_ttl > 0 && request.ttl > request.max_ttl)
     refuse('"ttl" value must be less than "max_ttl" when both are specified');
-  parseCidrList(asked.cidr_list, 'cidr_list');
-  parseCidrList(asked.exclude_cidr_list, 'exclude_cidr_list');
-  const role = buildRole(asked, signer);
+  parseCidrList(request.cidr_list, 'cidr_list');
+  parseCidrList(request.exclude_cidr_list, 'exclude_cidr_list');
+  const role = buildRole(request, signer);
   checkTemplates(role);
-  return { facts: [{ type: 'roleWritten', name: asked.role, ...role }], reply: {} };
+  return { facts: [{ type: 'roleWritten', name: request.role, ...role }], reply: {} };
 }
 
 /**
@@ -152,43 +156,43 @@ export function deleteRole(call: Call, { role: name }: { readonly role: string }
   const chosen = readZeroAddressRoles(call.state) ?? [];
   const facts: SshFact[] = [{ type: 'roleDeleted', name }];
   if (chosen.includes(name)) facts.push({ type: 'zeroAddressRolesSet', roles: chosen.filter((one) => one !== name) });
-  return { facts, expects: [expectUnchanged(call.state, zeroAddressKey)], reply: {} };
+  return { facts, expects: [expectUnchanged(call.state, zeroAddressRolesKey)], reply: {} };
 }
 
-function buildRole(asked: RoleRequest, algorithmSigner: string): Role {
+function buildRole(request: RoleRequest, algorithmSigner: string): Role {
   return {
-    keyType: asked.key_type,
-    defaultUser: asked.default_user,
-    allowedUsers: asked.allowed_users,
-    allowedDomains: asked.allowed_domains,
-    allowedCriticalOptions: asked.allowed_critical_options,
-    allowedExtensions: asked.allowed_extensions,
-    defaultCriticalOptions: toNameValuePairs(asked.default_critical_options),
-    defaultExtensions: toNameValuePairs(asked.default_extensions),
-    allowsUserCertificates: asked.allow_user_certificates,
-    allowsHostCertificates: asked.allow_host_certificates,
-    allowsBareDomains: asked.allow_bare_domains,
-    allowsSubdomains: asked.allow_subdomains,
-    allowsUserKeyIds: asked.allow_user_key_ids,
-    allowsEmptyPrincipals: asked.allow_empty_principals,
-    keyIdFormat: asked.key_id_format,
-    allowedKeyLengths: Object.entries(asked.allowed_user_key_lengths).map(([type, bits]) =>
+    keyType: request.key_type,
+    defaultUser: request.default_user,
+    allowedUsers: request.allowed_users,
+    allowedDomains: request.allowed_domains,
+    allowedCriticalOptions: request.allowed_critical_options,
+    allowedExtensions: request.allowed_extensions,
+    defaultCriticalOptions: toNameValuePairs(request.default_critical_options),
+    defaultExtensions: toNameValuePairs(request.default_extensions),
+    allowsUserCertificates: request.allow_user_certificates,
+    allowsHostCertificates: request.allow_host_certificates,
+    allowsBareDomains: request.allow_bare_domains,
+    allowsSubdomains: request.allow_subdomains,
+    allowsUserKeyIds: request.allow_user_key_ids,
+    allowsEmptyPrincipals: request.allow_empty_principals,
+    keyIdFormat: request.key_id_format,
+    allowedKeyLengths: Object.entries(request.allowed_user_key_lengths).map(([type, bits]) =>
       parseKeyLengths(type, bits),
     ),
     algorithmSigner,
-    ttlSeconds: asked.ttl,
-    maxTtlSeconds: asked.max_ttl,
-    notBeforeSeconds: asked.not_before_duration,
-    issuerRef: asked.issuer_ref,
-    port: asked.port || sshPort,
-    cidrList: asked.cidr_list,
-    excludeCidrList: asked.exclude_cidr_list,
-    defaultUserTemplate: asked.default_user_template,
-    allowedUsersTemplate: asked.allowed_users_template,
-    allowedDomainsTemplate: asked.allowed_domains_template,
-    defaultExtensionsTemplate: asked.default_extensions_template,
-    allowsTemplateCommas: asked.allow_commas_in_identity_templates,
-    allowsTemplateWildcards: asked.allow_wildcards_in_identity_templates,
+    ttlSeconds: request.ttl,
+    maxTtlSeconds: request.max_ttl,
+    notBeforeSeconds: request.not_before_duration,
+    issuerRef: request.issuer_ref,
+    port: request.port || sshPort,
+    cidrList: request.cidr_list,
+    excludeCidrList: request.exclude_cidr_list,
+    defaultUserTemplate: request.default_user_template,
+    allowedUsersTemplate: request.allowed_users_template,
+    allowedDomainsTemplate: request.allowed_domains_template,
+    defaultExtensionsTemplate: request.default_extensions_template,
+    allowsTemplateCommas: request.allow_commas_in_identity_templates,
+    allowsTemplateWildcards: request.allow_wildcards_in_identity_templates,
   };
 }
 

@@ -1,4 +1,4 @@
-import type { AppliedAt } from '@lockstep/contract/engine';
+import type { FactApplyContext } from '@lockstep/contract/engine';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { tokenMountRecord } from './built-in-mounts.ts';
 import { encodeFactVersion, readFactVersion } from './fact-version.ts';
@@ -14,7 +14,7 @@ import {
   pluginsKey,
   quotaSettingsKey,
   quotasKey,
-  shareBackupKey,
+  keyShareBackupKey,
   tokenSettingsKey,
 } from './keys.ts';
 import { readMountTable } from './mount-table.ts';
@@ -39,7 +39,7 @@ import {
 } from './facts.generated.ts';
 import { appendVersionHistory } from './version-history.ts';
 
-export function apply(state: WritableState, fact: SystemFact, at: Pick<AppliedAt, 'timeMs'>): undefined {
+export function apply(state: WritableState, fact: SystemFact, at: Pick<FactApplyContext, 'timeMs'>): undefined {
   const { all: mounts } = readMountTable(state);
   switch (fact.type) {
     case 'mountEnabled':
@@ -89,10 +89,10 @@ export function apply(state: WritableState, fact: SystemFact, at: Pick<AppliedAt
     case 'quotasConfigured':
       return applyQuota(state, fact);
     case 'sharesBackedUp':
-      state.put(shareBackupKey, shareBackupCodec.encode(fact));
+      state.put(keyShareBackupKey, shareBackupCodec.encode(fact));
       return undefined;
     case 'shareBackupDeleted':
-      state.delete(shareBackupKey);
+      state.delete(keyShareBackupKey);
       return undefined;
     default:
       return fact satisfies never;
@@ -144,7 +144,7 @@ function disable(state: WritableState, id: string): undefined {
   );
 }
 
-function detachMount(state: WritableState, id: string, { timeMs }: Pick<AppliedAt, 'timeMs'>): undefined {
+function detachMount(state: WritableState, id: string, { timeMs }: Pick<FactApplyContext, 'timeMs'>): undefined {
   const { all, byId } = readMountTable(state);
   const mount = byId.get(id);
   if (mount === undefined) return undefined;

@@ -7,10 +7,10 @@ import { readAutopilotSettings } from './cluster-state.ts';
 import type { AutopilotSettings, SystemFact } from './facts.generated.ts';
 import { autopilotKey } from './keys.ts';
 import {
-  autopilotContactSecondsMin,
-  autopilotDeadSecondsMin,
+  lastContactThresholdSecondsMin,
+  deadServerThresholdSecondsMin,
   autopilotQuorumMax,
-  autopilotQuorumMinForCleanup,
+  deadServerCleanupQuorumMin,
 } from './limits.ts';
 
 const route = createRouteFactory<SystemFact>();
@@ -85,22 +85,22 @@ function configure(call: Call, given: SettingsRequest): Decision<SystemFact> {
 
 function validateSettings(settings: AutopilotSettings): void {
   const { cleansUpDeadServers, deadServerLastContactSeconds, lastContactSeconds, minQuorum } = settings;
-  if (lastContactSeconds < autopilotContactSecondsMin)
-    throw fieldError('last_contact_threshold', `must be at least ${formatGoDuration(autopilotContactSecondsMin)}`);
-  if (deadServerLastContactSeconds < autopilotDeadSecondsMin)
+  if (lastContactSeconds < lastContactThresholdSecondsMin)
+    throw fieldError('last_contact_threshold', `must be at least ${formatGoDuration(lastContactThresholdSecondsMin)}`);
+  if (deadServerLastContactSeconds < deadServerThresholdSecondsMin)
     throw fieldError(
       'dead_server_last_contact_threshold',
-      `must be at least ${formatGoDuration(autopilotDeadSecondsMin)}`,
+      `must be at least ${formatGoDuration(deadServerThresholdSecondsMin)}`,
     );
   if (deadServerLastContactSeconds < lastContactSeconds)
     throw fieldError(
       'dead_server_last_contact_threshold',
       `must be at least last_contact_threshold, which is ${formatGoDuration(lastContactSeconds)}`,
     );
-  if (cleansUpDeadServers && minQuorum < autopilotQuorumMinForCleanup)
+  if (cleansUpDeadServers && minQuorum < deadServerCleanupQuorumMin)
     throw fieldError(
       'min_quorum',
-      `must be at least ${autopilotQuorumMinForCleanup} when cleanup_dead_servers is set, not ${minQuorum}`,
+      `must be at least ${deadServerCleanupQuorumMin} when cleanup_dead_servers is set, not ${minQuorum}`,
     );
 }
 

@@ -9,9 +9,9 @@ import type { MountRecord, SystemFact } from './facts.generated.ts';
 import { mountsKey, tokenSettingsKey } from './keys.ts';
 import { buildMountOptions, updateMountOptions } from './kv-version.ts';
 import { mountsMax } from './limits.ts';
-import { parseMountConfig, requireApplicableSettings, validateMountTtls } from './mount-config.ts';
+import { parseMountConfig, validateSettingsForMountType, validateMountTtls } from './mount-config.ts';
 import { pickLockoutSettings } from './mount-lockout.ts';
-import { requireFreePath, requireMountPath } from './mount-path.ts';
+import { requireUnusedMountPath, requireMountPath } from './mount-path.ts';
 import { readMountTable } from './mount-table.ts';
 
 export interface EnableMountOptions {
@@ -36,13 +36,13 @@ const aliases: { readonly [type: string]: string } = { 'kv-v1': 'kv', 'kv-v2': '
 export function enableMount(
   call: Call,
   values: EnableMountOptions,
-  offered: readonly AvailableEngine[],
+  available: readonly AvailableEngine[],
 ): Decision<SystemFact> {
-  const kind = requireKind(values, offered);
-  requireEngineFactVersion(call, { kind, class: values.class }, offered);
+  const kind = requireKind(values, available);
+  requireEngineFactVersion(call, { kind, class: values.class }, available);
   const path = resolveMountPath(values);
   const table = readMountTable(call.state);
-  requireFreePath(table, path);
+  requireUnusedMountPath(table, path);
   if (table.all.length >= mountsMax)
     throw new LockstepError('invalid-input', `a cluster can have at most ${mountsMax} mounts`);
   const config = parseMountConfig(values.config);
@@ -70,12 +70,12 @@ export function enableMount(
     ...config.lockout,
   };
   validateMountTtls(mount);
-  requireApplicableSettings(mount, config);
+  validateSettingsForMountType(mount, config);
   return { facts: [{ type: 'mountEnabled', ...mount }], expects: [expectUnchanged(call.state, mountsKey)], reply: {} };
 }
 
-function requireKind(values: EnableMountOptions, offered: readonly AvailableEngine[]): string {
-  const kinds = offered.filter((engine) => engine.class === values.class).map((engine) => engine.kind);
+function requireKind(values: EnableMountOptions, available: readonly AvailableEngine[]): string {
+  const kinds = available.filter((engine) => engine.class === values.class).map((engine) => engine.kind);
   const kind = Object.hasOwn(aliases, values.type) ? aliases[values.type] : values.type;
   if (kind !== undefined && kinds.includes(kind)) return kind;
   const availableAliases = Object.keys(aliases).filter((alias) => kinds.includes(aliases[alias] ?? ''));
@@ -89,9 +89,9 @@ function requireKind(values: EnableMountOptions, offered: readonly AvailableEngi
 function requireEngineFactVersion(
   { factVersion }: Pick<Call, 'factVersion'>,
   wanted: Pick<AvailableEngine, 'class' | 'kind'>,
-  offered: readonly AvailableEngine[],
+  available: readonly AvailableEngine[],
 ): void {
-  const engine = offered.find((one) => one.class === wanted.class && one.kind === wanted.kind);
+  const engine = available.find((one) => one.class === wanted.class && one.kind === wanted.kind);
   requireFactVersion({ factVersion }, engine?.since ?? 1, `type "${wanted.kind}"`);
 }
 
@@ -157,7 +157,7 @@ export function tuneMount(call: Call, values: TuneMountOptions): Decision<System
     ...config.lockout,
   };
   validateMountTtls(fact);
-  requireApplicableSettings(mount, config);
+  validateSettingsForMountType(mount, config);
   return { facts: [fact], expects: [expectUnchanged(call.state, isToken ? tokenSettingsKey : mountsKey)], reply: {} };
 }
 

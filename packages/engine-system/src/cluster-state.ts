@@ -22,7 +22,7 @@ export function readInvite(state: Pick<ReadableState, 'get'>, id: string): Store
 }
 
 /** Returns whether a member should be a voter. Undefined means that it keeps its current role. */
-export function readMemberIntent(
+export function readDesiredMemberRole(
   state: Pick<ReadableState, 'get'>,
   node: number,
 ): { readonly isVoter: boolean } | undefined {

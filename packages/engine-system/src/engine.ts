@@ -77,7 +77,7 @@ function listVisibleMounts(call: Call, engineClass: EngineClass): Promise<readon
  * @param waitForUnmount - Awaited by a request that disables a mount.
  */
 export function createSystemEngine(
-  offered: readonly AvailableEngine[],
+  available: readonly AvailableEngine[],
   waitForUnmount: UnmountWaiter = async () => undefined,
 ): Engine {
   return defineEngine<SystemFact>({
@@ -85,7 +85,7 @@ export function createSystemEngine(
     description: 'mounts and cluster configuration',
     facts: systemFacts,
     routes: [
-      ...createMountRoutes(offered, waitForUnmount),
+      ...createMountRoutes(available, waitForUnmount),
       ...uiMountRoutes,
       ...autopilotRoutes,
       ...quotaRoutes,

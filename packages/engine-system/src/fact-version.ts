@@ -19,7 +19,7 @@ export function readFactVersion(state: Pick<ReadableState, 'get'>): number {
  * Encodes the log record that activates a new fact version (log format). It has no effect unless the version is higher
  * than the current one.
  */
-export function raiseFactVersion(version: number): Buffer {
+export function encodeFactVersionRaised(version: number): Buffer {
   return systemFacts.encode({ type: 'factVersionRaised', version });
 }
 

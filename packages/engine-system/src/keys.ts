@@ -5,16 +5,16 @@ export const tokenSettingsKey = 'token-settings';
 /** Storage key of the active fact version, which is the newest format that may be written to the log. */
 export const factVersionKey = 'fact-version';
 /** Storage key of the history of Lockstep versions that the cluster's leaders have run. */
-export const versionsKey = 'versions';
+export const versionHistoryKey = 'versions';
 /** Storage key of the history of forced recoveries from quorum loss. */
-export const recoveriesKey = 'recoveries';
+export const forcedRecoveriesKey = 'recoveries';
 /** Storage key of the list of quotas. */
 export const quotasKey = 'quotas';
 /** Storage key of the plugin catalog. */
 export const pluginsKey = 'plugins';
 export const quotaSettingsKey = 'quota-settings';
 /** Storage key of the encrypted key shares. Present only if a rekey requested a backup. */
-export const shareBackupKey = 'share-backup';
+export const keyShareBackupKey = 'share-backup';
 export const disabledMountPrefix = 'disabled/';
 /**
  * Storage key prefix of recently unmounted mounts. They are retained to revoke credentials whose creation was still in
@@ -27,7 +27,7 @@ export const clusterCaKey = 'cluster/authority';
 /** Storage key of the autopilot settings. The defaults apply if it is absent. */
 export const autopilotKey = 'cluster/autopilot';
 export const invitePrefix = 'cluster/invite/';
-export const memberIntentPrefix = 'cluster/intent/';
+export const desiredMemberRolePrefix = 'cluster/intent/';
 
 /** Returns the storage key of an invitation to join the cluster. */
 export function inviteKey(id: string): string {
@@ -36,7 +36,7 @@ export function inviteKey(id: string): string {
 
 /** Returns the storage key of a member's desired role (voter or non-voter). */
 export function memberIntentKey(node: number): string {
-  return `${memberIntentPrefix}${node}`;
+  return `${desiredMemberRolePrefix}${node}`;
 }
 
 export function detachedMountKey(id: string): string {

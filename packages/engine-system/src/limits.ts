@@ -8,24 +8,24 @@ export const mountPathLengthMax = 256;
 /** Maximum length of a cubbyhole path, which leaves room for the token id in the state key. */
 export const cubbyholePathLengthMax = 512;
 /** Maximum keys read to list a cubbyhole, which is intended for only a few values. */
-export const cubbyholeListMax = 10_000;
+export const cubbyholeListKeysMax = 10_000;
 /** Maximum number of quotas. Every request is checked against them. */
 export const quotasMax = 1_000;
 /** Maximum number of paths exempt from rate limits. Every request is checked against them. */
-export const exemptPathsMax = 100;
+export const rateLimitExemptPathsMax = 100;
 /** Maximum length of a mount's description. */
-export const descriptionLengthMax = 1_024;
+export const mountDescriptionLengthMax = 1_024;
 /** System default and maximum lease TTL: 768 hours, as in Vault. */
-export const defaultTtlSeconds: number = 768 * 3_600;
+export const systemLeaseTtlSeconds: number = 768 * 3_600;
 /**
  * Minimum `last_contact_threshold` for autopilot. Members report once a second, so a lower threshold would mark all of
  * them unhealthy.
  */
-export const autopilotContactSecondsMin = 1;
+export const lastContactThresholdSecondsMin = 1;
 /** Minimum `dead_server_last_contact_threshold`, as in Vault. A restart or reboot must not get a member removed. */
-export const autopilotDeadSecondsMin = 60;
+export const deadServerThresholdSecondsMin = 60;
 /** Minimum `min_quorum` with dead server cleanup, as in Vault. Three voters still tolerate one more failure. */
-export const autopilotQuorumMinForCleanup = 3;
+export const deadServerCleanupQuorumMin = 3;
 /** Upper bound of autopilot's `min_quorum` setting, equal to the maximum number of cluster members. */
 export const autopilotQuorumMax = 256;
 /**
@@ -33,7 +33,7 @@ export const autopilotQuorumMax = 256;
  */
 export const auditChainsPerNodeMax = 128;
 /** Maximum number of nodes in a `sys/audit-heads` response. Far more than any real cluster has had. */
-export const auditHeadNodesMax = 1_000;
+export const auditHeadsResponseNodesMax = 1_000;
 /** Maximum number of audited headers. Every request is checked for them. */
 export const auditedHeadersMax = 100;
 /** Maximum number of audit devices. Every audit line is written to each. */
@@ -45,7 +45,7 @@ export const pluginSettingsMax = 64;
 /** Maximum length of a plugin argument or environment variable. */
 export const pluginSettingLengthMax = 4_096;
 /** Maximum entries in `sys/version-history`. The oldest are dropped. */
-export const versionHistoryMax = 200;
+export const versionHistoryEntriesMax = 200;
 /** Maximum names in each of a mount's two header lists. It is small because all mounts share one stored value. */
 export const mountHeadersMax = 16;
 /** Maximum length of a name in a mount's header lists. */

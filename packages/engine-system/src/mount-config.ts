@@ -4,8 +4,8 @@ import { type FieldSpec, listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { StoredLockoutSettings, MountCompatibilitySettings } from './facts.ts';
 import type { MountRecord } from './facts.generated.ts';
-import { defaultTtlSeconds, mountHeaderLengthMax, mountHeadersMax } from './limits.ts';
-import { lockoutAuthMethods, parseLockout } from './mount-lockout.ts';
+import { systemLeaseTtlSeconds, mountHeaderLengthMax, mountHeadersMax } from './limits.ts';
+import { lockoutAuthMethods, parseLockoutConfig } from './mount-lockout.ts';
 
 export interface MountConfig {
   readonly defaultLeaseTtlSeconds: number | undefined;
@@ -17,7 +17,7 @@ export interface MountConfig {
   readonly compatibility: Partial<MountCompatibilitySettings>;
 }
 
-export const headersField: FieldSpec<readonly string[] | undefined> = listField({
+export const mountHeadersField: FieldSpec<readonly string[] | undefined> = listField({
   description: "Stored but has no effect: built-in engines always use their protocols' headers",
   max: mountHeadersMax,
   elementMax: mountHeaderLengthMax,
@@ -65,14 +65,14 @@ export function parseMountConfig(raw: JsonObject): MountConfig {
     maxLeaseTtlSeconds: ttl('max_lease_ttl'),
     isListed: parseVisibility(raw['listing_visibility']),
     tokenKind: parseTokenType(raw['token_type']),
-    lockout: parseLockout(raw['user_lockout_config']),
+    lockout: parseLockoutConfig(raw['user_lockout_config']),
     compatibility: parseCompatibilitySettings(raw),
   };
 }
 
 function parseCompatibilitySettings(raw: JsonObject): Partial<MountCompatibilitySettings> {
   const headers = (name: string): readonly string[] | undefined =>
-    raw[name] === undefined || raw[name] === null ? undefined : headersField.parse(name, raw[name]);
+    raw[name] === undefined || raw[name] === null ? undefined : mountHeadersField.parse(name, raw[name]);
   const requestHeaders = headers('passthrough_request_headers');
   const responseHeaders = headers('allowed_response_headers');
   const listing = raw['listing_visibility'];
@@ -84,7 +84,7 @@ function parseCompatibilitySettings(raw: JsonObject): Partial<MountCompatibility
 }
 
 /** Throws `invalid-input` if a setting does not apply to this type of mount. */
-export function requireApplicableSettings(mount: Pick<MountRecord, 'kind' | 'path'>, config: MountConfig): void {
+export function validateSettingsForMountType(mount: Pick<MountRecord, 'kind' | 'path'>, config: MountConfig): void {
   const isAuth = mount.path.startsWith('auth/');
   if (config.tokenKind !== undefined && !isAuth)
     throw new LockstepError('invalid-input', "'token_type' can only be modified on auth mounts");
@@ -108,7 +108,7 @@ export function validateMountTtls(mount: {
   readonly defaultLeaseTtlSeconds: number;
   readonly maxLeaseTtlSeconds: number;
 }): void {
-  if (mount.defaultLeaseTtlSeconds > (mount.maxLeaseTtlSeconds || defaultTtlSeconds))
+  if (mount.defaultLeaseTtlSeconds > (mount.maxLeaseTtlSeconds || systemLeaseTtlSeconds))
     throw new LockstepError('invalid-input', 'default_lease_ttl must not be longer than max_lease_ttl');
 }
 

@@ -21,7 +21,7 @@ const fields = {
 };
 
 /** Parses `user_lockout_config`. Returns only the specified settings, so that the others stay unchanged. */
-export function parseLockout(given: JsonObject[string]): Partial<StoredLockoutSettings> {
+export function parseLockoutConfig(given: JsonObject[string]): Partial<StoredLockoutSettings> {
   if (given === undefined || given === null) return {};
   if (!isObject(given)) throw new LockstepError('invalid-input', 'user_lockout_config must be an object');
   const { values, unknown } = parseFields(fields, given);
@@ -42,7 +42,7 @@ export function pickLockoutSettings(mount: StoredLockoutSettings): StoredLockout
 }
 
 /** Returns the effective lockout settings, with defaults in place of zero values. */
-export function resolveLockout(mount: StoredLockoutSettings): LockoutSettings {
+export function resolveLockoutSettings(mount: StoredLockoutSettings): LockoutSettings {
   return {
     isOff: mount.isLockoutOff,
     threshold: mount.lockoutThreshold || defaultLockout.threshold,

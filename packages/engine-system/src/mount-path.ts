@@ -31,7 +31,7 @@ export function trimTrailingSlashes(path: string): string {
  * Throws `invalid-input` if `path` overlaps a reserved path or another mount, including one that is closing. The
  * comparison ignores case, because `deny` rules in policies do too.
  */
-export function requireFreePath(table: MountTable, path: string): void {
+export function requireUnusedMountPath(table: MountTable, path: string): void {
   const folded = path.toLowerCase();
   const overlaps = (other: string): boolean => {
     const foldedOther = other.toLowerCase();

@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { MountRecord } from './facts.generated.ts';
-import { defaultTtlSeconds } from './limits.ts';
+import { systemLeaseTtlSeconds } from './limits.ts';
 import { formatLockoutSettings } from './mount-lockout.ts';
 import { getMountClass } from './mount-table.ts';
 
@@ -39,8 +39,8 @@ export function formatMount(mount: MountRecord): JsonObject {
 export function formatMountTuning(mount: MountRecord): JsonObject {
   const { options } = formatMount(mount);
   return {
-    default_lease_ttl: mount.defaultLeaseTtlSeconds || defaultTtlSeconds,
-    max_lease_ttl: mount.maxLeaseTtlSeconds || defaultTtlSeconds,
+    default_lease_ttl: mount.defaultLeaseTtlSeconds || systemLeaseTtlSeconds,
+    max_lease_ttl: mount.maxLeaseTtlSeconds || systemLeaseTtlSeconds,
     description: mount.description,
     force_no_cache: false,
     ...formatOptionalSettings(mount),

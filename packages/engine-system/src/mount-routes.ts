@@ -11,10 +11,10 @@ import {
   tuneMount,
 } from './change-mounts.ts';
 import type { MountRecord, SystemFact } from './facts.generated.ts';
-import { descriptionLengthMax } from './limits.ts';
+import { mountDescriptionLengthMax } from './limits.ts';
 import { remountRoutes } from './move-mount.ts';
 import { listBuiltInMounts } from './built-in-mounts.ts';
-import { headersField } from './mount-config.ts';
+import { mountHeadersField } from './mount-config.ts';
 import { formatMount, formatMounts, formatMountTuning } from './mount-replies.ts';
 import { getMountClass, readMountTable } from './mount-table.ts';
 import { stripTuneSuffix } from './tune-path.ts';
@@ -40,7 +40,7 @@ const writeFields = {
       'User lockout settings: lockout_threshold, lockout_duration, lockout_counter_reset_duration, lockout_disable',
   }),
   plugin_version: textField({ description: 'Not supported: engines are built in' }),
-  description: textField({ description: 'Human-readable description of the mount', max: descriptionLengthMax }),
+  description: textField({ description: 'Human-readable description of the mount', max: mountDescriptionLengthMax }),
   local: booleanField({
     description: 'Stored but has no effect: mounts are never replicated to another cluster',
     default: false,
@@ -52,27 +52,27 @@ const writeFields = {
   external_entropy_access: booleanField({ description: 'Not supported' }),
   force_no_cache: booleanField({ description: 'Not supported: reads are never stale' }),
   plugin_name: textField({ description: 'Engine type, if type is "plugin"', default: '' }),
-  passthrough_request_headers: headersField,
-  allowed_response_headers: headersField,
+  passthrough_request_headers: mountHeadersField,
+  allowed_response_headers: mountHeadersField,
   audit_non_hmac_request_keys: listField({ description: 'Not supported: the audit log hashes every string' }),
   audit_non_hmac_response_keys: listField({ description: 'Not supported: the audit log hashes every string' }),
 };
 
 /** Creates the routes under `sys/mounts`, `sys/auth` and `sys/remount`. */
 export function createMountRoutes(
-  offered: readonly AvailableEngine[],
+  available: readonly AvailableEngine[],
   waitForUnmount: UnmountWaiter,
 ): readonly Route<SystemFact>[] {
   return [
-    ...createClassRoutes('secret', offered, waitForUnmount),
-    ...createClassRoutes('auth', offered, waitForUnmount),
+    ...createClassRoutes('secret', available, waitForUnmount),
+    ...createClassRoutes('auth', available, waitForUnmount),
     ...remountRoutes,
   ];
 }
 
 function createClassRoutes(
   engineClass: EngineClass,
-  offered: readonly AvailableEngine[],
+  available: readonly AvailableEngine[],
   waitForUnmount: UnmountWaiter,
 ): readonly Route<SystemFact>[] {
   const routePath = engineClass === 'auth' ? 'auth' : 'mounts';
@@ -104,7 +104,8 @@ function createClassRoutes(
       summary: `Mount an ${label}, or update its settings if the path ends in /tune`,
       needsSudo,
       fields: writeFields,
-      handle: (call, fields) => writeMount(call, parseMountTarget(engineClass, fields.path), { fields, offered }),
+      handle: (call, fields) =>
+        writeMount(call, parseMountTarget(engineClass, fields.path), { fields, offered: available }),
     }),
     route({
       operation: 'delete',
@@ -162,7 +163,7 @@ function writeMount(
   target: MountTarget,
   {
     fields,
-    offered,
+    offered: available,
   }: { readonly fields: FieldValues<typeof writeFields>; readonly offered: readonly AvailableEngine[] },
 ): Decision<SystemFact> {
   const {
@@ -192,7 +193,7 @@ function writeMount(
     isLocal: local,
     isSealWrapped: seal_wrap,
   };
-  return enableMount(call, { ...mount, type: engineType === 'generic' ? 'kv' : engineType }, offered);
+  return enableMount(call, { ...mount, type: engineType === 'generic' ? 'kv' : engineType }, available);
 }
 
 function omitUndefined(values: { readonly [name: string]: JsonObject[string] | undefined }): JsonObject {

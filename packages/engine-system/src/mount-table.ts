@@ -4,8 +4,8 @@ import { MountId, NamespaceId } from '@lockstep/contract/ids';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { detachedMountKey, mountsKey } from './keys.ts';
 import { getKvVersion } from './kv-version.ts';
-import { defaultTtlSeconds } from './limits.ts';
-import { resolveLockout } from './mount-lockout.ts';
+import { systemLeaseTtlSeconds } from './limits.ts';
+import { resolveLockoutSettings } from './mount-lockout.ts';
 import { type MountRecord, storedDetachedMountCodec, storedMountsCodec } from './facts.generated.ts';
 
 /** The parsed mount table, indexed by path and by id. */
@@ -109,10 +109,10 @@ function getMountView(mount: MountRecord): MountView {
     path: mount.path,
     accessor: mount.accessor,
     options: Object.fromEntries(mount.options.map(({ key, value }) => [key, value])),
-    defaultLeaseTtlSeconds: mount.defaultLeaseTtlSeconds || defaultTtlSeconds,
-    maxLeaseTtlSeconds: mount.maxLeaseTtlSeconds || defaultTtlSeconds,
+    defaultLeaseTtlSeconds: mount.defaultLeaseTtlSeconds || systemLeaseTtlSeconds,
+    maxLeaseTtlSeconds: mount.maxLeaseTtlSeconds || systemLeaseTtlSeconds,
     ...(getMountClass(mount) === 'auth'
-      ? { lockout: resolveLockout(mount), tokenKind: parseTokenKind(mount.tokenKind) }
+      ? { lockout: resolveLockoutSettings(mount), tokenKind: parseTokenKind(mount.tokenKind) }
       : {}),
   };
   views.set(mount, view);

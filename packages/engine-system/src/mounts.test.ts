@@ -6,10 +6,10 @@ import { LogIndex, TimeMs } from '@lockstep/contract/ids';
 import { MemoryState } from '@lockstep/contract/memory-state';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { systemEngine } from './system-engine.fixture.ts';
-import { raiseFactVersion, readFactVersion } from './fact-version.ts';
+import { encodeFactVersionRaised, readFactVersion } from './fact-version.ts';
 import { mountDefaults } from './facts.ts';
 import { type MountRecord, type SystemFact, systemFacts } from './facts.generated.ts';
-import { descriptionLengthMax, mountPathLengthMax } from './limits.ts';
+import { mountDescriptionLengthMax, mountPathLengthMax } from './limits.ts';
 import { tokenMountRecord } from './built-in-mounts.ts';
 import { findMountByPath, readMountTable } from './mount-table.ts';
 
@@ -90,8 +90,10 @@ describe('validation', () => {
       system().request('write', `mounts/${path}`, { ...kv, description });
     await expect(mount('a'.repeat(mountPathLengthMax))).resolves.toEqual({});
     await expect(mount('a'.repeat(mountPathLengthMax + 1))).rejects.toThrow(/mount path must be at most 256/);
-    await expect(mount('a', 'd'.repeat(descriptionLengthMax))).resolves.toEqual({});
-    await expect(mount('a', 'd'.repeat(descriptionLengthMax + 1))).rejects.toThrow(/description must be at most 1024/);
+    await expect(mount('a', 'd'.repeat(mountDescriptionLengthMax))).resolves.toEqual({});
+    await expect(mount('a', 'd'.repeat(mountDescriptionLengthMax + 1))).rejects.toThrow(
+      /description must be at most 1024/,
+    );
   });
 
   it.each(['secret', 'Secret', 'SECRET/x', 'team', 'Team/KV/y'])(
@@ -204,7 +206,7 @@ describe('the fact version', () => {
     const state = new MemoryState();
     const versions = [3, 2, 3, 4].map((version, at) => {
       state.transact(at + 1, (writable) =>
-        systemEngine.apply(writable, raiseFactVersion(version), {
+        systemEngine.apply(writable, encodeFactVersionRaised(version), {
           index: LogIndex(at + 1),
           timeMs: TimeMs(0),
           factVersion: 1,

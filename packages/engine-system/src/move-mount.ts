@@ -5,7 +5,7 @@ import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { SystemFact } from './facts.generated.ts';
 import { mountsKey } from './keys.ts';
-import { requireFreePath, requireMountPath, trimTrailingSlashes } from './mount-path.ts';
+import { requireUnusedMountPath, requireMountPath, trimTrailingSlashes } from './mount-path.ts';
 import { listBuiltInMounts } from './built-in-mounts.ts';
 import { readMountTable } from './mount-table.ts';
 
@@ -16,10 +16,10 @@ const route = createRouteFactory<SystemFact>();
  * revokes the leases issued under the old path. Auth mounts must stay under `auth/`, because the prefix determines the
  * engine class.
  */
-function moveMount(call: Call, asked: { readonly from: string; readonly to: string }): Decision<SystemFact> {
-  if (asked.from === '' || asked.to === '')
+function moveMount(call: Call, request: { readonly from: string; readonly to: string }): Decision<SystemFact> {
+  if (request.from === '' || request.to === '')
     throw new LockstepError('invalid-input', "both 'from' and 'to' path must be specified as a string");
-  const [from, to] = [requireMountPath(asked.from), requireMountPath(asked.to)];
+  const [from, to] = [requireMountPath(request.from), requireMountPath(request.to)];
   const isBuiltIn = (path: string): boolean => listBuiltInMounts(call.state).some((mount) => mount.path === path);
   if (isBuiltIn(from)) throw new LockstepError('invalid-input', `cannot remount "${from}"`);
   const isAuth = from.startsWith('auth/');
@@ -35,7 +35,7 @@ function moveMount(call: Call, asked: { readonly from: string; readonly to: stri
       'failed-precondition',
       `"${from}" is being moved from "${mount.movedFrom}": see sys/remount/status/${mount.migration}`,
     );
-  requireFreePath(table, to);
+  requireUnusedMountPath(table, to);
   const migration = generateUuid(call.random);
   return {
     facts: [{ type: 'mountMoved', id: mount.id, path: to, migration }],

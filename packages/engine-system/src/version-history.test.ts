@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, it } from 'vitest';
 import { apply } from './apply.ts';
-import { versionHistoryMax } from './limits.ts';
+import { versionHistoryEntriesMax } from './limits.ts';
 import { systemEngine } from './system-engine.fixture.ts';
 import { buildVersionHistoryFact } from './version-history.ts';
 
@@ -26,6 +26,6 @@ it('records when each version first became leader, and its predecessor', async (
   });
   expect(buildVersionHistoryFact(tried.state.readable, '1.2.0')).toBeUndefined();
   expect(buildVersionHistoryFact(tried.state.readable, '2.0.0')).toBeDefined();
-  for (let i = 0; i < versionHistoryMax; i++) lead(`3.${i}.0`, 180);
-  expect((await tried.request('list', 'version-history')).data?.['keys']).toHaveLength(versionHistoryMax);
+  for (let i = 0; i < versionHistoryEntriesMax; i++) lead(`3.${i}.0`, 180);
+  expect((await tried.request('list', 'version-history')).data?.['keys']).toHaveLength(versionHistoryEntriesMax);
 });

@@ -2,12 +2,12 @@ import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { type LeaderVersion, leaderVersionsCodec, type SystemFact, systemFacts } from './facts.generated.ts';
-import { versionsKey } from './keys.ts';
-import { versionHistoryMax } from './limits.ts';
+import { versionHistoryKey } from './keys.ts';
+import { versionHistoryEntriesMax } from './limits.ts';
 
 /** Returns the version history, oldest first. */
 function readVersions(state: Pick<ReadableState, 'get'>): readonly LeaderVersion[] {
-  const stored = state.get(versionsKey);
+  const stored = state.get(versionHistoryKey);
   return stored === undefined ? [] : leaderVersionsCodec.decode(stored).versions;
 }
 
@@ -21,7 +21,10 @@ export function buildVersionHistoryFact(state: Pick<ReadableState, 'get'>, versi
 export function appendVersionHistory(state: WritableState, entry: LeaderVersion): undefined {
   const recorded = readVersions(state);
   if (recorded.some(({ version }) => version === entry.version)) return;
-  state.put(versionsKey, leaderVersionsCodec.encode({ versions: [...recorded, entry].slice(-versionHistoryMax) }));
+  state.put(
+    versionHistoryKey,
+    leaderVersionsCodec.encode({ versions: [...recorded, entry].slice(-versionHistoryEntriesMax) }),
+  );
 }
 
 const route = createRouteFactory<SystemFact>();

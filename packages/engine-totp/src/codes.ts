@@ -4,9 +4,9 @@ import { formatGoDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import { predatesRollback } from '@lockstep/contract/rollback';
 import type { TotpFact, TotpKey } from './facts.generated.ts';
-import { failuresKey, totpRecordKey, usedCodesKey } from './keys.ts';
-import { failuresMax, lockoutMsFirst, lockoutMsMax } from './limits.ts';
-import { readFailures, readKey, readUsedCounters } from './records.ts';
+import { failedAttemptsKey, totpRecordKey, usedCodesKey } from './keys.ts';
+import { failedAttemptsBeforeLockout, initialLockoutMs, lockoutMsMax } from './limits.ts';
+import { readFailedAttempts, readTotpKey, readUsedTimeSteps } from './records.ts';
 
 /** Computes the code for time step `counter` (RFC 6238, RFC 4226 §5.3). */
 export function computeTotpCode({ secret, algorithm, digits }: TotpKey, counter: number): string {
@@ -18,12 +18,12 @@ export function computeTotpCode({ secret, algorithm, digits }: TotpKey, counter:
 }
 
 function requireKey(call: Call, name: string): TotpKey {
-  const key = readKey(call.state, name);
+  const key = readTotpKey(call.state, name);
   if (key === undefined) throw new LockstepError('invalid-input', `unknown key: ${name}`);
   return key;
 }
 
-export function readCode(call: Call, { name }: { readonly name: string }): Decision<TotpFact> {
+export function generateCurrentCode(call: Call, { name }: { readonly name: string }): Decision<TotpFact> {
   const key = requireKey(call, name);
   const seconds = Math.floor(call.now / 1_000);
   const counter = Math.floor(seconds / key.periodSeconds);
@@ -40,13 +40,13 @@ export function readCode(call: Call, { name }: { readonly name: string }): Decis
  * Validates a TOTP code. Each code is accepted only once across the cluster, and repeated wrong codes lock the key (RFC
  * 4226, section 7.3).
  */
-export function checkCode(call: Call, asked: { readonly name: string; readonly code: string }): Decision<TotpFact> {
-  const { name, code } = asked;
+export function checkCode(call: Call, request: { readonly name: string; readonly code: string }): Decision<TotpFact> {
+  const { name, code } = request;
   const key = requireKey(call, name);
   if (code === '') throw new LockstepError('invalid-input', 'the code value is required');
   if (Buffer.byteLength(code) !== key.digits)
     throw new LockstepError('invalid-input', 'invalid number of digits for the code');
-  const { count, lockedUntilMs } = readFailures(call.state, name);
+  const { count, lockedUntilMs } = readFailedAttempts(call.state, name);
   if (call.now < lockedUntilMs)
     throw new LockstepError(
       'rate-limited',
@@ -54,7 +54,7 @@ export function checkCode(call: Call, asked: { readonly name: string; readonly c
     );
   // Both success and failure require the failure count to be unchanged, so concurrent guesses cannot bypass the
   // lockout.
-  const expects = [failuresKey, usedCodesKey, totpRecordKey].map((buildKey) =>
+  const expects = [failedAttemptsKey, usedCodesKey, totpRecordKey].map((buildKey) =>
     expectUnchanged(call.state, buildKey(name)),
   );
   const now = Math.floor(call.now / 1_000 / key.periodSeconds);
@@ -64,7 +64,7 @@ export function checkCode(call: Call, asked: { readonly name: string; readonly c
   );
   if (counter === undefined)
     return { facts: buildFailureFacts(call, name, count + 1), expects, reply: { data: { valid: false } } };
-  if (readUsedCounters(call.state, name).includes(counter) || wasValidBeforeRollback(call, name, key, counter))
+  if (readUsedTimeSteps(call.state, name).includes(counter) || wasValidBeforeRollback(call, name, key, counter))
     throw new LockstepError('invalid-input', 'code already used; wait until the next time period');
   return {
     facts: [{ type: 'codeUsed', name, counter }],
@@ -75,8 +75,15 @@ export function checkCode(call: Call, asked: { readonly name: string; readonly c
 
 function buildFailureFacts(call: Call, name: string, count: number): readonly TotpFact[] {
   if (call.factVersion < 4) return [];
-  const lockoutMs = Math.min(lockoutMsFirst * 2 ** (count - failuresMax), lockoutMsMax);
-  return [{ type: 'codeRejected', name, count, lockedUntilMs: count < failuresMax ? 0 : call.now + lockoutMs }];
+  const lockoutMs = Math.min(initialLockoutMs * 2 ** (count - failedAttemptsBeforeLockout), lockoutMsMax);
+  return [
+    {
+      type: 'codeRejected',
+      name,
+      count,
+      lockedUntilMs: count < failedAttemptsBeforeLockout ? 0 : call.now + lockoutMs,
+    },
+  ];
 }
 
 /**

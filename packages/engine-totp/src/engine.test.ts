@@ -8,7 +8,7 @@ import { expect, it, test } from 'vitest';
 import { decodeBase32, encodeBase32 } from './base32.ts';
 import { computeTotpCode } from './codes.ts';
 import { totp } from './engine.ts';
-import { barcodePixelsMax, keyBytesMax, periodSecondsMax } from './limits.ts';
+import { barcodePixelsMax, totpSecretBytesMax, totpPeriodSecondsMax } from './limits.ts';
 
 type Body = { readonly [name: string]: unknown };
 const ada = { issuer: 'Acme', account_name: 'ada@example.com' };
@@ -55,14 +55,14 @@ it.each<[Operation, string, Body, string]>([
   ['write', 'keys/a', { generate: true, ...ada, key: 'A' }, 'a key should not be passed'],
   ['write', 'keys/a', { generate: true, ...ada, url: 'otpauth://totp/a' }, 'a url should not be passed'],
   ['write', 'keys/a', { generate: true, ...ada, key_size: 0 }, 'must be greater than zero'],
-  ['write', 'keys/a', { generate: true, ...ada, key_size: keyBytesMax + 1 }, `at most ${keyBytesMax}`],
+  ['write', 'keys/a', { generate: true, ...ada, key_size: totpSecretBytesMax + 1 }, `at most ${totpSecretBytesMax}`],
   ['write', 'keys/a', { generate: true, ...ada, qr_size: -1 }, 'greater than or equal to zero'],
   ['write', 'keys/a', { generate: true, ...ada, qr_size: barcodePixelsMax + 1 }, `at most ${barcodePixelsMax}`],
   ['write', 'keys/a', { key: '1' }, 'invalid key value'],
   ['write', 'keys/a', { key: 'AAAA', digits: 7 }, 'can only be 6 or 8'],
   ['write', 'keys/a', { key: 'AAAA', algorithm: 'MD5' }, 'the algorithm value is not valid'],
   ['write', 'keys/a', { key: 'AAAA', period: 0 }, 'must be greater than zero'],
-  ['write', 'keys/a', { key: 'AAAA', period: periodSecondsMax + 1 }, `at most ${periodSecondsMax} seconds`],
+  ['write', 'keys/a', { key: 'AAAA', period: totpPeriodSecondsMax + 1 }, `at most ${totpPeriodSecondsMax} seconds`],
   ['write', 'keys/a', { key: 'AAAA', skew: 2 }, 'must be 0 or 1'],
   ['write', 'keys/a b', { key: 'AAAA' }, 'name may contain letters'],
   ['write', 'keys/a', { url: 'https://example.com' }, 'must begin with otpauth://totp/'],

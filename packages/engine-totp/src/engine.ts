@@ -3,12 +3,12 @@
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
-import { apply } from './apply.ts';
-import { checkCode, readCode } from './codes.ts';
+import { applyTotpFact } from './apply.ts';
+import { checkCode, generateCurrentCode } from './codes.ts';
 import { type TotpFact, totpFacts } from './facts.generated.ts';
-import { keyPrefix } from './keys.ts';
+import { totpRecordPrefix } from './keys.ts';
 import { listKeysMax } from './limits.ts';
-import { readKey } from './records.ts';
+import { readTotpKey } from './records.ts';
 import { keyFields, nameField, writeKey } from './write-key.ts';
 
 const route = createRouteFactory<TotpFact>();
@@ -25,7 +25,7 @@ export const totp: Engine = defineEngine<TotpFact>({
       summary: 'List the keys',
       fields: listPageFields,
       handle: async (call, page) => ({
-        reply: { data: { keys: await listPage(call.state, keyPrefix, page, listKeysMax) } },
+        reply: { data: { keys: await listPage(call.state, totpRecordPrefix, page, listKeysMax) } },
       }),
     }),
     route({
@@ -34,7 +34,7 @@ export const totp: Engine = defineEngine<TotpFact>({
       summary: 'Read the parameters of a key, without its secret',
       fields: name,
       handle: (call, asked) => {
-        const key = readKey(call.state, asked.name);
+        const key = readTotpKey(call.state, asked.name);
         if (key === undefined) return { reply: {} };
         const { accountName: account_name, algorithm, digits, issuer, periodSeconds: period } = key;
         return { reply: { data: { account_name, algorithm, digits, issuer, period } } };
@@ -59,7 +59,7 @@ export const totp: Engine = defineEngine<TotpFact>({
       path: 'code/:name',
       summary: 'Generate the current code',
       fields: name,
-      handle: readCode,
+      handle: generateCurrentCode,
     }),
     route({
       operation: 'write',
@@ -72,5 +72,5 @@ export const totp: Engine = defineEngine<TotpFact>({
       handle: checkCode,
     }),
   ],
-  apply,
+  apply: applyTotpFact,
 });

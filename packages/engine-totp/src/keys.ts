@@ -1,7 +1,7 @@
-export const keyPrefix = 'key/';
+export const totpRecordPrefix = 'key/';
 
 export function totpRecordKey(name: string): string {
-  return `${keyPrefix}${name}`;
+  return `${totpRecordPrefix}${name}`;
 }
 
 /** Returns the storage key that records which codes of a TOTP key were recently used. */
@@ -9,6 +9,6 @@ export function usedCodesKey(name: string): string {
   return `used/${name}`;
 }
 
-export function failuresKey(name: string): string {
+export function failedAttemptsKey(name: string): string {
   return `failures/${name}`;
 }

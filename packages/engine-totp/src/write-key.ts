@@ -12,10 +12,16 @@ import { renderQrCodePng } from './barcode.ts';
 import { decodeBase32, encodeBase32 } from './base32.ts';
 import type { TotpFact, TotpKey } from './facts.generated.ts';
 import { usedCodesKey } from './keys.ts';
-import { barcodePixelsMax, keyBytesMax, nameLengthMax, periodSecondsMax, urlLengthMax } from './limits.ts';
-import { readKey, readUsedCounters } from './records.ts';
+import {
+  barcodePixelsMax,
+  totpSecretBytesMax,
+  totpNameLengthMax,
+  totpPeriodSecondsMax,
+  otpauthUrlLengthMax,
+} from './limits.ts';
+import { readTotpKey, readUsedTimeSteps } from './records.ts';
 
-export interface KeyRequest {
+export interface WriteTotpKeyRequest {
   readonly name: string;
   readonly generate: boolean;
   readonly exported: boolean;
@@ -33,10 +39,10 @@ export interface KeyRequest {
 export const nameField: FieldSpec<string> = textField({
   description: 'Name of the key',
   required: true,
-  max: nameLengthMax,
+  max: totpNameLengthMax,
 });
 const anyInteger = { min: Number.MIN_SAFE_INTEGER };
-export const keyFields: FieldSpecs<KeyRequest> = {
+export const keyFields: FieldSpecs<WriteTotpKeyRequest> = {
   name: nameField,
   generate: booleanField({ description: 'Generate the key instead of importing one', default: false }),
   exported: booleanField({ description: 'Return the URL and QR code of a generated key', default: true }),
@@ -45,59 +51,60 @@ export const keyFields: FieldSpecs<KeyRequest> = {
   url: textField({
     description: 'An otpauth://totp/ URL to import instead of the individual fields',
     default: '',
-    max: urlLengthMax,
+    max: otpauthUrlLengthMax,
   }),
-  key: textField({ description: 'Base32-encoded key to import', default: '', max: urlLengthMax }),
-  issuer: textField({ description: 'Name of the issuing organization', default: '', max: nameLengthMax }),
-  account_name: textField({ description: 'Name of the account', default: '', max: nameLengthMax }),
+  key: textField({ description: 'Base32-encoded key to import', default: '', max: otpauthUrlLengthMax }),
+  issuer: textField({ description: 'Name of the issuing organization', default: '', max: totpNameLengthMax }),
+  account_name: textField({ description: 'Name of the account', default: '', max: totpNameLengthMax }),
   algorithm: textField({ description: 'Hash algorithm: SHA1, SHA256 or SHA512', default: 'SHA1' }),
   digits: integerField({ description: 'Number of digits in a code: 6 or 8', default: 6 }),
   period: durationField({ description: 'Validity period of each code', default: 30 }),
   skew: integerField({ description: 'Allowed clock skew in periods: 0 or 1', default: 1 }),
 };
 
-type KeyParameters = Pick<KeyRequest, 'key' | 'issuer' | 'account_name' | 'algorithm' | 'digits' | 'period'>;
+type KeyParameters = Pick<WriteTotpKeyRequest, 'key' | 'issuer' | 'account_name' | 'algorithm' | 'digits' | 'period'>;
 
 function throwInvalidInput(rule: string): never {
   throw new LockstepError('invalid-input', rule);
 }
 
 /** Generates or imports a key, replacing any key with the same name. */
-export function writeKey(call: Call, asked: KeyRequest): Decision<TotpFact> {
-  if (!/^\w([\w.@-]*\w)?$/.test(asked.name))
+export function writeKey(call: Call, request: WriteTotpKeyRequest): Decision<TotpFact> {
+  if (!/^\w([\w.@-]*\w)?$/.test(request.name))
     throwInvalidInput('name may contain letters, digits, "_", and between them ".", "@" and "-"');
-  const made = asked.generate ? generated(call, asked) : undefined;
-  const parameters = asked.url === '' ? asked : parseOtpauthUrl(asked);
-  const key = { ...requireParameters(parameters, asked.skew), secret: made ?? decodeSecret(parameters.key) };
-  const fact: TotpFact = { type: 'keyWritten', name: asked.name, ...key };
-  if (made === undefined || !asked.exported) {
-    const expects = [expectUnchanged(call.state, usedCodesKey(asked.name))];
-    return { facts: [fact, ...preserveUsedCodes(call, asked.name, key)], expects, reply: {} };
+  const made = request.generate ? generateSecret(call, request) : undefined;
+  const parameters = request.url === '' ? request : parseOtpauthUrl(request);
+  const key = { ...requireParameters(parameters, request.skew), secret: made ?? decodeSecret(parameters.key) };
+  const fact: TotpFact = { type: 'keyWritten', name: request.name, ...key };
+  if (made === undefined || !request.exported) {
+    const expects = [expectUnchanged(call.state, usedCodesKey(request.name))];
+    return { facts: [fact, ...preserveUsedCodes(call, request.name, key)], expects, reply: {} };
   }
   const url = buildOtpauthUrl(key);
-  if (url.length > urlLengthMax)
-    throwInvalidInput(`issuer and account_name must fit in a url of ${urlLengthMax} characters`);
-  const image = asked.qr_size === 0 ? {} : { barcode: renderQrCodePng(url, asked.qr_size).toString('base64') };
+  if (url.length > otpauthUrlLengthMax)
+    throwInvalidInput(`issuer and account_name must fit in a url of ${otpauthUrlLengthMax} characters`);
+  const image = request.qr_size === 0 ? {} : { barcode: renderQrCodePng(url, request.qr_size).toString('base64') };
   return { facts: [fact], reply: { data: { ...image, url } }, isSecret: true };
 }
 
 /** Carries over the record of used codes if the same TOTP secret is written again, so that those codes stay invalid. */
 function preserveUsedCodes({ state }: Call, name: string, key: TotpKey): readonly TotpFact[] {
-  const before = readKey(state, name);
+  const before = readTotpKey(state, name);
   if (before?.periodSeconds !== key.periodSeconds || Buffer.compare(before.secret, key.secret) !== 0) return [];
-  return readUsedCounters(state, name).map((counter) => ({ type: 'codeUsed', name, counter }));
+  return readUsedTimeSteps(state, name).map((counter) => ({ type: 'codeUsed', name, counter }));
 }
 
-function generated(call: Call, asked: KeyRequest): Buffer {
-  if (asked.key !== '') throwInvalidInput('a key should not be passed if generate is true');
-  if (asked.url !== '') throwInvalidInput('a url should not be passed if generate is true');
-  if (asked.account_name === '') throwInvalidInput('the account_name value is required for generated keys');
-  if (asked.issuer === '') throwInvalidInput('the issuer value is required for generated keys');
-  if (asked.key_size < 1) throwInvalidInput('the key_size value must be greater than zero');
-  if (asked.key_size > keyBytesMax) throwInvalidInput(`the key_size value must be at most ${keyBytesMax}`);
-  if (asked.qr_size < 0) throwInvalidInput('the qr_size value must be greater than or equal to zero');
-  if (asked.qr_size > barcodePixelsMax) throwInvalidInput(`the qr_size value must be at most ${barcodePixelsMax}`);
-  return call.random(asked.key_size);
+function generateSecret(call: Call, request: WriteTotpKeyRequest): Buffer {
+  if (request.key !== '') throwInvalidInput('a key should not be passed if generate is true');
+  if (request.url !== '') throwInvalidInput('a url should not be passed if generate is true');
+  if (request.account_name === '') throwInvalidInput('the account_name value is required for generated keys');
+  if (request.issuer === '') throwInvalidInput('the issuer value is required for generated keys');
+  if (request.key_size < 1) throwInvalidInput('the key_size value must be greater than zero');
+  if (request.key_size > totpSecretBytesMax)
+    throwInvalidInput(`the key_size value must be at most ${totpSecretBytesMax}`);
+  if (request.qr_size < 0) throwInvalidInput('the qr_size value must be greater than or equal to zero');
+  if (request.qr_size > barcodePixelsMax) throwInvalidInput(`the qr_size value must be at most ${barcodePixelsMax}`);
+  return call.random(request.key_size);
 }
 
 function decodeSecret(text: string): Buffer {
@@ -113,22 +120,22 @@ function requireParameters(given: KeyParameters, skew: number): Omit<TotpKey, 's
   if (!['SHA1', 'SHA256', 'SHA512'].includes(algorithm)) throwInvalidInput('the algorithm value is not valid');
   if (given.digits !== 6 && given.digits !== 8) throwInvalidInput('the digits value can only be 6 or 8');
   if (given.period < 1) throwInvalidInput('the period value must be greater than zero');
-  if (given.period > periodSecondsMax)
-    throwInvalidInput(`the period value must be at most ${periodSecondsMax} seconds`);
+  if (given.period > totpPeriodSecondsMax)
+    throwInvalidInput(`the period value must be at most ${totpPeriodSecondsMax} seconds`);
   if (skew !== 0 && skew !== 1) throwInvalidInput('the skew value must be 0 or 1');
   const { issuer, account_name: accountName, digits, period: periodSeconds } = given;
   return { issuer, accountName, algorithm, digits, periodSeconds, skew };
 }
 
 /** Parses an `otpauth://` URL. The algorithm, digits and period default to the request's values. */
-function parseOtpauthUrl(asked: KeyRequest): KeyParameters {
-  const url = URL.parse(asked.url);
+function parseOtpauthUrl(request: WriteTotpKeyRequest): KeyParameters {
+  const url = URL.parse(request.url);
   if (url === null || url.protocol !== 'otpauth:' || url.host !== 'totp')
     throwInvalidInput('the url must begin with otpauth://totp/');
   const label = parseLabel(url);
   const number = (name: 'digits' | 'period'): number => {
     const text = url.searchParams.get(name);
-    if (text === null) return asked[name];
+    if (text === null) return request[name];
     return /^\d{1,6}$/.test(text)
       ? Number(text)
       : throwInvalidInput(`an error occurred while parsing ${name} value in url`);
@@ -137,7 +144,7 @@ function parseOtpauthUrl(asked: KeyRequest): KeyParameters {
     key: url.searchParams.get('secret') ?? '',
     issuer: url.searchParams.get('issuer') ?? label.issuer,
     account_name: label.accountName,
-    algorithm: url.searchParams.get('algorithm') ?? asked.algorithm,
+    algorithm: url.searchParams.get('algorithm') ?? request.algorithm,
     digits: number('digits'),
     period: number('period'),
   };

@@ -7,10 +7,10 @@ import {
   mountSettingsCodec,
   type TransitFact,
 } from './facts.generated.ts';
-import { mountSettingsKey, settingsKey, versionKey, wrappingKeyStateKey } from './keys.ts';
-import { getOldestVersion, readSettings, readVersion } from './records.ts';
+import { mountSettingsKey, settingsKey, versionKey, wrappingKeyStorageKey } from './keys.ts';
+import { getOldestVersion, readKeySettings, readKeyVersion } from './records.ts';
 
-export function apply(state: WritableState, fact: TransitFact): JsonObject | undefined {
+export function applyTransitFact(state: WritableState, fact: TransitFact): JsonObject | undefined {
   switch (fact.type) {
     case 'keyCreated':
       removeVersions(state, fact.name, Number.POSITIVE_INFINITY);
@@ -18,7 +18,7 @@ export function apply(state: WritableState, fact: TransitFact): JsonObject | und
         state.put(versionKey(fact.name, version.number), keyVersionCodec.encode(version));
       return configure(state, fact.name, fact);
     case 'versionWritten': {
-      const settings = readSettings(state, fact.name);
+      const settings = readKeySettings(state, fact.name);
       if (settings === undefined) return undefined;
       state.put(versionKey(fact.name, fact.number), keyVersionCodec.encode(fact));
       return configure(state, fact.name, {
@@ -38,7 +38,7 @@ export function apply(state: WritableState, fact: TransitFact): JsonObject | und
       state.put(mountSettingsKey, mountSettingsCodec.encode(fact));
       return undefined;
     case 'wrappingKeyGenerated':
-      state.put(wrappingKeyStateKey, fact.pkcs8);
+      state.put(wrappingKeyStorageKey, fact.pkcs8);
       return undefined;
     default:
       return fact satisfies never;
@@ -47,7 +47,7 @@ export function apply(state: WritableState, fact: TransitFact): JsonObject | und
 
 function configure(state: WritableState, name: string, settings: KeySettings): undefined {
   state.put(settingsKey(name), keySettingsCodec.encode(settings));
-  const latest = settings.autoRotateSeconds === 0 ? undefined : readVersion(state, name, settings.latestVersion);
+  const latest = settings.autoRotateSeconds === 0 ? undefined : readKeyVersion(state, name, settings.latestVersion);
   state.wake(
     settingsKey(name),
     latest === undefined ? undefined : latest.createdMs + settings.autoRotateSeconds * 1_000,
@@ -56,7 +56,7 @@ function configure(state: WritableState, name: string, settings: KeySettings): u
 
 /** Deletes the key's versions whose number is less than `below`. */
 function removeVersions(state: WritableState, name: string, below: number): void {
-  const settings = readSettings(state, name);
+  const settings = readKeySettings(state, name);
   if (settings === undefined) return;
   const end = Math.min(below, settings.latestVersion + 1);
   for (let number = getOldestVersion(settings); number < end; number++) state.delete(versionKey(name, number));

@@ -6,18 +6,18 @@ import { requireKey } from './configure-key.ts';
 import { requireKeyName } from './create-key.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { requireConsistentKeyPair } from './import-key.ts';
-import { inputField } from './input-fields.ts';
+import { createInputField } from './input-fields.ts';
 import { requireKeyTypeEnabled } from './key-rules.ts';
 import { settingsKey } from './keys.ts';
-import { nameLengthMax } from './limits.ts';
+import { keyNameLengthMax } from './limits.ts';
 import { readKeyVersions } from './read-key.ts';
-import { getOldestVersion, readSettings } from './records.ts';
-import { requireNotDeleted, getKeyType } from './usable-key.ts';
+import { getOldestVersion, readKeySettings } from './records.ts';
+import { requireKeyNotSoftDeleted, getKeyType } from './usable-key.ts';
 
 /** Returns a plaintext backup of all versions of a key and records the backup's time in the key's settings. */
 export async function backupKey(call: Call, { name }: { readonly name: string }): Promise<Decision<TransitFact>> {
   const { settings, expects } = requireKey(call, name, `key "${name}" not found`);
-  requireNotDeleted(settings);
+  requireKeyNotSoftDeleted(settings);
   if (!settings.isExportable) throw new LockstepError('invalid-input', 'exporting is disallowed on the policy');
   if (!settings.allowsBackup) throw new LockstepError('invalid-input', 'plaintext backup is disallowed on the policy');
   const updatedSettings = { ...settings, backup: { atMs: call.now, version: settings.latestVersion } };
@@ -39,9 +39,9 @@ export const restoreFields: FieldSpecs<RestoreRequest> = {
   name: textField({
     description: 'Name of the restored key; defaults to the name in the backup',
     default: '',
-    max: nameLengthMax,
+    max: keyNameLengthMax,
   }),
-  backup: inputField('Key backup from Lockstep, Vault or OpenBao'),
+  backup: createInputField('Key backup from Lockstep, Vault or OpenBao'),
   force: booleanField({ description: 'Overwrite an existing key with the same name', default: false }),
 };
 
@@ -51,7 +51,7 @@ export async function restoreKey(call: Call, asked: RestoreRequest): Promise<Dec
   const { settings, versions, ...backup } = await decodeBackup(call.signal, asked.backup);
   requireKeyTypeEnabled(call, getKeyType(settings));
   const name = requireKeyName(asked.name === '' ? backup.name : asked.name);
-  const isTaken = readSettings(call.state, name) !== undefined;
+  const isTaken = readKeySettings(call.state, name) !== undefined;
   if (isTaken && !asked.force) throw new LockstepError('invalid-input', `key "${name}" already exists`);
   // Check only the latest version's key pair for consistency, because checking all could time out. Older versions are
   // checked each time they sign.

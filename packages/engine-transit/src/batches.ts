@@ -12,7 +12,7 @@ import {
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { mapWithDeadline } from './map-with-deadline.ts';
-import { nameField } from './input-fields.ts';
+import { keyNameField } from './input-fields.ts';
 import { batchItemsMax } from './limits.ts';
 
 type RawItem = { readonly [name: string]: unknown };
@@ -43,7 +43,7 @@ export interface BatchRequest {
   readonly partial_failure_response_code: number;
 }
 export const batchFields: FieldSpecs<BatchRequest> = {
-  name: nameField,
+  name: keyNameField,
   batch_input: batchField,
   partial_failure_response_code: integerField({
     description: 'HTTP status to return if only some batch items fail; 0 selects 400',

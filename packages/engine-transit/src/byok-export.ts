@@ -8,7 +8,7 @@ import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireWrappingHash } from './import-key.ts';
 import type { KeyType } from './key-types.ts';
 import { encodeMlDsaPkcs8 } from './ml-dsa.ts';
-import { mapByVersion } from './read-key.ts';
+import { formatKeysByVersion } from './read-key.ts';
 import { loadPrivateKey, loadPublicKey, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 import { exportVersionField } from './input-fields.ts';
 
@@ -29,7 +29,7 @@ export const byokExportFields: FieldSpecs<ByokExportRequest> = {
 };
 
 /** Wraps a key in the format that another cluster's `import` endpoint accepts (bring your own key). */
-export async function byokExport(call: Call, asked: ByokExportRequest): Promise<Decision<TransitFact>> {
+export async function exportWrappedKey(call: Call, asked: ByokExportRequest): Promise<Decision<TransitFact>> {
   const destination = requireUsableKey(call, asked.destination, 'no such destination key to export to');
   const source = requireUsableKey(call, asked.source, 'no such source key for export');
   if (!source.settings.isExportable) throw new LockstepError('invalid-input', 'key is not exportable');
@@ -49,7 +49,7 @@ export async function byokExport(call: Call, asked: ByokExportRequest): Promise<
     ]).toString('base64');
   };
   const versions = selectExportVersions(call, { name: asked.source, version: asked.version }, source.settings);
-  const keys = await mapByVersion(call, versions, wrapVersion);
+  const keys = await formatKeysByVersion(call, versions, wrapVersion);
   return { reply: { data: { keys, name: asked.source, type: source.type.name } } };
 }
 

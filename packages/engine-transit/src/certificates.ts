@@ -3,16 +3,16 @@ import { type Call, type Decision, type Route, createRouteFactory, expectUnchang
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { bitString, type Der, encode, oid, sequence } from '@lockstep/x509/der';
-import { pem, parsePemBlocks } from '@lockstep/x509/pem';
+import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { parseUntrustedCertificate } from '@lockstep/x509/untrusted-key';
 import { verifyCsr } from '@lockstep/x509/verify-csr';
 import { encodeCsrInfo } from '@lockstep/x509/write-csr';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
-import { keyVersionField, nameField } from './input-fields.ts';
+import { keyVersionField, keyNameField } from './input-fields.ts';
 import type { KeyType } from './key-types.ts';
 import { settingsKey } from './keys.ts';
-import { chainLengthMax } from './limits.ts';
+import { certificateChainPemLengthMax } from './limits.ts';
 import { runCryptoOperation } from './run-work.ts';
 import { x509SignatureScheme } from './signature-job.ts';
 import {
@@ -24,7 +24,7 @@ import {
 } from './usable-key.ts';
 
 const route = createRouteFactory<TransitFact>();
-const keyFields = { name: nameField, version: keyVersionField };
+const keyFields = { name: keyNameField, version: keyVersionField };
 
 export const certificateRoutes: readonly Route<TransitFact>[] = [
   route({
@@ -36,7 +36,7 @@ export const certificateRoutes: readonly Route<TransitFact>[] = [
       csr: textField({
         description: 'A request in PEM whose subject and extensions are copied',
         default: '',
-        max: chainLengthMax,
+        max: certificateChainPemLengthMax,
       }),
     },
     handle: createCsr,
@@ -50,7 +50,7 @@ export const certificateRoutes: readonly Route<TransitFact>[] = [
       certificate_chain: textField({
         description: 'Certificate chain in PEM, leaf first',
         required: true,
-        max: chainLengthMax,
+        max: certificateChainPemLengthMax,
       }),
     },
     handle: setCertificate,
@@ -86,7 +86,7 @@ async function createCsr(call: Call, asked: KeyRequest & { readonly csr: string 
   const work = { ...x509SignatureScheme, key, input, hash: hash ?? undefined };
   const signature =
     (await runCryptoOperation(call, 'makeSignature', work, Number.POSITIVE_INFINITY)) ?? refuse('the key cannot sign');
-  const csr = `${pem('CERTIFICATE REQUEST', encode(sequence(input, der, bitString(signature))))}\n`;
+  const csr = `${encodePem('CERTIFICATE REQUEST', encode(sequence(input, der, bitString(signature))))}\n`;
   return { reply: { data: { csr, name: asked.name, type: type.name } } };
 }
 

@@ -7,8 +7,8 @@ import { settingsKey } from './keys.ts';
 import { keyVersionsMax } from './limits.ts';
 import { generateKeyVersion } from './new-version.ts';
 import { readKeyVersions, formatKeyMetadata } from './read-key.ts';
-import { getOldestVersion, readSettings } from './records.ts';
-import { requireNotDeleted, getKeyType } from './usable-key.ts';
+import { getOldestVersion, readKeySettings } from './records.ts';
+import { requireKeyNotSoftDeleted, getKeyType } from './usable-key.ts';
 
 interface FoundKey {
   readonly name: string;
@@ -17,7 +17,7 @@ interface FoundKey {
 }
 
 export function requireKey(call: Call, name: string, notFoundMessage: string): FoundKey {
-  const settings = readSettings(call.state, name);
+  const settings = readKeySettings(call.state, name);
   if (settings === undefined) throw new LockstepError('invalid-input', notFoundMessage);
   return { name, settings, expects: [expectUnchanged(call.state, settingsKey(name))] };
 }
@@ -37,7 +37,7 @@ async function updateSettings(
   };
 }
 
-export interface ConfigRequest {
+export interface ConfigureKeyRequest {
   readonly name: string;
   readonly min_decryption_version: number | undefined;
   readonly min_encryption_version: number | undefined;
@@ -51,7 +51,7 @@ export interface ConfigRequest {
  * Updates the specified settings. Export and backup cannot be disabled again, because the key may already have been
  * copied.
  */
-export async function configureKey(call: Call, asked: ConfigRequest): Promise<Decision<TransitFact>> {
+export async function configureKey(call: Call, asked: ConfigureKeyRequest): Promise<Decision<TransitFact>> {
   const key = requireKey(call, asked.name, `no existing key named ${asked.name} could be found`);
   const { settings } = key;
   const minDecryptionVersion = resolveMinVersion('decryption', asked.min_decryption_version, settings) || 1;
@@ -151,12 +151,12 @@ export async function rotateKey(call: Call, { name }: { readonly name: string })
 }
 
 async function generateNextVersion(call: Call, settings: KeySettings): Promise<NumberedVersion> {
-  requireNotDeleted(settings);
-  requireVersionCapacity(settings);
+  requireKeyNotSoftDeleted(settings);
+  checkKeyVersionLimit(settings);
   return { number: settings.latestVersion + 1, ...(await generateKeyVersion(call, getKeyType(settings), settings)) };
 }
 
-export function requireVersionCapacity(settings: KeySettings): void {
+export function checkKeyVersionLimit(settings: KeySettings): void {
   if (settings.latestVersion + 1 - getOldestVersion(settings) >= keyVersionsMax)
     throw new LockstepError(
       'failed-precondition',
@@ -165,9 +165,9 @@ export function requireVersionCapacity(settings: KeySettings): void {
 }
 
 /** Performs a scheduled rotation. A key that cannot be rotated is skipped until its settings change. */
-export async function rotateDueKey(call: Call, key: string): Promise<Decision<TransitFact>> {
+export async function runScheduledKeyRotation(call: Call, key: string): Promise<Decision<TransitFact>> {
   const name = key.slice(settingsKey('').length);
-  const settings = readSettings(call.state, name);
+  const settings = readKeySettings(call.state, name);
   const mayRotate =
     settings !== undefined &&
     !settings.isSoftDeleted &&

@@ -4,7 +4,7 @@ import type { KeyVersion } from './facts.generated.ts';
 import { deriveContextKey, computeHmac } from './usable-key.ts';
 
 /** Version of Vault's convergent encryption scheme that new keys use. */
-export const convergentVersion = 3;
+export const convergentSchemeVersion = 3;
 
 export interface ConvergentInput {
   readonly plaintext: Buffer;
@@ -17,7 +17,7 @@ export function deriveConvergentNonce(
   bytes: { readonly key: number; readonly nonce: number },
   { plaintext, context, associatedData }: ConvergentInput,
 ): Buffer {
-  const isOlder = version.convergentVersion < convergentVersion;
+  const isOlder = version.convergentVersion < convergentSchemeVersion;
   const key = isOlder ? context : deriveContextKey(version.secret, context, bytes.key + 32).subarray(bytes.key);
   // Vault derives the nonce from the plaintext only, so messages that differ only in associated data share a nonce,
   // which leaks GCM's authentication key. Mixing in the associated data stays compatible, because decryption reads the

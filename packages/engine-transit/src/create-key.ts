@@ -5,7 +5,7 @@ import { settingsKey } from './keys.ts';
 import { findKeyType, type KeyType } from './key-types.ts';
 import { refuseExternalKey, validateAutoRotatePeriod, requireKeyTypeEnabled } from './key-rules.ts';
 import { formatKeyMetadata, readKeyMetadata } from './read-key.ts';
-import { hmacKeyBytesMax, hmacKeyBytesMin, nameLengthMax } from './limits.ts';
+import { hmacKeyBytesMax, hmacKeyBytesMin, keyNameLengthMax } from './limits.ts';
 import { generateKeyVersion } from './new-version.ts';
 import type { UsableKey } from './usable-key.ts';
 
@@ -124,8 +124,8 @@ export async function prepareNewKey(call: Call, name: string, settings: KeySetti
 
 /** Validates a key name against Vault's rules, so that every key can be migrated to Vault. */
 export function requireKeyName(name: string): string {
-  if (name.length > nameLengthMax)
-    throw new LockstepError('invalid-input', `name must be at most ${nameLengthMax} characters long`);
+  if (name.length > keyNameLengthMax)
+    throw new LockstepError('invalid-input', `name must be at most ${keyNameLengthMax} characters long`);
   if (!/^\w([\w.-]*\w)?$/.test(name))
     throw new LockstepError(
       'invalid-input',

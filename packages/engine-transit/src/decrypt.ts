@@ -5,15 +5,15 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { requireBase64 } from './base64.ts';
 import { batchFields, buildBatchReply, type BatchRequest, referenceField, runBatch } from './batches.ts';
 import { open } from './ciphers.ts';
-import { refuseAssociatedData, requireEncryption, encryptPlaintext } from './encrypt.ts';
+import { refuseAssociatedData, requireEncryptionSupport, encryptPlaintext } from './encrypt.ts';
 import type { TransitFact } from './facts.generated.ts';
-import { associatedDataField, contextField, inputField, keyVersionField } from './input-fields.ts';
+import { associatedDataField, derivationContextField, createInputField, keyVersionField } from './input-fields.ts';
 import { runCryptoOperation } from './run-work.ts';
 import {
   type SelectedKeyVersion,
   deriveContextKey,
   loadPrivateKey,
-  requireContext,
+  requireDerivationContext,
   requireUsableKey,
   loadSymmetricKey,
   type UsableKey,
@@ -27,8 +27,8 @@ interface CiphertextItem {
   readonly associated_data: string;
 }
 const ciphertextFields: FieldSpecs<CiphertextItem> = {
-  ciphertext: inputField('Ciphertext returned by the encrypt endpoint'),
-  context: contextField,
+  ciphertext: createInputField('Ciphertext returned by the encrypt endpoint'),
+  context: derivationContextField,
   associated_data: associatedDataField,
 };
 interface RewrapItem extends CiphertextItem {
@@ -68,14 +68,14 @@ export async function rewrap(call: Call, asked: RewrapRequest): Promise<Decision
 }
 
 async function decryptItem(call: Call, key: UsableKey, item: CiphertextItem): Promise<Buffer> {
-  requireEncryption(key);
+  requireEncryptionSupport(key);
   if (item.ciphertext === undefined || item.ciphertext === '')
     throw new LockstepError('invalid-input', 'missing ciphertext to decrypt');
   const context = requireBase64(item.context);
   const associatedData = requireBase64(item.associated_data);
   const parsed = parseVersionedText(item.ciphertext, 'ciphertext');
   const { version } = selectDecryptionVersion(key, parsed.version, 'ciphertext');
-  requireContext(key.settings, context);
+  requireDerivationContext(key.settings, context);
   const sealed = decodeVersionedPayload(parsed, 'ciphertext');
   const { type, settings } = key;
   if (type.family === 'rsa') {

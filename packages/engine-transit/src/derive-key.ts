@@ -6,10 +6,10 @@ import { type FieldSpecs, textField } from '@lockstep/contract/fields';
 import { createDefaultSettings, requireKeyName, requireKeyType } from './create-key.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { buildImportedVersion, parsePrivateKeyMaterial, requirePublicKey } from './import-key.ts';
-import { keyVersionField, nameField } from './input-fields.ts';
+import { keyVersionField, keyNameField } from './input-fields.ts';
 import { supportsKeyAgreement } from './key-types.ts';
 import { settingsKey } from './keys.ts';
-import { readSettings } from './records.ts';
+import { readKeySettings } from './records.ts';
 import { deriveContextKey, loadPrivateKey, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 
 export interface DeriveRequest {
@@ -21,8 +21,8 @@ export interface DeriveRequest {
   readonly key_derivation_algorithm: string;
 }
 export const deriveFields: FieldSpecs<DeriveRequest> = {
-  name: nameField,
-  base_key_name: { ...nameField, description: 'An ECDSA, X25519 or X448 key of this mount' },
+  name: keyNameField,
+  base_key_name: { ...keyNameField, description: 'An ECDSA, X25519 or X448 key of this mount' },
   base_key_version: keyVersionField,
   peer_public_key: textField({ description: "The other party's public key in PEM", required: true }),
   derived_key_type: textField({ description: 'A symmetric key type', default: 'aes256-gcm96' }),
@@ -43,7 +43,7 @@ function refuse(rule: string): never {
  */
 export function deriveKey(call: Call, asked: DeriveRequest): Decision<TransitFact> {
   const name = requireKeyName(asked.name);
-  if (readSettings(call.state, name) !== undefined) refuse(`key "${name}" already exists`);
+  if (readKeySettings(call.state, name) !== undefined) refuse(`key "${name}" already exists`);
   const type = requireKeyType(asked.derived_key_type);
   if (type.family !== 'aead') refuse(`a key of type ${type.name} cannot be derived`);
   const base = requireUsableKey(call, asked.base_key_name, 'base key not found');

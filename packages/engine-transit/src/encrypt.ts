@@ -9,7 +9,7 @@ import { getNonceLength, seal } from './ciphers.ts';
 import { deriveConvergentNonce } from './convergent.ts';
 import { prepareNewKey, createDefaultSettings } from './create-key.ts';
 import type { TransitFact } from './facts.generated.ts';
-import { associatedDataField, contextField, inputField, keyVersionField } from './input-fields.ts';
+import { associatedDataField, derivationContextField, createInputField, keyVersionField } from './input-fields.ts';
 import { findKeyType } from './key-types.ts';
 import { readMountSettings } from './records.ts';
 import {
@@ -17,7 +17,7 @@ import {
   deriveContextKey,
   findUsableKey,
   loadPublicKey,
-  requireContext,
+  requireDerivationContext,
   loadSymmetricKey,
   type UsableKey,
   selectEncryptionVersion,
@@ -31,8 +31,8 @@ interface PlaintextItem {
   readonly key_version: number;
 }
 const plaintextFields: FieldSpecs<PlaintextItem> = {
-  plaintext: inputField('Base64-encoded plaintext'),
-  context: contextField,
+  plaintext: createInputField('Base64-encoded plaintext'),
+  context: derivationContextField,
   associated_data: associatedDataField,
   key_version: keyVersionField,
 };
@@ -99,16 +99,16 @@ interface SealRequest {
 }
 
 export function encryptPlaintext(call: Call, key: UsableKey, request: SealRequest): JsonObject {
-  requireEncryption(key);
+  requireEncryptionSupport(key);
   const context = requireBase64(request.context);
   const associatedData = requireBase64(request.associated_data);
   const chosen = selectEncryptionVersion(key, request.key_version);
-  requireContext(key.settings, context);
+  requireDerivationContext(key.settings, context);
   const sealed = sealWith(call, key, chosen, { plaintext: request.plaintext, context, associatedData });
   return { ciphertext: formatVersionedText(chosen.number, sealed), key_version: chosen.number };
 }
 
-export function requireEncryption({ type }: UsableKey): void {
+export function requireEncryptionSupport({ type }: UsableKey): void {
   if (!type.canEncrypt)
     throw new LockstepError('invalid-input', `message encryption not supported for key type ${type.name}`);
 }

@@ -9,7 +9,7 @@ import {
   hmacKeyBytesMax,
   hmacKeyBytesMin,
   keyVersionsMax,
-  nameLengthMax,
+  keyNameLengthMax,
   randomBytesMax,
 } from './limits.ts';
 
@@ -41,7 +41,7 @@ describe('rejects invalid requests without changing state', () => {
     ['write', 'keys/new', { key_size: 32 }, 'key_size is not valid for algorithm aes256-gcm96'],
     ['write', 'keys/new', { auto_rotate_period: '59m' }, 'at least an hour'],
     ['write', 'keys/a b', {}, 'name may contain letters'],
-    ['write', `keys/${'n'.repeat(nameLengthMax + 1)}`, {}, `name must be at most ${nameLengthMax} characters`],
+    ['write', `keys/${'n'.repeat(keyNameLengthMax + 1)}`, {}, `name must be at most ${keyNameLengthMax} characters`],
     ['write', 'encrypt/app', {}, 'missing plaintext to encrypt'],
     ['write', 'encrypt/app', { plaintext: 'not base64!' }, 'illegal base64 data at input byte 3'],
     ['write', 'encrypt/app', { plaintext: 'YQ' }, 'illegal base64 data at input byte 2'],

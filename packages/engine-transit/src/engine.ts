@@ -2,11 +2,18 @@
 import { type Decision, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
-import { apply } from './apply.ts';
+import { applyTransitFact } from './apply.ts';
 import { backupKey, restoreFields, restoreKey } from './backup-key.ts';
-import { byokExport, byokExportFields } from './byok-export.ts';
+import { exportWrappedKey, byokExportFields } from './byok-export.ts';
 import { certificateRoutes } from './certificates.ts';
-import { configureKey, deleteKey, rotateDueKey, rotateKey, softDeleteKey, trimKey } from './configure-key.ts';
+import {
+  configureKey,
+  deleteKey,
+  runScheduledKeyRotation,
+  rotateKey,
+  softDeleteKey,
+  trimKey,
+} from './configure-key.ts';
 import { createKey } from './create-key.ts';
 import { decrypt, decryptFields, rewrap, rewrapFields } from './decrypt.ts';
 import { deriveFields, deriveKey } from './derive-key.ts';
@@ -14,15 +21,15 @@ import { encrypt, encryptFields } from './encrypt.ts';
 import { exportFields, exportKey } from './export-key.ts';
 import { type TransitFact, transitFacts } from './facts.generated.ts';
 import { importFields, importKey, importVersion, importVersionFields, getOrCreateWrappingKey } from './import-key.ts';
-import { contextField, nameField } from './input-fields.ts';
+import { derivationContextField, keyNameField } from './input-fields.ts';
 import { refuseExternalKey } from './key-rules.ts';
-import { namePrefix } from './keys.ts';
+import { keySettingsPrefix } from './keys.ts';
 import { listedKeysMax } from './limits.ts';
 import { dataKeyFields, generateDataKey } from './generate-data-key.ts';
 import { macFields, generateHmac } from './generate-hmac.ts';
 import { cacheRoutes, settingsRoutes } from './mount-settings.ts';
 import { readKeyMetadata } from './read-key.ts';
-import { readSettings } from './records.ts';
+import { readKeySettings } from './records.ts';
 import { sign, signFields } from './sign.ts';
 import { generateRandomBytes, hashFields, hashInput, randomFields } from './tools.ts';
 import { verify, verifyFields } from './verify.ts';
@@ -41,14 +48,14 @@ const keys: readonly Route<TransitFact>[] = [
     summary: 'List the keys',
     fields: listPageFields,
     handle: async (call, asked) => ({
-      reply: { data: { keys: await listPage(call.state, namePrefix, asked, listedKeysMax) } },
+      reply: { data: { keys: await listPage(call.state, keySettingsPrefix, asked, listedKeysMax) } },
     }),
   }),
   route({
     operation: 'read',
     path: 'keys/:name',
     summary: "Read a key's metadata and public keys",
-    fields: { name: nameField, context: contextField },
+    fields: { name: keyNameField, context: derivationContextField },
     handle: async (call, asked) => {
       const data = await readKeyMetadata(call, asked);
       return { reply: data === undefined ? {} : { data } };
@@ -59,7 +66,7 @@ const keys: readonly Route<TransitFact>[] = [
     path: 'keys/:name',
     summary: 'Create a key if it does not exist',
     fields: {
-      name: nameField,
+      name: keyNameField,
       type: textField({ description: 'Type of the key', default: 'aes256-gcm96' }),
       derived: booleanField({ description: 'Derive a separate key for each context', default: false }),
       convergent_encryption: booleanField({
@@ -70,7 +77,7 @@ const keys: readonly Route<TransitFact>[] = [
       allow_plaintext_backup: booleanField({ description: 'Allow plaintext backups of the key', default: false }),
       auto_rotate_period: durationField({ description: 'Automatic rotation interval; 0 disables it', default: 0 }),
       key_size: integerField({ description: 'Key size in bytes, for hmac keys only', default: 0 }),
-      context: contextField,
+      context: derivationContextField,
       external_key_ref: externalKeyField,
     },
     handle: createKey,
@@ -79,7 +86,7 @@ const keys: readonly Route<TransitFact>[] = [
     operation: 'delete',
     path: 'keys/:name',
     summary: 'Permanently delete a key and all its versions; requires deletion_allowed',
-    fields: { name: nameField },
+    fields: { name: keyNameField },
     handle: deleteKey,
   }),
   route({
@@ -87,7 +94,7 @@ const keys: readonly Route<TransitFact>[] = [
     path: 'keys/:name/config',
     summary: "Change a key's settings",
     fields: {
-      name: nameField,
+      name: keyNameField,
       min_decryption_version: minVersion('Minimum version allowed for decryption and verification'),
       min_encryption_version: minVersion('Minimum version allowed for encryption and signing; 0 sets no minimum'),
       deletion_allowed: booleanField({ description: 'Allow the key to be deleted' }),
@@ -103,7 +110,7 @@ const keys: readonly Route<TransitFact>[] = [
     operation: 'write',
     path: 'keys/:name/rotate',
     summary: 'Rotate a key',
-    fields: { name: nameField, external_key_ref: externalKeyField },
+    fields: { name: keyNameField, external_key_ref: externalKeyField },
     handle: (call, asked) => {
       refuseExternalKey(asked.external_key_ref);
       return rotateKey(call, asked);
@@ -113,21 +120,21 @@ const keys: readonly Route<TransitFact>[] = [
     operation: 'write',
     path: 'keys/:name/trim',
     summary: 'Permanently delete old key versions',
-    fields: { name: nameField, min_available_version: minVersion('Oldest version to retain') },
+    fields: { name: keyNameField, min_available_version: minVersion('Oldest version to retain') },
     handle: trimKey,
   }),
   route({
     operation: 'delete',
     path: 'keys/:name/soft-delete',
     summary: 'Soft-delete a key, disabling it until it is restored',
-    fields: { name: nameField },
+    fields: { name: keyNameField },
     handle: (call, { name }) => softDeleteKey(call, name, true),
   }),
   route({
     operation: 'write',
     path: 'keys/:name/soft-delete-restore',
     summary: 'Restore a soft-deleted key',
-    fields: { name: nameField },
+    fields: { name: keyNameField },
     handle: (call, { name }) => softDeleteKey(call, name, false),
   }),
 ];
@@ -170,14 +177,14 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
       path,
       summary: 'Export a wrapped key for import into another cluster',
       fields: byokExportFields,
-      handle: byokExport,
+      handle: exportWrappedKey,
     }),
   ),
   route({
     operation: 'read',
     path: 'backup/:name',
     summary: 'Back up a key in plaintext',
-    fields: { name: nameField },
+    fields: { name: keyNameField },
     handle: backupKey,
   }),
   ...(['restore', 'restore/:name'] as const).map((path) =>
@@ -198,7 +205,7 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
     summary: 'Encrypt data, creating the key if it does not exist',
     fields: encryptFields,
     // The existence check prevents a caller without the `create` capability from creating a key.
-    exists: (call, { name }) => readSettings(call.state, name) !== undefined,
+    exists: (call, { name }) => readKeySettings(call.state, name) !== undefined,
     handle: encrypt,
   }),
   route({ operation: 'write', path: 'decrypt/:name', summary: 'Decrypt', fields: decryptFields, handle: decrypt }),
@@ -249,6 +256,6 @@ export const transit: Engine = defineEngine<TransitFact>({
   description: 'encryption, signatures and MACs for callers that must not hold the keys',
   facts: transitFacts,
   routes: [...keys, ...importExportRoutes, ...certificateRoutes, ...cryptoRoutes, ...settingsRoutes, ...cacheRoutes],
-  apply,
-  due: (call, key): Promise<Decision<TransitFact>> => rotateDueKey(call, key),
+  apply: applyTransitFact,
+  due: (call, key): Promise<Decision<TransitFact>> => runScheduledKeyRotation(call, key),
 });

@@ -1,14 +1,14 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpecs, textField } from '@lockstep/contract/fields';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import type { KeySettings, KeyVersion, NumberedVersion, TransitFact } from './facts.generated.ts';
-import { exportVersionField, nameField } from './input-fields.ts';
+import { exportVersionField, keyNameField } from './input-fields.ts';
 import { supportsKeyAgreement, type KeyType } from './key-types.ts';
 import { encodeMlDsaPkcs8 } from './ml-dsa.ts';
-import { mapByVersion, formatCertificateChain, readKeyVersions, formatPublicKey } from './read-key.ts';
-import { getOldestVersion, readSettings, readVersion } from './records.ts';
-import { loadPrivateKey, requireNotDeleted, getKeyType } from './usable-key.ts';
+import { formatKeysByVersion, formatCertificateChain, readKeyVersions, formatPublicKey } from './read-key.ts';
+import { getOldestVersion, readKeySettings, readKeyVersion } from './records.ts';
+import { loadPrivateKey, requireKeyNotSoftDeleted, getKeyType } from './usable-key.ts';
 
 export interface ExportRequest {
   readonly name: string;
@@ -17,7 +17,7 @@ export interface ExportRequest {
   readonly format: string;
 }
 export const exportFields: FieldSpecs<ExportRequest> = {
-  name: nameField,
+  name: keyNameField,
   type: textField({
     description: 'encryption-key, signing-key, hmac-key, public-key or certificate-chain',
     required: true,
@@ -38,15 +38,15 @@ export async function exportKey(call: Call, asked: ExportRequest): Promise<Decis
   if (!isPublic && !['encryption-key', 'signing-key', 'hmac-key'].includes(asked.type))
     refuse(`invalid export type: ${asked.type}`);
   if (!['', 'raw', 'der', 'pem'].includes(asked.format)) refuse(`invalid format: ${asked.format}`);
-  const settings = readSettings(call.state, asked.name);
+  const settings = readKeySettings(call.state, asked.name);
   if (settings === undefined) return { reply: {} };
   const type = getKeyType(settings);
-  requireNotDeleted(settings);
+  requireKeyNotSoftDeleted(settings);
   if (!isPublic && !settings.isExportable) refuse('private key material is not exportable');
   if (asked.type === 'encryption-key' && !hasEncryptionKey(type)) refuse('encryption not supported for the key');
   if (asked.type === 'signing-key' && !type.canSign) refuse('signing not supported for the key');
   const versions = selectExportVersions(call, asked, settings);
-  const keys = await mapByVersion(call, versions, (version) => exportVersion(type, version, asked));
+  const keys = await formatKeysByVersion(call, versions, (version) => exportVersion(type, version, asked));
   return { reply: { data: { keys, name: asked.name, type: type.name } } };
 }
 
@@ -69,7 +69,7 @@ export function selectExportVersions(
   if (asked.version !== 'latest' && !/^v?\d{1,9}$/.test(asked.version)) refuse('invalid key version');
   const number = asked.version === 'latest' ? settings.latestVersion : Number(asked.version.replace('v', ''));
   if (number < oldest) refuse('version for export is below minimum decryption version');
-  const version = readVersion(call.state, asked.name, number);
+  const version = readKeyVersion(call.state, asked.name, number);
   return version === undefined ? refuse('version does not exist or cannot be found') : [{ number, ...version }];
 }
 
@@ -113,7 +113,7 @@ function exportPublicKey(type: KeyType, { publicKey }: KeyVersion, format: strin
   if (format === 'der') return Buffer.from(publicKey).toString('base64');
   return normalizeTrailingNewline(
     type,
-    format === 'pem' ? pem('PUBLIC KEY', publicKey) : formatPublicKey(type, publicKey),
+    format === 'pem' ? encodePem('PUBLIC KEY', publicKey) : formatPublicKey(type, publicKey),
   );
 }
 
@@ -125,7 +125,7 @@ function exportPrivateKey(type: KeyType, version: KeyVersion, format: string): s
   const pkcs8 = (): Buffer =>
     type.family === 'mldsa' ? encodeMlDsaPkcs8(type, version.secret) : key.export({ format: 'der', type: 'pkcs8' });
   if (format === 'der') return pkcs8().toString('base64');
-  if (format === 'pem') return normalizeTrailingNewline(type, pem('PRIVATE KEY', pkcs8()));
+  if (format === 'pem') return normalizeTrailingNewline(type, encodePem('PRIVATE KEY', pkcs8()));
   if (type.family === 'raw') return key.export({ format: 'raw-private' }).toString('base64');
   if (hasRawFormat(type)) return Buffer.from(version.secret).toString('base64');
   const traditional = type.family === 'rsa' ? ('pkcs1' as const) : ('sec1' as const);

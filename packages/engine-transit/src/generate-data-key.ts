@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
 import { encryptPlaintext } from './encrypt.ts';
 import type { TransitFact } from './facts.generated.ts';
-import { associatedDataField, contextField, keyVersionField, nameField } from './input-fields.ts';
+import { associatedDataField, derivationContextField, keyVersionField, keyNameField } from './input-fields.ts';
 import { requireUsableKey } from './usable-key.ts';
 
 export interface DataKeyRequest {
@@ -15,13 +15,13 @@ export interface DataKeyRequest {
   readonly key_version: number;
 }
 export const dataKeyFields: FieldSpecs<DataKeyRequest> = {
-  name: nameField,
+  name: keyNameField,
   plaintext: textField({
     description: 'plaintext to include the unencrypted key, or wrapped to return only the ciphertext',
     required: true,
   }),
   bits: integerField({ description: 'Key size in bits: 128, 256 or 512', default: 256 }),
-  context: contextField,
+  context: derivationContextField,
   associated_data: associatedDataField,
   key_version: keyVersionField,
 };

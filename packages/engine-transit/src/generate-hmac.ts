@@ -7,14 +7,14 @@ import { requireBase64 } from './base64.ts';
 import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { requireHash } from './hashes.ts';
-import { inputField, keyVersionField, nameField } from './input-fields.ts';
+import { createInputField, keyVersionField, keyNameField } from './input-fields.ts';
 import { computeHmac, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 import { formatVersionedText } from './versioned-text.ts';
 
 interface MacItem {
   readonly input: string | undefined;
 }
-const itemFields: FieldSpecs<MacItem> = { input: inputField('Base64-encoded input') };
+const itemFields: FieldSpecs<MacItem> = { input: createInputField('Base64-encoded input') };
 
 export interface MacRequest extends MacItem {
   readonly algorithm: string;
@@ -28,7 +28,7 @@ export const macFields: FieldSpecs<MacRequest> = {
   algorithm: textField({ description: 'Hash algorithm: sha1, sha2-… or sha3-…', default: 'sha2-256' }),
   urlalgorithm: aliasField('algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),
   key_version: keyVersionField,
-  name: nameField,
+  name: keyNameField,
   batch_input: batchField,
 };
 

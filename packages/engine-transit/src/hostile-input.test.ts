@@ -1,7 +1,7 @@
 // Tests malicious requests from an authenticated client.
 import { createPublicKey, randomBytes } from 'node:crypto';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { expect, test } from 'vitest';
 import { runBatch } from './batches.ts';
 import { transit } from './engine.ts';
@@ -57,7 +57,7 @@ test.each([
 ])('a public key with %s is not imported', async (_, type, spki) => {
   const engine = await mount();
   await expect(
-    engine.request('write', 'keys/new/import', { type, public_key: pem('PUBLIC KEY', spki) }),
+    engine.request('write', 'keys/new/import', { type, public_key: encodePem('PUBLIC KEY', spki) }),
   ).rejects.toThrow('not a valid key');
 });
 

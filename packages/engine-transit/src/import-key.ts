@@ -9,20 +9,20 @@ import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-ke
 import { parseUntrustedPrivateKey, parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { requireBase64 } from './base64.ts';
 import { unwrapKey } from './ciphers.ts';
-import { requireKey, requireVersionCapacity } from './configure-key.ts';
-import { convergentVersion } from './convergent.ts';
+import { requireKey, checkKeyVersionLimit } from './configure-key.ts';
+import { convergentSchemeVersion } from './convergent.ts';
 import { createDefaultSettings, requireKeyName, requireKeyType } from './create-key.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
-import { contextField, inputField, nameField } from './input-fields.ts';
+import { derivationContextField, createInputField, keyNameField } from './input-fields.ts';
 import { isSlhDsa, type KeyType } from './key-types.ts';
 import { validateAutoRotatePeriod, requireKeyTypeEnabled } from './key-rules.ts';
-import { settingsKey, wrappingKeyStateKey } from './keys.ts';
+import { settingsKey, wrappingKeyStorageKey } from './keys.ts';
 import { hmacKeyBytesMax, hmacKeyBytesMin } from './limits.ts';
 import { buildMlDsaMaterial, extractMlDsaSeed } from './ml-dsa.ts';
-import { readSettings, readVersion, readWrappingKey } from './records.ts';
+import { readKeySettings, readKeyVersion, readWrappingKey } from './records.ts';
 import { runCryptoOperation } from './run-work.ts';
 import { x509SignatureScheme } from './signature-job.ts';
-import { requireNotDeleted, getKeyType } from './usable-key.ts';
+import { requireKeyNotSoftDeleted, getKeyType } from './usable-key.ts';
 
 interface MaterialRequest {
   readonly name: string;
@@ -31,8 +31,8 @@ interface MaterialRequest {
   readonly hash_function: string;
 }
 const materialFields: FieldSpecs<MaterialRequest> = {
-  name: nameField,
-  ciphertext: inputField(
+  name: keyNameField,
+  ciphertext: createInputField(
     'Base64 of an ephemeral AES-256 key encrypted with the wrapping key, followed by the key wrapped with that AES key',
   ),
   public_key: textField({ description: 'Public key in PEM, to import without a private key', default: '' }),
@@ -57,7 +57,7 @@ export const importFields: FieldSpecs<ImportRequest> = {
   allow_rotation: booleanField({ description: 'Allow Lockstep to rotate the imported key', default: false }),
   derived: booleanField({ description: 'Derive a separate key for each context', default: false }),
   convergent_encryption: booleanField({ description: 'Not supported for imported keys', default: false }),
-  context: { ...contextField, description: 'Has no effect on an import, as in Vault' },
+  context: { ...derivationContextField, description: 'Has no effect on an import, as in Vault' },
   exportable: booleanField({ description: 'Allow the key to be exported', default: false }),
   allow_plaintext_backup: booleanField({ description: 'Allow plaintext backups of the key', default: false }),
   auto_rotate_period: durationField({ description: 'Automatic rotation interval; 0 disables it', default: 0 }),
@@ -88,14 +88,14 @@ export async function getOrCreateWrappingKey(call: Call): Promise<Decision<Trans
   if (made === undefined) return { reply };
   return {
     facts: [{ type: 'wrappingKeyGenerated', pkcs8 }],
-    expects: [{ kind: 'absent', key: wrappingKeyStateKey }],
+    expects: [{ kind: 'absent', key: wrappingKeyStorageKey }],
     reply,
   };
 }
 
 export async function importKey(call: Call, asked: ImportRequest): Promise<Decision<TransitFact>> {
   const name = requireKeyName(asked.name);
-  if (readSettings(call.state, name) !== undefined)
+  if (readKeySettings(call.state, name) !== undefined)
     throw new LockstepError(
       'invalid-input',
       'the import path cannot be used with an existing key; use import_version to rotate an existing imported key',
@@ -141,7 +141,7 @@ export function buildImportedVersion(
     ...material,
     createdMs: call.now,
     hmacKey: type.family === 'hmac' ? material.secret : call.random(32),
-    convergentVersion: isConvergent ? convergentVersion : 0,
+    convergentVersion: isConvergent ? convergentSchemeVersion : 0,
     certificateChain: [],
   };
 }
@@ -151,13 +151,13 @@ export async function importVersion(call: Call, asked: ImportVersionRequest): Pr
   const { name } = asked;
   const key = requireKey(call, name, `no key found with name ${name}; to import a new key, use the import/ endpoint`);
   const { settings } = key;
-  requireNotDeleted(settings);
+  requireKeyNotSoftDeleted(settings);
   if (!settings.isImported)
     throw new LockstepError('invalid-input', 'the import_version endpoint can only be used with an imported key');
   const type = getKeyType(settings);
   const material = await importKeyMaterial(call, type, asked);
   const target = asked.version || settings.latestVersion;
-  const before = readVersion(call.state, name, target);
+  const before = readKeyVersion(call.state, name, target);
   if (asked.version > 0 && before === undefined)
     throw new LockstepError('invalid-input', `key version ${asked.version} does not exist`);
   const completes = before !== undefined && before.secret.length === 0 && material.secret.length > 0;
@@ -170,7 +170,7 @@ export async function importVersion(call: Call, asked: ImportVersionRequest): Pr
       'invalid-input',
       'an existing version can be updated only if it has no private key and the imported key matches its public key',
     );
-  requireVersionCapacity(settings);
+  checkKeyVersionLimit(settings);
   const version = buildImportedVersion(call, type, material, settings.isConvergent);
   const number = settings.latestVersion + 1;
   return { facts: [{ type: 'versionWritten', name, number, ...version }], expects: key.expects, reply: {} };

@@ -1,17 +1,17 @@
 // Request fields shared by the transit operations.
 import { type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
-import { inputLengthMax, nameLengthMax } from './limits.ts';
+import { base64InputLengthMax, keyNameLengthMax } from './limits.ts';
 
-export const nameField: FieldSpec<string> = textField({
+export const keyNameField: FieldSpec<string> = textField({
   description: 'Name of the key',
   required: true,
-  max: nameLengthMax,
+  max: keyNameLengthMax,
 });
-export const contextField: FieldSpec<string> = textField({
+export const derivationContextField: FieldSpec<string> = textField({
   description: 'Base64-encoded key derivation context; required for derived keys',
   default: '',
-  max: inputLengthMax,
+  max: base64InputLengthMax,
 });
 export const keyVersionField: FieldSpec<number> = integerField({
   description: 'Version of the key; 0 is the latest',
@@ -21,12 +21,12 @@ export const keyVersionField: FieldSpec<number> = integerField({
 export const associatedDataField: FieldSpec<string> = textField({
   description: 'Base64-encoded data that is authenticated but not encrypted; must match on decryption',
   default: '',
-  max: inputLengthMax,
+  max: base64InputLengthMax,
 });
 
 /** Defines an input field with no default, so that a missing value can be distinguished from an empty one. */
-export function inputField(description: string): FieldSpec<string | undefined> {
-  return textField({ description, max: inputLengthMax });
+export function createInputField(description: string): FieldSpec<string | undefined> {
+  return textField({ description, max: base64InputLengthMax });
 }
 
 /** Version selector for exports. `1`, `01` and `v1` are equivalent. */

@@ -1,13 +1,13 @@
 // Storage keys of a transit mount. Names come last in each key, so their characters cannot make a key ambiguous.
 
 export const mountSettingsKey = 'config';
-export const wrappingKeyStateKey = 'wrapping-key';
+export const wrappingKeyStorageKey = 'wrapping-key';
 
-export const namePrefix = 'key/';
+export const keySettingsPrefix = 'key/';
 
 /** Returns the storage key of a transit key's settings. The transit key exists as long as this record does. */
 export function settingsKey(name: string): string {
-  return `${namePrefix}${name}`;
+  return `${keySettingsPrefix}${name}`;
 }
 
 export function versionKey(name: string, number: number): string {

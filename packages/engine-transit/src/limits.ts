@@ -1,13 +1,13 @@
 const KiB = 1024;
 
 /** Maximum length of a key name, in characters. */
-export const nameLengthMax = 128;
+export const keyNameLengthMax = 128;
 /** Maximum length of a base64 input. Matches the request body limit. */
-export const inputLengthMax: number = 1024 * KiB;
+export const base64InputLengthMax: number = 1024 * KiB;
 /** Maximum items per batch request. It bounds the size of the response, which contains a result for every item. */
 export const batchItemsMax = 10_000;
 /** Maximum processing time for a batch. Matches the usual client timeout. */
-export const batchMsMax = 60_000;
+export const batchTimeoutMs = 60_000;
 /**
  * Maximum estimated time to sign one batch of SLH-DSA signatures. It is a third of the request timeout, so that a busy
  * node still finishes in time.
@@ -19,9 +19,9 @@ export const batchSignatureBytesMax: number = 2048 * KiB;
  * Highest key version number accepted from a backup. A ciphertext's version prefix allows nine digits, so this leaves
  * room for further rotations.
  */
-export const restoredVersionMax = 100_000_000;
+export const backupKeyVersionMax = 100_000_000;
 /** Maximum length of a PEM certificate chain. Reading a key returns the chain of every version. */
-export const chainLengthMax: number = 32 * KiB;
+export const certificateChainPemLengthMax: number = 32 * KiB;
 /**
  * Maximum stored versions per key, since one operation deletes, trims or lists them all. Allows a year of hourly
  * rotation.
@@ -35,6 +35,6 @@ export const autoRotateSecondsMin = 3_600;
 /** Maximum random bytes per request, as in Vault. */
 export const randomBytesMax: number = 128 * KiB;
 /** Maximum time that an operation may block the event loop. Longer operations run in a worker thread. */
-export const inlineWorkMicrosecondsMax = 2_000;
+export const eventLoopBlockingMicrosecondsMax = 2_000;
 /** Maximum keys in a listing. Larger listings must be paginated, because a truncated list would look complete. */
 export const listedKeysMax = 20_000;

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
-import { batchMsMax, inlineWorkMicrosecondsMax } from './limits.ts';
+import { batchTimeoutMs, eventLoopBlockingMicrosecondsMax } from './limits.ts';
 
 /**
  * Maps items in order, periodically yielding to the event loop. Throws `deadline-exceeded` on abort or after
@@ -16,12 +16,12 @@ export async function mapWithDeadline<T, R>(
   let turnStartedMs = startedMs;
   for (const item of items) {
     const nowMs = performance.now();
-    if (signal.aborted || nowMs - startedMs > batchMsMax)
+    if (signal.aborted || nowMs - startedMs > batchTimeoutMs)
       throw new LockstepError(
         'deadline-exceeded',
         `the request was aborted after ${results.length} items; send a smaller batch`,
       );
-    if ((nowMs - turnStartedMs) * 1_000 > inlineWorkMicrosecondsMax) {
+    if ((nowMs - turnStartedMs) * 1_000 > eventLoopBlockingMicrosecondsMax) {
       await setImmediate();
       turnStartedMs = performance.now();
     }

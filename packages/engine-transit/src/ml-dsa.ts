@@ -1,6 +1,6 @@
 // An ML-DSA private key is stored as its seed, as in OpenBao.
 import type { KeyObject } from 'node:crypto';
-import { encode, implicit, integer, octetString, oid, sequence } from '@lockstep/x509/der';
+import { encode, tagImplicit, integer, octetString, oid, sequence } from '@lockstep/x509/der';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import type { KeyVersion } from './facts.generated.ts';
 import type { MlDsaType } from './key-types.ts';
@@ -9,7 +9,7 @@ export const mlDsaSeedBytes = 32;
 
 /** Encodes a key as seed-only PKCS #8 (RFC 9881 §6). OpenSSL's export would add the expanded key, which Go rejects. */
 export function encodeMlDsaPkcs8(type: MlDsaType, seed: Uint8Array): Buffer {
-  return encode(sequence(integer(0), sequence(oid(type.oid)), octetString(implicit(0, seed))));
+  return encode(sequence(integer(0), sequence(oid(type.oid)), octetString(tagImplicit(0, seed))));
 }
 
 export function loadMlDsaKey(type: MlDsaType, seed: Uint8Array): KeyObject {

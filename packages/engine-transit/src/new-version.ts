@@ -1,7 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { generateKey } from '@lockstep/x509/generate-key';
 import type { KeySettings, KeyVersion } from './facts.generated.ts';
-import { convergentVersion } from './convergent.ts';
+import { convergentSchemeVersion } from './convergent.ts';
 import { isLockstepOnlyType, type KeyType } from './key-types.ts';
 import { buildMlDsaMaterial, mlDsaSeedBytes } from './ml-dsa.ts';
 import { runCryptoOperation } from './run-work.ts';
@@ -15,7 +15,7 @@ export async function generateKeyVersion(call: Call, type: KeyType, settings: Ke
   return {
     createdMs: call.now,
     hmacKey: type.family === 'hmac' ? material.secret : call.random(hmacKeyBytes),
-    convergentVersion: settings.isConvergent ? convergentVersion : 0,
+    convergentVersion: settings.isConvergent ? convergentSchemeVersion : 0,
     certificateChain: [],
     ...material,
   };

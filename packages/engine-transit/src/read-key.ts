@@ -1,12 +1,12 @@
 import type { Call } from '@lockstep/contract/engine';
 import type { Json, JsonObject } from '@lockstep/contract/json';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { requireBase64 } from './base64.ts';
 import type { BackupRecord, KeySettings, KeyVersion, NumberedVersion } from './facts.generated.ts';
 import { mapWithDeadline } from './map-with-deadline.ts';
 import type { KeyType } from './key-types.ts';
-import { getOldestVersion, readSettings, readVersion } from './records.ts';
+import { getOldestVersion, readKeySettings, readKeyVersion } from './records.ts';
 import { deriveContextKey, loadEd25519Key, loadPublicKey, getKeyType } from './usable-key.ts';
 
 export interface KeyMetadataInput {
@@ -22,7 +22,7 @@ export async function readKeyMetadata(
   call: Call,
   asked: { readonly name: string; readonly context: string },
 ): Promise<JsonObject | undefined> {
-  const settings = readSettings(call.state, asked.name);
+  const settings = readKeySettings(call.state, asked.name);
   if (settings === undefined) return undefined;
   const oldest = Math.max(getOldestVersion(settings), settings.minDecryptionVersion);
   return await formatKeyMetadata(call, {
@@ -40,7 +40,7 @@ export function readKeyVersions(
 ): readonly NumberedVersion[] {
   const versions: NumberedVersion[] = [];
   for (let number = oldest; number <= latestVersion; number++) {
-    const version = readVersion(call.state, name, number);
+    const version = readKeyVersion(call.state, name, number);
     if (version !== undefined) versions.push({ number, ...version });
   }
   return versions;
@@ -76,7 +76,7 @@ export async function formatKeyMetadata(
     type: type.name,
     ...(type.family === 'hmac'
       ? { key_size: settings.hmacKeyBytes }
-      : { keys: await mapByVersion(call, versions, formatVersion) }),
+      : { keys: await formatKeysByVersion(call, versions, formatVersion) }),
     ...(settings.isDerived ? { kdf: 'hkdf_sha256', convergent_encryption: settings.isConvergent } : {}),
     // -1 means that each key version records its own convergent scheme version.
     ...(settings.isConvergent ? { convergent_encryption_version: -1 } : {}),
@@ -87,7 +87,7 @@ export async function formatKeyMetadata(
 }
 
 /** Builds a response's `keys` object, which maps each version number to a formatted value. */
-export async function mapByVersion(
+export async function formatKeysByVersion(
   call: Call,
   versions: readonly NumberedVersion[],
   format: (version: KeyVersion) => Json,
@@ -98,7 +98,7 @@ export async function mapByVersion(
 }
 
 export function formatCertificateChain({ certificateChain }: KeyVersion): string {
-  return certificateChain.map((der) => pem('CERTIFICATE', der)).join('\n');
+  return certificateChain.map((der) => encodePem('CERTIFICATE', der)).join('\n');
 }
 
 function formatBackupInfo({ atMs, version }: BackupRecord): JsonObject {
@@ -138,5 +138,5 @@ export function formatPublicKey(type: KeyType, spki: Uint8Array): string {
   if (type.family === 'mldsa') return Buffer.from(spki.subarray(mlDsaHeadBytes)).toString('base64');
   return type.family === 'ed25519'
     ? Buffer.from(spki.subarray(-32)).toString('base64')
-    : `${pem('PUBLIC KEY', spki)}\n`;
+    : `${encodePem('PUBLIC KEY', spki)}\n`;
 }

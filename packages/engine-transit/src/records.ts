@@ -7,7 +7,7 @@ import {
   type MountSettings,
   mountSettingsCodec,
 } from './facts.generated.ts';
-import { mountSettingsKey, settingsKey, versionKey, wrappingKeyStateKey } from './keys.ts';
+import { mountSettingsKey, settingsKey, versionKey, wrappingKeyStorageKey } from './keys.ts';
 
 type PointState = Pick<ReadableState, 'get'>;
 const parseSettings = memoizeParser((bytes) => keySettingsCodec.decode(bytes));
@@ -15,13 +15,13 @@ const parseVersion = memoizeParser((bytes) => keyVersionCodec.decode(bytes));
 const parseMountSettings = memoizeParser((bytes) => mountSettingsCodec.decode(bytes));
 
 /** Returns a key's settings, or undefined if the key does not exist. */
-export function readSettings(state: PointState, name: string): KeySettings | undefined {
+export function readKeySettings(state: PointState, name: string): KeySettings | undefined {
   const stored = state.get(settingsKey(name));
   return stored === undefined ? undefined : parseSettings(stored);
 }
 
 /** Returns a key version, or undefined if it was trimmed or does not exist. */
-export function readVersion(state: PointState, name: string, number: number): KeyVersion | undefined {
+export function readKeyVersion(state: PointState, name: string, number: number): KeyVersion | undefined {
   const stored = state.get(versionKey(name, number));
   return stored === undefined ? undefined : parseVersion(stored);
 }
@@ -38,5 +38,5 @@ export function readMountSettings(state: PointState): MountSettings {
 
 /** Returns the wrapping key in PKCS #8, or undefined if it has not been generated yet. */
 export function readWrappingKey(state: PointState): Uint8Array | undefined {
-  return state.get(wrappingKeyStateKey);
+  return state.get(wrappingKeyStorageKey);
 }

@@ -1,7 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { checkSignature, decryptRsa, generatePair, makeSignature } from './heavy-work.ts';
 import { isSlhDsa } from './key-types.ts';
-import { inlineWorkMicrosecondsMax } from './limits.ts';
+import { eventLoopBlockingMicrosecondsMax } from './limits.ts';
 
 interface CryptoOperations {
   readonly makeSignature: typeof makeSignature;
@@ -22,7 +22,8 @@ export async function runCryptoOperation<N extends keyof CryptoOperations>(
   microseconds: number,
 ): Promise<ReturnType<CryptoOperations[N]>> {
   const run: (argument: never) => unknown = operations[name];
-  if (microseconds <= inlineWorkMicrosecondsMax) return run(argument as never) as ReturnType<CryptoOperations[N]>;
+  if (microseconds <= eventLoopBlockingMicrosecondsMax)
+    return run(argument as never) as ReturnType<CryptoOperations[N]>;
   return await call.offload({
     // Reuse this module's extension, so that the path resolves in both source and compiled builds.
     module: new URL(import.meta.url.replace(/run-work(\.[a-z]+)$/, 'heavy-work$1')),

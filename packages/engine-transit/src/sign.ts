@@ -8,7 +8,7 @@ import { requireBase64 } from './base64.ts';
 import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireHash } from './hashes.ts';
-import { contextField, inputField, keyVersionField, nameField } from './input-fields.ts';
+import { derivationContextField, createInputField, keyVersionField, keyNameField } from './input-fields.ts';
 import { isSlhDsa, type KeyType } from './key-types.ts';
 import { batchSignatureBytesMax, batchSigningMicrosecondsMax } from './limits.ts';
 import { derivePublicKey } from './read-key.ts';
@@ -18,7 +18,7 @@ import {
   deriveContextKey,
   loadEd25519Key,
   loadPrivateKey,
-  requireContext,
+  requireDerivationContext,
   requireUsableKey,
   type UsableKey,
   selectEncryptionVersion,
@@ -49,7 +49,10 @@ interface SignItem {
   readonly input: string | undefined;
   readonly context: string;
 }
-const itemFields: FieldSpecs<SignItem> = { input: inputField('Base64-encoded input to sign'), context: contextField };
+const itemFields: FieldSpecs<SignItem> = {
+  input: createInputField('Base64-encoded input to sign'),
+  context: derivationContextField,
+};
 
 export interface SignRequest extends SignatureSchemeRequest, SignItem {
   readonly key_version: number;
@@ -60,7 +63,7 @@ export const signFields: FieldSpecs<SignRequest> = {
   ...signatureSchemeFields,
   ...itemFields,
   key_version: keyVersionField,
-  name: nameField,
+  name: keyNameField,
   batch_input: batchField,
 };
 
@@ -161,7 +164,7 @@ async function signItem(
 ): Promise<JsonObject> {
   const input = requireBase64(item.input, 'unable to decode input as base64: ');
   const context = requireBase64(item.context);
-  requireContext(key.settings, context);
+  requireDerivationContext(key.settings, context);
   const { number, version } = selectEncryptionVersion(key, keyVersion);
   const work = { ...scheme, key: getSigningKey(key, version, context), input };
   const signature = await runCryptoOperation(

@@ -7,7 +7,7 @@ import { loadStoredPrivateKey, loadStoredPublicKey } from '@lockstep/x509/stored
 import type { KeySettings, KeyVersion } from './facts.generated.ts';
 import { findKeyType, type KeyType } from './key-types.ts';
 import { loadMlDsaKey } from './ml-dsa.ts';
-import { readSettings, readVersion } from './records.ts';
+import { readKeySettings, readKeyVersion } from './records.ts';
 
 export interface UsableKey {
   readonly name: string;
@@ -25,20 +25,20 @@ export function getKeyType(settings: KeySettings): KeyType {
 
 /** Returns the named key, or undefined if it does not exist. Throws `failed-precondition` if it is soft-deleted. */
 export function findUsableKey(call: Call, name: string): UsableKey | undefined {
-  const settings = readSettings(call.state, name);
+  const settings = readKeySettings(call.state, name);
   if (settings === undefined) return undefined;
-  requireNotDeleted(settings);
+  requireKeyNotSoftDeleted(settings);
   const version = (number: number): KeyVersion | undefined => {
     // Another request may replace the key while a batch is running. Recheck its type, so that key material is never
     // used with the wrong algorithm.
-    if (readSettings(call.state, name)?.keyType !== settings.keyType)
+    if (readKeySettings(call.state, name)?.keyType !== settings.keyType)
       throw new LockstepError('contended', `key "${name}" was deleted or replaced during this request; try again`);
-    return readVersion(call.state, name, number);
+    return readKeyVersion(call.state, name, number);
   };
   return { name, type: getKeyType(settings), settings, version };
 }
 
-export function requireNotDeleted(settings: KeySettings): void {
+export function requireKeyNotSoftDeleted(settings: KeySettings): void {
   if (settings.isSoftDeleted) throw new LockstepError('failed-precondition', 'refusing to use soft-deleted key');
 }
 
@@ -80,7 +80,7 @@ export function selectDecryptionVersion(
   return { number, version: found };
 }
 
-export function requireContext(settings: KeySettings, context: Buffer): void {
+export function requireDerivationContext(settings: KeySettings, context: Buffer): void {
   if (settings.isDerived && context.length === 0)
     throw new LockstepError(
       'invalid-input',

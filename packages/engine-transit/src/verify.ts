@@ -8,7 +8,7 @@ import { decodeBase64Url, requireBase64 } from './base64.ts';
 import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireHash } from './hashes.ts';
-import { contextField, inputField, nameField } from './input-fields.ts';
+import { derivationContextField, createInputField, keyNameField } from './input-fields.ts';
 import { runCryptoOperation } from './run-work.ts';
 import {
   resolveHashName,
@@ -23,7 +23,7 @@ import {
   loadEd25519Key,
   computeHmac,
   loadPublicKey,
-  requireContext,
+  requireDerivationContext,
   requireUsableKey,
   type UsableKey,
   selectDecryptionVersion,
@@ -37,10 +37,10 @@ interface VerifyItem {
   readonly hmac: string | undefined;
 }
 const itemFields: FieldSpecs<VerifyItem> = {
-  input: inputField('Base64-encoded input to verify'),
-  context: contextField,
-  signature: inputField('Signature returned by the sign endpoint'),
-  hmac: inputField('HMAC returned by the hmac endpoint'),
+  input: createInputField('Base64-encoded input to verify'),
+  context: derivationContextField,
+  signature: createInputField('Signature returned by the sign endpoint'),
+  hmac: createInputField('HMAC returned by the hmac endpoint'),
 };
 
 export interface VerifyRequest extends SignatureSchemeRequest, VerifyItem {
@@ -50,7 +50,7 @@ export interface VerifyRequest extends SignatureSchemeRequest, VerifyItem {
 export const verifyFields: FieldSpecs<VerifyRequest> = {
   ...signatureSchemeFields,
   ...itemFields,
-  name: nameField,
+  name: keyNameField,
   batch_input: batchField,
 };
 
@@ -90,7 +90,7 @@ function createSignatureVerifier(call: Call, key: UsableKey, asked: SignatureSch
   return async (item) => {
     const input = requireBase64(item.input ?? '', 'unable to decode input as base64: ');
     const context = requireBase64(item.context);
-    requireContext(key.settings, context);
+    requireDerivationContext(key.settings, context);
     const parsed = parseVersionedText(item.signature ?? '', 'signature');
     const { version } = selectDecryptionVersion(key, parsed.version, 'signature');
     const signature = decodeSignature(key, parsed, scheme);

@@ -6,7 +6,7 @@ import { matchesGlob } from '@lockstep/contract/glob';
 import type { TemplateIdentity } from '@lockstep/contract/identity-template';
 import { RuleMatcher, pickMoreSpecificRule } from './matcher.ts';
 import {
-  canMatchBelow,
+  canMatchUnderPrefix,
   denyPermissions,
   mergePermissions,
   parsePathPattern,
@@ -15,7 +15,7 @@ import {
 } from './rule.ts';
 import { capabilityNames } from './rule-body.ts';
 import { expandPathTemplate, getWidestPathPattern } from './template.ts';
-import { requireAclSize, ruleOverhead } from './acl-size.ts';
+import { requireAclSizeWithinLimit, estimateRuleOverheadBytes } from './acl-size.ts';
 
 /**
  * The combined permissions of a set of policies. Paths are API paths without a leading slash, such as
@@ -84,14 +84,14 @@ function buildAclFromTables(tables: readonly RuleTable[], templates: readonly Te
   return {
     size,
     allows: (path, capability, given) => {
-      const { capabilities, constraints: demands } = getPermissions(tables, path, isListOperation(capability));
+      const { capabilities, constraints } = getPermissions(tables, path, isListOperation(capability));
       if (!capabilities.has(capability)) return false;
-      return demands === undefined || findConstraintViolation(demands, { capability, given }) === undefined;
+      return constraints === undefined || findConstraintViolation(constraints, { capability, given }) === undefined;
     },
     allowsEvent: (path, type) => {
-      const { capabilities, constraints: demands } = getPermissions(tables, path, false);
+      const { capabilities, constraints } = getPermissions(tables, path, false);
       if (!capabilities.has('subscribe') || !capabilities.has('list')) return false;
-      return demands?.eventTypes.some((pattern) => matchesGlob(pattern, type)) === true;
+      return constraints?.eventTypes.some((pattern) => matchesGlob(pattern, type)) === true;
     },
     allowsSudo: (path) => getPermissions(tables, path, path.endsWith('/')).capabilities.has('sudo'),
     grantsBelow: (prefix) => tables.some((table) => table.grantsBelow(prefix)),
@@ -111,8 +111,8 @@ function buildAclFromTables(tables: readonly RuleTable[], templates: readonly Te
       let expandedSize = size;
       const rules = templates.flatMap((template) => {
         const expanded = expandTemplateRule(template, identity);
-        for (const { pattern } of expanded) expandedSize += pattern.text.length + ruleOverhead(pattern);
-        requireAclSize(expandedSize);
+        for (const { pattern } of expanded) expandedSize += pattern.text.length + estimateRuleOverheadBytes(pattern);
+        requireAclSizeWithinLimit(expandedSize);
         return expanded;
       });
       const expandedTables = rules.length === 0 ? [] : [new RuleTable(rules)];
@@ -155,9 +155,9 @@ function buildUnresolvedRestrictions(
 
 /** Expands a templated rule for an identity. Returns an empty list if a value is missing or unsafe. */
 export function expandTemplateRule(rule: TemplateRule, identity: TemplateIdentity): readonly Rule[] {
-  const { template, isDeny, capabilities, constraints: demands } = rule;
+  const { template, isDeny, capabilities, constraints } = rule;
   const path = expandPathTemplate(template, identity, { isDeny });
-  return path === undefined ? [] : [{ pattern: parsePathPattern(path), isDeny, capabilities, constraints: demands }];
+  return path === undefined ? [] : [{ pattern: parsePathPattern(path), isDeny, capabilities, constraints }];
 }
 
 const noPermissions: Permissions = { isDeny: false, capabilities: new Set(), constraints: undefined };
@@ -274,6 +274,6 @@ class RuleTable {
   }
 
   grantsBelow(prefix: string): boolean {
-    return this.#rules.some((rule) => rule.capabilities.size > 0 && canMatchBelow(rule.pattern, prefix));
+    return this.#rules.some((rule) => rule.capabilities.size > 0 && canMatchUnderPrefix(rule.pattern, prefix));
   }
 }

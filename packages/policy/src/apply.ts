@@ -4,7 +4,7 @@ import type { WritableState } from '@lockstep/contract/state';
 import type { PolicyFact } from './facts.generated.ts';
 import { passwordPolicyKey, policyCountKey, policyKey } from './keys.ts';
 
-export function apply(state: WritableState, fact: PolicyFact): JsonObject | undefined {
+export function applyPolicyFact(state: WritableState, fact: PolicyFact): JsonObject | undefined {
   const key = policyKey(fact.name);
   const exists = state.get(key) !== undefined;
   const count = readCounter(state.get(policyCountKey));

@@ -22,12 +22,12 @@ interface SuppliedValues {
 const possibleTypes = [undefined, booleanField({ description: '' }), durationField({ description: '' })];
 
 /** Describes the first constraint that the canonical values violate. Returns undefined if they violate none. */
-export function findCanonicalViolation(
-  demands: RuleConstraints,
+export function findNormalizedParameterViolation(
+  constraints: RuleConstraints,
   given: AclRequestInput,
   fields: Fields,
 ): string | undefined {
-  const { allowed, denied, required } = demands;
+  const { allowed, denied, required } = constraints;
   for (const name of required) {
     const spec = findSpec(fields, name);
     if (spec !== undefined && isUnset(spec, given.parameters[name])) return `the parameter "${name}" is required`;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { LockstepError } from '@lockstep/contract/errors';
 import { compilePolicy } from './compile.ts';
-import { policyBytesMax, rulePathLengthMax, wildcardSegmentsMax } from './limits.ts';
+import { policyBytesMax, rulePathLengthMax, wildcardPathSegmentsPerPolicyMax } from './limits.ts';
 
 function refusalOf(text: string): string {
   try {
@@ -73,7 +73,7 @@ describe('rejects a policy that cannot be enforced as written', () => {
 
   it('enforces the limit on segments in paths with "+"', () => {
     const buildWildcardRule = (segments: number): string => `path "${'+/'.repeat(segments - 1)}a" { policy = "read" }`;
-    const full = Array.from({ length: 8 }, () => buildWildcardRule(wildcardSegmentsMax / 8)).join('\n');
+    const full = Array.from({ length: 8 }, () => buildWildcardRule(wildcardPathSegmentsPerPolicyMax / 8)).join('\n');
     expect(refusalOf(full)).toBe('no error');
     expect(refusalOf(`${full}\n${buildWildcardRule(2)}`)).toMatch(
       /"\+" have 8194 segments together, but may have at most 8192$/,

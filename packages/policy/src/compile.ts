@@ -8,10 +8,10 @@ import {
   createPolicySyntaxError,
   type HclValue,
 } from './hcl.ts';
-import { policyBytesMax, rulePathLengthMax, ruleSize, wildcardSegmentsMax } from './limits.ts';
+import { policyBytesMax, rulePathLengthMax, ruleOverheadBytes, wildcardPathSegmentsPerPolicyMax } from './limits.ts';
 import { parsePathPattern, type Permissions, type Rule } from './rule.ts';
 import { parsePermissions } from './rule-body.ts';
-import { constraintOverhead, ruleOverhead } from './acl-size.ts';
+import { estimateConstraintOverheadBytes, estimateRuleOverheadBytes } from './acl-size.ts';
 
 /** A parsed and validated ACL policy. */
 export interface CompiledPolicy {
@@ -54,13 +54,16 @@ export function compilePolicy(text: string): CompiledPolicy {
     else templates.push({ text: path, template, ...permissions });
   }
   const segments = rules.reduce((sum, { pattern }) => sum + (pattern.segments?.length ?? 0), 0);
-  if (segments > wildcardSegmentsMax)
+  if (segments > wildcardPathSegmentsPerPolicyMax)
     throw new LockstepError(
       'invalid-input',
-      `policy: the paths with "+" have ${segments} segments together, but may have at most ${wildcardSegmentsMax}`,
+      `policy: the paths with "+" have ${segments} segments together, but may have at most ${wildcardPathSegmentsPerPolicyMax}`,
     );
-  const overhead = rules.reduce((sum, { pattern }) => sum + ruleOverhead(pattern), ruleSize * templates.length);
-  const constraints = [...rules, ...templates].reduce((sum, rule) => sum + constraintOverhead(rule), 0);
+  const overhead = rules.reduce(
+    (sum, { pattern }) => sum + estimateRuleOverheadBytes(pattern),
+    ruleOverheadBytes * templates.length,
+  );
+  const constraints = [...rules, ...templates].reduce((sum, rule) => sum + estimateConstraintOverheadBytes(rule), 0);
   return { isRoot: false, rules, templates, size: Buffer.byteLength(text) + overhead + constraints };
 }
 

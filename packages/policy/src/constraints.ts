@@ -2,7 +2,7 @@ import type { Capability } from '@lockstep/contract/engine';
 import { isListOperation } from '@lockstep/contract/operation';
 import type { Json } from '@lockstep/contract/json';
 import type { Fields } from '@lockstep/contract/fields';
-import { findCanonicalViolation } from './canonical-parameters.ts';
+import { findNormalizedParameterViolation } from './canonical-parameters.ts';
 import { matchesParameterValue } from './match-value.ts';
 
 /** Maps lower-case parameter names to values. An empty list matches any value, and the name `*` any parameter. */
@@ -32,13 +32,13 @@ export interface AclRequestInput {
 
 /** Describes the first constraint that a request violates. Returns undefined if it violates none. */
 export function findConstraintViolation(
-  demands: RuleConstraints,
+  constraints: RuleConstraints,
   { capability, given }: { readonly capability: Capability; readonly given: AclRequestInput },
 ): string | undefined {
-  const violation = findWrappingViolation(demands, given.wrapSeconds);
+  const violation = findWrappingViolation(constraints, given.wrapSeconds);
   if (violation !== undefined) return violation;
   if (isListOperation(capability) || capability === 'delete') return undefined;
-  const { allowed, denied, required } = demands;
+  const { allowed, denied, required } = constraints;
   const missing = required.find((name) => !Object.hasOwn(given.parameters, name));
   if (missing !== undefined) return `the parameter "${missing}" is required`;
   for (const [name, value] of Object.entries(given.parameters)) {
@@ -51,7 +51,7 @@ export function findConstraintViolation(
     if (allowedValues !== undefined && !matchesAny(value, allowedValues))
       return `the value of the parameter "${name}" is not allowed`;
   }
-  return given.fields === undefined ? undefined : findCanonicalViolation(demands, given, given.fields);
+  return given.fields === undefined ? undefined : findNormalizedParameterViolation(constraints, given, given.fields);
 }
 
 function findWrappingViolation(

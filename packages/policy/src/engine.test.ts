@@ -5,12 +5,12 @@ import type { Operation } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { MemoryState } from '@lockstep/contract/memory-state';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
-import { apply } from './apply.ts';
+import { applyPolicyFact } from './apply.ts';
 import { defaultPolicyText } from './built-in.ts';
 import { policyEngine } from './engine.ts';
 import { type PolicyFact, policyFacts } from './facts.generated.ts';
 import { passwordPolicyKey, policyCountKey, policyKey } from './keys.ts';
-import { listPageKeys, policiesMax } from './limits.ts';
+import { policyListBatchSize, policiesPerNamespaceMax } from './limits.ts';
 import { readPolicy } from './read-policy.ts';
 
 const readAll = 'path "kv/*" { capabilities = ["read"] }';
@@ -60,7 +60,7 @@ describe('validation', () => {
   it('rejects a new policy at the count limit but allows updates', async () => {
     const full = engine();
     await full.request('write', 'policies/acl/web', { policy: readAll });
-    full.state.transact(2, (state) => state.put(policyCountKey, encodeCounter(policiesMax)));
+    full.state.transact(2, (state) => state.put(policyCountKey, encodeCounter(policiesPerNamespaceMax)));
     expect(await refusalOf(full.request('write', 'policies/acl/more', { policy: readAll }))).toMatch(
       /the limit of 10000 policies has been reached/,
     );
@@ -69,7 +69,7 @@ describe('validation', () => {
 
   it('concurrent writes cannot exceed the count limit', async () => {
     const full = engine();
-    full.state.transact(1, (state) => state.put(policyCountKey, encodeCounter(policiesMax - 1)));
+    full.state.transact(1, (state) => state.put(policyCountKey, encodeCounter(policiesPerNamespaceMax - 1)));
     const first = await full.decide('write', 'policies/acl/a', { policy: readAll });
     const second = await full.decide('write', 'policies/acl/b', { policy: readAll });
     expect(full.record(first).kind).toBe('applied');
@@ -164,7 +164,7 @@ it('apply is deterministic and maintains the policy count', () => {
   const [one, two] = [new MemoryState(), new MemoryState()];
   for (const state of [one, two])
     history.forEach((fact, at) =>
-      state.transact(at + 1, (writable) => apply(writable, policyFacts.decode(policyFacts.encode(fact)))),
+      state.transact(at + 1, (writable) => applyPolicyFact(writable, policyFacts.decode(policyFacts.encode(fact)))),
     );
   expect(one.entries()).toEqual(two.entries());
   expect(one.entries().map(([key]) => key)).toEqual(['acl/b', 'count']);
@@ -174,7 +174,8 @@ it('apply is deterministic and maintains the policy count', () => {
 it('lists more than one page of password policies', async () => {
   const mount = engine();
   mount.state.transact(1, (state) => {
-    for (let index = 0; index <= listPageKeys; index++) state.put(passwordPolicyKey(`p${index}`), Buffer.from('x'));
+    for (let index = 0; index <= policyListBatchSize; index++)
+      state.put(passwordPolicyKey(`p${index}`), Buffer.from('x'));
   });
-  expect((await mount.request('list', 'policies/password')).data?.['keys']).toHaveLength(listPageKeys + 1);
+  expect((await mount.request('list', 'policies/password')).data?.['keys']).toHaveLength(policyListBatchSize + 1);
 });

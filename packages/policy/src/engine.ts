@@ -6,12 +6,12 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { aliasField, lowerCaseField } from '@lockstep/contract/canonical';
-import { apply } from './apply.ts';
+import { applyPolicyFact } from './apply.ts';
 import { defaultPolicyName, defaultPolicyText, rootPolicyName } from './built-in.ts';
 import { deletePolicy } from './delete-policy.ts';
 import { type PolicyFact, policyFacts } from './facts.generated.ts';
 import { policyKey } from './keys.ts';
-import { detailedLengthMax, policyBytesMax } from './limits.ts';
+import { policyListTotalTextLengthMax, policyBytesMax } from './limits.ts';
 import { listPolicies } from './list-policies.ts';
 import { passwordRoutes } from './passwords/routes.ts';
 import { writePolicy } from './write-policy.ts';
@@ -94,7 +94,7 @@ function buildDetailedList(call: Call, keys: readonly string[]): JsonObject {
     const policy = readPolicyText(call, one);
     if (policy === undefined) return [];
     length += policy.length;
-    if (length > detailedLengthMax)
+    if (length > policyListTotalTextLengthMax)
       throw new LockstepError(
         'too-large',
         'these policies do not fit in one reply; list a folder, or read them one by one',
@@ -143,5 +143,5 @@ export const policyEngine: Engine = defineEngine<PolicyFact>({
   description: 'ACL and password policies',
   facts: policyFacts,
   routes,
-  apply,
+  apply: applyPolicyFact,
 });

@@ -6,7 +6,7 @@ import type { TemplateIdentity } from '@lockstep/contract/identity-template';
 import { matchesPath, parsePathPattern, type Rule } from './rule.ts';
 import { capabilityNames } from './rule-body.ts';
 import { formatRuleAsHcl } from './rule-text.ts';
-import { getEffectiveCapabilities, listPathChecks, type PolicyPath } from './policy-path.ts';
+import { getEffectiveCapabilities, listAclPathChecks, type PolicyPath } from './policy-path.ts';
 
 export interface NamedPolicy {
   readonly name: string;
@@ -71,7 +71,7 @@ export function explainAccess(
  * that rejects the request wins, or else the rule for the request path.
  */
 function findDecidingRule(acl: Acl, required: RequiredAccess): Rule | undefined {
-  const checks = listPathChecks(acl, required);
+  const checks = listAclPathChecks(acl, required);
   const failed = checks.find(
     (check) =>
       findMissingCapabilities(check.acl, { ...required, path: check.path, canonicalPath: undefined }).length > 0 ||

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseHcl } from './hcl.ts';
-import { nestingMax } from './limits.ts';
+import { hclNestingDepthMax } from './limits.ts';
 
 function refusalOf(text: string): string {
   try {
@@ -38,8 +38,8 @@ describe('syntax errors and their positions', () => {
 
   it('rejects excessive nesting without a stack overflow', () => {
     const nested = (levels: number): string => `x = ${'['.repeat(levels)}${']'.repeat(levels)}`;
-    expect(refusalOf(nested(nestingMax))).toBe('no error');
-    expect(refusalOf(nested(nestingMax + 1))).toMatch(/nested deeper than 16 levels/);
+    expect(refusalOf(nested(hclNestingDepthMax))).toBe('no error');
+    expect(refusalOf(nested(hclNestingDepthMax + 1))).toMatch(/nested deeper than 16 levels/);
     expect(refusalOf(nested(30_000))).toMatch(/nested deeper than 16 levels/);
   });
 

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { nestingMax, quotedLengthMax } from './limits.ts';
+import { hclNestingDepthMax, errorExcerptLengthMax } from './limits.ts';
 
 /** A value of HCL 1 or JSON, with the offset at which it begins. */
 export type HclValue =
@@ -52,7 +52,7 @@ export function createPolicySyntaxError(text: string, at: number, rule: string):
 
 /** Quotes user input for an error message, truncated to `errorExcerptLengthMax` characters. */
 export function quoteTruncated(word: string): string {
-  return JSON.stringify(word.length > quotedLengthMax ? `${word.slice(0, quotedLengthMax)}…` : word);
+  return JSON.stringify(word.length > errorExcerptLengthMax ? `${word.slice(0, errorExcerptLengthMax)}…` : word);
 }
 
 // The parser accepts a superset of JSON, so JSON policies are validated separately.
@@ -135,7 +135,7 @@ class Parser {
 
   value(depth: number): HclValue {
     const first = this.#consume();
-    if (depth > nestingMax) this.fail(first.at, `nested deeper than ${nestingMax} levels`);
+    if (depth > hclNestingDepthMax) this.fail(first.at, `nested deeper than ${hclNestingDepthMax} levels`);
     if (first.kind === 'text') return { kind: 'text', text: first.text, at: first.at };
     if (first.kind === 'number') return { kind: 'number', text: first.text, at: first.at };
     if (first.text === 'true' || first.text === 'false')

@@ -1,35 +1,35 @@
 /** Maximum size of a policy. It fits a few hundred rules and parses in about a millisecond. */
 export const policyBytesMax: number = 64 * 1024;
 /** Maximum nesting depth of blocks and lists, which protects the parser's stack. A policy needs only three levels. */
-export const nestingMax = 16;
+export const hclNestingDepthMax = 16;
 /**
  * Maximum total number of segments in a policy's paths that use the `+` wildcard. Matching one request may examine them
  * all, which takes about 5 ms.
  */
-export const wildcardSegmentsMax = 8192;
+export const wildcardPathSegmentsPerPolicyMax = 8192;
 /** Maximum length of a rule's path, equal to the longest request path that the listeners accept. */
 export const rulePathLengthMax = 4096;
 /** Maximum policies per namespace. Each uses up to 64 KiB of state, and all names must fit in one response. */
-export const policiesMax = 10_000;
+export const policiesPerNamespaceMax = 10_000;
 /** Number of keys per range read when listing policies. */
-export const listPageKeys = 1000;
+export const policyListBatchSize = 1000;
 /** Maximum length of user input quoted in an error: enough to locate the problem without flooding logs. */
-export const quotedLengthMax = 40;
+export const errorExcerptLengthMax = 40;
 /** Maximum total length of the policy texts in a detailed list, which is built in memory. */
-export const detailedLengthMax: number = 8 * 1024 * 1024;
+export const policyListTotalTextLengthMax: number = 8 * 1024 * 1024;
 /**
  * Maximum combined size of a token's policies, in bytes. They are compiled without yielding, which takes up to about
  * 100 ms.
  */
 export const aclSizeMax: number = 1024 * 1024;
 /** Bytes counted toward `aclSizeMax` for each rule or constraint list. */
-export const ruleSize = 32;
+export const ruleOverheadBytes = 32;
 /** Bytes counted toward `aclSizeMax` for each segment of a path that contains `+`. */
-export const wildcardSegmentSize = 8;
+export const wildcardSegmentOverheadBytes = 8;
 /** Bytes counted toward `aclSizeMax` for each value in a constraint list. */
-export const listedValueSize = 8;
+export const constraintValueOverheadBytes = 8;
 /**
  * Bytes counted toward `aclSizeMax` for a policy that a token names but that does not exist, because each request still
  * looks it up.
  */
-export const missingPolicySize = 128;
+export const missingPolicyOverheadBytes = 128;

@@ -11,7 +11,7 @@ export interface PolicyPath {
   readonly canonicalPath?: string | undefined;
 }
 
-export interface PathCheck {
+export interface AclPathCheck {
   readonly acl: Acl;
   readonly path: string;
 }
@@ -20,7 +20,10 @@ export interface PathCheck {
  * Returns the ACL checks that a request must pass: one for the path as sent, and one for its canonical lower-case form
  * if a rule matches that. A rule for `role/Web` can therefore restrict `role/web`, but cannot grant access to it.
  */
-export function listPathChecks(acl: Acl, { path, canonicalPath }: PolicyPath): readonly [PathCheck, ...PathCheck[]] {
+export function listAclPathChecks(
+  acl: Acl,
+  { path, canonicalPath }: PolicyPath,
+): readonly [AclPathCheck, ...AclPathCheck[]] {
   if (canonicalPath === undefined) return [{ acl, path }];
   const canonical = { acl: acl.inLowerCase(), path: canonicalPath };
   return canonical.acl.findEffectiveRule(canonicalPath) === undefined ? [{ acl, path }] : [{ acl, path }, canonical];
@@ -30,7 +33,7 @@ export function listPathChecks(acl: Acl, { path, canonicalPath }: PolicyPath): r
  * Returns the capabilities granted on both the request path and its canonical form, or `['deny']` if there are none.
  */
 export function getEffectiveCapabilities(acl: Acl, target: PolicyPath): ReturnType<Acl['capabilities']> {
-  const granted = listPathChecks(acl, target)
+  const granted = listAclPathChecks(acl, target)
     .map((check) => check.acl.capabilities(check.path))
     .reduce((some, others) => some.filter((name) => others.includes(name)));
   return granted.length === 0 ? ['deny'] : granted;

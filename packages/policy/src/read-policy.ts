@@ -9,8 +9,8 @@ import {
 import { type CompiledPolicy, compilePolicy, rootPolicy } from './compile.ts';
 import type { NamedPolicy } from './explain.ts';
 import { policyKey } from './keys.ts';
-import { missingPolicySize } from './limits.ts';
-import { requireAclSize } from './acl-size.ts';
+import { missingPolicyOverheadBytes } from './limits.ts';
+import { requireAclSizeWithinLimit } from './acl-size.ts';
 
 const compileBytes = memoizeParser((bytes) => compilePolicy(Buffer.from(bytes).toString('utf8')));
 const defaultPolicy: CompiledPolicy = compilePolicy(defaultPolicyText);
@@ -39,8 +39,8 @@ export function readPolicies(state: Pick<ReadableState, 'get'>, names: readonly 
   let size = 0;
   for (const name of names) {
     const policy = readPolicy(state, name);
-    size += policy?.size ?? missingPolicySize + name.length;
-    requireAclSize(size);
+    size += policy?.size ?? missingPolicyOverheadBytes + name.length;
+    requireAclSizeWithinLimit(size);
     if (policy !== undefined) policies.push({ name, policy });
   }
   return policies;

@@ -18,15 +18,19 @@ export function formatResultantAcl(acl: Acl): JsonObject {
   return { root: false, exact_paths: byPath(false), glob_paths: byPath(true) };
 }
 
-function formatRule({ isDeny, capabilities, constraints: demands }: Rule): JsonObject {
+function formatRule({ isDeny, capabilities, constraints }: Rule): JsonObject {
   const granted = capabilityNames.filter((name) => capabilities.has(name)).sort();
   return {
     capabilities: isDeny || granted.length === 0 ? ['deny'] : granted,
-    ...(demands === undefined || demands.allowed.size === 0
+    ...(constraints === undefined || constraints.allowed.size === 0
       ? {}
-      : { allowed_parameters: formatValues(demands.allowed) }),
-    ...(demands === undefined || demands.denied.size === 0 ? {} : { denied_parameters: formatValues(demands.denied) }),
-    ...(demands === undefined || demands.required.length === 0 ? {} : { required_parameters: demands.required }),
+      : { allowed_parameters: formatValues(constraints.allowed) }),
+    ...(constraints === undefined || constraints.denied.size === 0
+      ? {}
+      : { denied_parameters: formatValues(constraints.denied) }),
+    ...(constraints === undefined || constraints.required.length === 0
+      ? {}
+      : { required_parameters: constraints.required }),
   };
 }
 

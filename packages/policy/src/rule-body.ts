@@ -72,23 +72,30 @@ export function parsePermissions(text: string, block: HclBlock): Permissions {
     seen.add(entry.key);
     readEntry(text, entry, body);
   }
-  const { granted, constraints: demands } = body;
-  demands.allowed = mergeAll(body.allowedBlocks, mergeParameterValues) ?? demands.allowed;
-  demands.denied = mergeAll(body.deniedBlocks, mergeParameterValues) ?? demands.denied;
-  const { minWrappingSeconds: min, maxWrappingSeconds: max } = demands;
+  const { granted, constraints } = body;
+  constraints.allowed = mergeAll(body.allowedBlocks, mergeParameterValues) ?? constraints.allowed;
+  constraints.denied = mergeAll(body.deniedBlocks, mergeParameterValues) ?? constraints.denied;
+  const { minWrappingSeconds: min, maxWrappingSeconds: max } = constraints;
   if (max > 0 && max < min)
     throw createPolicySyntaxError(text, block.at, 'max_wrapping_ttl cannot be less than min_wrapping_ttl');
   if (granted.includes('deny')) return denyPermissions;
   const capabilities = new Set(granted.filter((name) => name !== 'deny'));
-  return { isDeny: false, capabilities, constraints: omitEmptyConstraints(demands) };
+  return { isDeny: false, capabilities, constraints: omitEmptyConstraints(constraints) };
 }
 
 /** Returns undefined if no constraint is set, so that most rules skip constraint checks. */
-function omitEmptyConstraints(demands: RuleConstraints): RuleConstraints | undefined {
-  const { allowed, denied: deniedParameters, required, minWrappingSeconds, maxWrappingSeconds, eventTypes } = demands;
+function omitEmptyConstraints(constraints: RuleConstraints): RuleConstraints | undefined {
+  const {
+    allowed,
+    denied: deniedParameters,
+    required,
+    minWrappingSeconds,
+    maxWrappingSeconds,
+    eventTypes,
+  } = constraints;
   const listed = allowed.size + deniedParameters.size + required.length + eventTypes.length;
   const count = listed + minWrappingSeconds + maxWrappingSeconds;
-  return count === 0 ? undefined : demands;
+  return count === 0 ? undefined : constraints;
 }
 
 function readEntry(text: string, { key, labels, value, at }: HclEntry, body: Body): void {

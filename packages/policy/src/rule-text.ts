@@ -6,18 +6,18 @@ export function formatRuleAsHcl(
   path: string,
   {
     capabilities,
-    constraints: demands,
+    constraints,
   }: { readonly capabilities: readonly Capability[]; readonly constraints: RuleConstraints | undefined },
 ): string {
   const lines = [
     `capabilities = ${formatList(capabilities)}`,
-    ...(demands === undefined ? [] : formatConstraints(demands)),
+    ...(constraints === undefined ? [] : formatConstraints(constraints)),
   ];
   return `path ${JSON.stringify(path)} {\n${lines.map((line) => `  ${line}\n`).join('')}}`;
 }
 
-function formatConstraints(demands: RuleConstraints): readonly string[] {
-  const { allowed, denied, required, minWrappingSeconds: min, maxWrappingSeconds: max, eventTypes } = demands;
+function formatConstraints(constraints: RuleConstraints): readonly string[] {
+  const { allowed, denied, required, minWrappingSeconds: min, maxWrappingSeconds: max, eventTypes } = constraints;
   return [
     ...formatParameters('allowed_parameters', allowed),
     ...formatParameters('denied_parameters', denied),

@@ -83,7 +83,7 @@ export function matchesPath({ stem, isPrefix, segments: patternSegments }: PathP
 }
 
 /** Whether the pattern matches any path that begins with `prefix`. */
-export function canMatchBelow(pattern: PathPattern, prefix: string): boolean {
+export function canMatchUnderPrefix(pattern: PathPattern, prefix: string): boolean {
   const { stem, segments: patternSegments } = pattern;
   chargeWork('matching policy paths', patternSegments === undefined ? 50 : 300 + 10 * prefix.length);
   if (patternSegments === undefined) return stem.startsWith(prefix) || (pattern.isPrefix && prefix.startsWith(stem));

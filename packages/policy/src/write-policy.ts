@@ -7,7 +7,7 @@ import { responseWrappingPolicyName, rootPolicyName } from './built-in.ts';
 import { compilePolicy } from './compile.ts';
 import type { PolicyFact } from './facts.generated.ts';
 import { policyCountKey, policyKey } from './keys.ts';
-import { policiesMax } from './limits.ts';
+import { policiesPerNamespaceMax } from './limits.ts';
 
 /**
  * Creates or replaces a policy. Throws `invalid-input` if it does not compile, or is named `root` or
@@ -28,11 +28,11 @@ export function writePolicy(
   const [newKeyword] = /"scan"|"subscribe"|subscribe_event_types/.exec(text) ?? [];
   if (newKeyword !== undefined) requireFactVersion(call, 3, `a policy with ${newKeyword}`);
   const isNew = call.state.get(policyKey(name)) === undefined;
-  if (isNew && readCounter(call.state.get(policyCountKey)) >= policiesMax)
-    throw new LockstepError('failed-precondition', `the limit of ${policiesMax} policies has been reached`);
+  if (isNew && readCounter(call.state.get(policyCountKey)) >= policiesPerNamespaceMax)
+    throw new LockstepError('failed-precondition', `the limit of ${policiesPerNamespaceMax} policies has been reached`);
   return {
     facts: [{ type: 'policyWritten', name, text }],
-    expects: isNew ? [{ kind: 'below', key: policyCountKey, limit: policiesMax }] : [],
+    expects: isNew ? [{ kind: 'below', key: policyCountKey, limit: policiesPerNamespaceMax }] : [],
     reply: {},
   };
 }

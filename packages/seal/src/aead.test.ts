@@ -2,7 +2,12 @@ import { createSecretKey, type KeyObject } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BatchSealer, type RecordContext, RecordOpener, recordOverheadBytes } from './aead.ts';
-import { contextBytesMax, derivedKeyCacheSize, locationBytesMax, recordBytesMax } from './limits.ts';
+import {
+  encryptionContextFieldBytesMax,
+  derivedKeyCacheSize,
+  recordLocationBytesMax,
+  recordBytesMax,
+} from './limits.ts';
 import { createPooledRandom } from './random.ts';
 
 const random = createPooledRandom();
@@ -135,8 +140,8 @@ describe('bounds', () => {
     );
   });
 
-  it('authenticates a location of locationBytesMax in full and rejects one byte more', () => {
-    const longest = 'é'.repeat(locationBytesMax / 2);
+  it('authenticates a location of recordLocationBytesMax in full and rejects one byte more', () => {
+    const longest = 'é'.repeat(recordLocationBytesMax / 2);
     const sealed = createSealer().seal(longest, Buffer.from('x'));
     expect(createOpener().open(longest, sealed).toString()).toBe('x');
     expect(() => createOpener().open(`${longest.slice(0, -1)}e`, sealed)).toThrow(decryptionError);
@@ -145,12 +150,14 @@ describe('bounds', () => {
     );
   });
 
-  it('a cluster id is 1 to contextBytesMax bytes long', () => {
+  it('a cluster id is 1 to encryptionContextFieldBytesMax bytes long', () => {
     expect(() => createSealer({ context: { ...context, clusterId: '' } })).toThrow(/cluster id/);
-    expect(() => createSealer({ context: { ...context, clusterId: 'c'.repeat(contextBytesMax + 1) } })).toThrow(
-      /cluster id/,
-    );
-    expect(() => createSealer({ context: { ...context, clusterId: 'c'.repeat(contextBytesMax) } })).not.toThrow();
+    expect(() =>
+      createSealer({ context: { ...context, clusterId: 'c'.repeat(encryptionContextFieldBytesMax + 1) } }),
+    ).toThrow(/cluster id/);
+    expect(() =>
+      createSealer({ context: { ...context, clusterId: 'c'.repeat(encryptionContextFieldBytesMax) } }),
+    ).not.toThrow();
   });
 
   it('derives a key again after it is evicted from the cache', () => {

@@ -8,11 +8,11 @@ import {
 } from 'node:crypto';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import {
-  contextBytesMax,
+  encryptionContextFieldBytesMax,
   derivedKeyCacheSize,
-  locationBytesMax,
+  recordLocationBytesMax,
   recordBytesMax,
-  recordsPerBatchMax,
+  recordsPerDerivedKeyMax,
 } from './limits.ts';
 
 // Authenticated encryption for all stored data. AES-256-GCM never uses a long-lived key: each batch derives its own key
@@ -40,7 +40,7 @@ export const saltBytes = 24;
 export const recordOverheadBytes: number = bodyOffset + tagBytes;
 
 /** A key derived for one purpose, with the version of its parent keyring key (0 if it is not from a keyring). */
-export interface PurposeKey {
+export interface VersionedSubkey {
   readonly version: number;
   readonly key: KeyObject;
 }
@@ -72,7 +72,7 @@ export class BatchSealer {
 
   /** `options.salt` must be 24 bytes and unique to this batch. */
   constructor(options: {
-    readonly purposeKey: PurposeKey;
+    readonly purposeKey: VersionedSubkey;
     readonly context: RecordContext | AdditionalData;
     readonly salt: Uint8Array;
   }) {
@@ -98,7 +98,7 @@ export class BatchSealer {
         'too-large',
         `a sealed record holds at most ${recordBytesMax} bytes, not ${plaintext.length}`,
       );
-    assert(this.#counter < recordsPerBatchMax, `a batch seals at most ${recordsPerBatchMax} records`);
+    assert(this.#counter < recordsPerDerivedKeyMax, `a batch seals at most ${recordsPerDerivedKeyMax} records`);
     this.#counter += 1;
     this.#nonce.writeUInt32BE(this.#counter, 8);
     const gcm = createCipheriv(cipher, this.#derived.key, this.#nonce, tagLength);
@@ -211,16 +211,16 @@ export class AdditionalData {
     const purpose = encodeName(context.purpose, 'purpose');
     const head = Buffer.concat([Buffer.from([formatVersion, 0, 0, 0, 0]), clusterId, purpose]);
     this.#locationOffset = head.length;
-    this.#buffer = Buffer.alloc(head.length + locationBytesMax);
+    this.#buffer = Buffer.alloc(head.length + recordLocationBytesMax);
     this.#buffer.set(head);
   }
 
   build(keyVersion: number, location: RecordLocation): Buffer {
     const length = typeof location === 'string' ? Buffer.byteLength(location) : location.length;
-    if (length > locationBytesMax)
+    if (length > recordLocationBytesMax)
       throw new LockstepError(
         'too-large',
-        `a sealed record's location must be at most ${locationBytesMax} bytes, got ${length}`,
+        `a sealed record's location must be at most ${recordLocationBytesMax} bytes, got ${length}`,
       );
     this.#buffer.writeUInt32BE(keyVersion, 1);
     if (typeof location === 'string') this.#buffer.write(location, this.#locationOffset, 'utf8');
@@ -235,7 +235,10 @@ function toAdditionalData(context: RecordContext | AdditionalData): AdditionalDa
 
 function encodeName(name: string, label: string): Buffer {
   const bytes = Buffer.from(name);
-  if (bytes.length === 0 || bytes.length > contextBytesMax)
-    throw new LockstepError('invalid-input', `${label} must have 1 to ${contextBytesMax} bytes, not ${bytes.length}`);
+  if (bytes.length === 0 || bytes.length > encryptionContextFieldBytesMax)
+    throw new LockstepError(
+      'invalid-input',
+      `${label} must have 1 to ${encryptionContextFieldBytesMax} bytes, not ${bytes.length}`,
+    );
   return Buffer.concat([Buffer.from([bytes.length]), bytes]);
 }

@@ -6,7 +6,7 @@ import { initialiseSeals, type InitialSealState } from './initialise.ts';
 import { transactionsPerEntryMax } from './limits.ts';
 import { createPooledRandom } from './random.ts';
 import { openRootKey } from './open-root-key.ts';
-import { wrapRootKey, type SealMethod, unwrapWithKey } from './root-key.ts';
+import { wrapRootKey, type SealMethod, unwrapRootKeyWithShamirKey } from './root-key.ts';
 import {
   decodeSealConfiguration,
   encodeSealConfiguration,
@@ -54,7 +54,7 @@ async function sharesToRootKey(configuration: SealConfiguration, texts: readonly
   const collection = new ShareCollection(guarded, random);
   for (const text of texts) {
     const outcome = collection.submit(text);
-    if (outcome.kind === 'complete') return unwrapWithKey({ clusterId, guarded }, outcome.key);
+    if (outcome.kind === 'complete') return unwrapRootKeyWithShamirKey({ clusterId, guarded }, outcome.key);
   }
   throw new Error('not enough shares');
 }
@@ -101,7 +101,10 @@ describe('initialise', () => {
       new ShareCollection(requireShamirSeal(ours.configuration), random).submit(formatShare(share!).hex),
     ).toThrow('unseal key is not part of the current share set');
     expect(() =>
-      unwrapWithKey({ clusterId, guarded: requireShamirSeal(ours.configuration) }, new Secret(Buffer.alloc(32))),
+      unwrapRootKeyWithShamirKey(
+        { clusterId, guarded: requireShamirSeal(ours.configuration) },
+        new Secret(Buffer.alloc(32)),
+      ),
     ).toThrow(/at least one of them is wrong/);
   });
 

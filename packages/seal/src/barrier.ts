@@ -2,9 +2,9 @@ import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex, Term } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
-import type { KeyRotation } from './key-rotation.ts';
+import type { KeyRotationPolicy } from './key-rotation.ts';
 import { generateSymmetricKey, type Keyring, openKeyring, sealKeyring } from './keyring.ts';
-import { MemberSealer } from './member-sealer.ts';
+import { PeerMessageCipher } from './member-sealer.ts';
 import type { Random } from './random.ts';
 import { RecordSealer } from './record-sealer.ts';
 import type { SealConfiguration } from './seal-configuration.ts';
@@ -20,11 +20,11 @@ export type BarrierState =
       readonly log: RecordSealer;
       readonly values: RecordSealer;
       readonly snapshots: RecordSealer;
-      readonly members: MemberSealer;
+      readonly members: PeerMessageCipher;
     };
 
 /** Encrypts a log entry's transactions for its index and term. The Raft driver calls it on the leader. */
-export interface BarrierEncoder {
+export interface LogEntryEncryptor {
   readonly encode: (
     position: { readonly index: LogIndex; readonly term: Term },
     timeMs: number,
@@ -48,7 +48,7 @@ export class Barrier {
     return this.#state;
   }
 
-  readonly #encoder: BarrierEncoder = {
+  readonly #encoder: LogEntryEncryptor = {
     encode: (position, timeMs, transactions) =>
       sealEntry(this.#requireUnsealed().log, { ...position, timeMs, transactions }),
   };
@@ -75,18 +75,18 @@ export class Barrier {
     if (this.#state.state === 'sealed' || this.#rootKey === undefined) return;
     const { configuration: before, keyring: old, ...sealers } = this.#state;
     if (configuration.version <= before.version) return;
-    const handedOver = this.#decryptNewRootKey(configuration, old);
+    const newRootKey = this.#decryptNewRootKey(configuration, old);
     let keyring: Keyring;
     try {
-      keyring = this.#openKeyring(configuration, handedOver ?? this.#rootKey);
+      keyring = this.#openKeyring(configuration, newRootKey ?? this.#rootKey);
     } catch (error) {
       if (!(error instanceof LockstepError)) throw error;
-      handedOver?.wipe();
+      newRootKey?.wipe();
       return this.seal();
     }
-    if (handedOver !== undefined) {
+    if (newRootKey !== undefined) {
       this.#rootKey.wipe();
-      this.#rootKey = handedOver;
+      this.#rootKey = newRootKey;
     }
     // Update the sealers in place, because callers may hold references to them.
     const { log, values, snapshots, members } = sealers;
@@ -151,24 +151,24 @@ export class Barrier {
     const { configuration, keyring } = this.#requireUnsealed();
     const next = nextConfiguration(configuration);
     const sealedKeyring = sealKeyring({ keyring, rootKey, random: this.#random });
-    const handedOver = this.#rootKeySealer(keyring).startBatch().seal(getHandoverLocation(next), rootKey.reveal());
-    return { ...next, sealedKeyring, encryptedNewRootKey: handedOver, seals: await buildSeals(configuration) };
+    const newRootKey = this.#rootKeySealer(keyring).startBatch().seal(getHandoverLocation(next), rootKey.reveal());
+    return { ...next, sealedKeyring, encryptedNewRootKey: newRootKey, seals: await buildSeals(configuration) };
   }
 
   /**
    * Returns a configuration to propose, with a new automatic rotation policy. Throws `sealed` if the barrier is sealed.
    */
-  withRotation(rotation: KeyRotation): SealConfiguration {
+  withRotation(rotation: KeyRotationPolicy): SealConfiguration {
     return { ...nextConfiguration(this.#requireUnsealed().configuration), rotation };
   }
 
   /** Returns the log entry encoder, or undefined while sealed. */
-  entryEncoder(): BarrierEncoder | undefined {
+  entryEncoder(): LogEntryEncryptor | undefined {
     return this.#state.state === 'unsealed' ? this.#encoder : undefined;
   }
 
   /** Returns the sealer for messages between cluster members, or undefined while sealed. */
-  memberSealer(): MemberSealer | undefined {
+  memberSealer(): PeerMessageCipher | undefined {
     return this.#state.state === 'unsealed' ? this.#state.members : undefined;
   }
 
@@ -205,7 +205,7 @@ export class Barrier {
       log: new RecordSealer({ keyring, use: 'log', random }),
       values: new RecordSealer({ keyring, use: 'state', random }),
       snapshots: new RecordSealer({ keyring, use: 'snapshot', random }),
-      members: new MemberSealer(new RecordSealer({ keyring, use: 'member', random }), keyring, this.#clusterId),
+      members: new PeerMessageCipher(new RecordSealer({ keyring, use: 'member', random }), keyring, this.#clusterId),
     };
   }
 
@@ -223,10 +223,10 @@ export class Barrier {
 
   /** Returns the configuration's replacement root key, or undefined if there is none or this node cannot decrypt it. */
   #decryptNewRootKey(configuration: SealConfiguration, keyring: Keyring): Secret | undefined {
-    const { encryptedNewRootKey: handedOver } = configuration;
-    if (handedOver.length === 0) return undefined;
+    const { encryptedNewRootKey: newRootKey } = configuration;
+    if (newRootKey.length === 0) return undefined;
     try {
-      return new Secret(this.#rootKeySealer(keyring).open(getHandoverLocation(configuration), handedOver));
+      return new Secret(this.#rootKeySealer(keyring).open(getHandoverLocation(configuration), newRootKey));
     } catch (error) {
       if (error instanceof LockstepError) return undefined;
       throw error;

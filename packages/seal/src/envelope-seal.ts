@@ -4,7 +4,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { WireError } from '@lockstep/contract/wire';
 import { type EnvelopedRootKey, envelopedRootKeyCodec } from '@lockstep/contract/log.generated';
 import { BatchSealer, RecordOpener, saltBytes } from './aead.ts';
-import { generateSymmetricKey, keyBytes } from './keyring.ts';
+import { generateSymmetricKey, symmetricKeyBytes } from './keyring.ts';
 import { createKmsError } from './kms-error.ts';
 import { toKeyObject } from './key-object.ts';
 import type { Random } from './random.ts';
@@ -37,7 +37,7 @@ export function createEnvelopeSeal(service: KeyService, random: Random): AutoSea
   return {
     name,
     kind,
-    wrap: async (rootKey, place, signal) => {
+    wrap: async (rootKey, associatedData, signal) => {
       const key = generateSymmetricKey(random);
       try {
         const { keyId, ciphertext: encryptedKey } = await mapUnexpectedErrors(name, service.encrypt(key, signal));
@@ -49,20 +49,20 @@ export function createEnvelopeSeal(service: KeyService, random: Random): AutoSea
         return envelopedRootKeyCodec.encode({
           keyId,
           encryptedKey,
-          sealedRootKey: sealer.seal(place, rootKey.reveal()),
+          sealedRootKey: sealer.seal(associatedData, rootKey.reveal()),
         });
       } finally {
         key.wipe();
       }
     },
-    unwrap: async (wrapped, place, signal) => {
+    unwrap: async (wrapped, associatedData, signal) => {
       const { keyId, encryptedKey, sealedRootKey } = decode(wrapped, name);
       const key = await mapUnexpectedErrors(name, service.decrypt({ keyId, ciphertext: encryptedKey }, signal));
       try {
-        if (key.reveal().length !== keyBytes)
+        if (key.reveal().length !== symmetricKeyBytes)
           throw new SealError('invalid-response', `seal "${name}" decrypted to a key of the wrong length`);
         const useKey = toKeyObject(key);
-        return new Secret(new RecordOpener({ context, getKey: () => useKey }).open(place, sealedRootKey));
+        return new Secret(new RecordOpener({ context, getKey: () => useKey }).open(associatedData, sealedRootKey));
       } catch (cause) {
         if (cause instanceof SealError) throw cause;
         throw new SealError('invalid-response', `the key that seal "${name}" returned does not open the root key`, {

@@ -1,5 +1,5 @@
 import type { Secret } from '@lockstep/contract/secret';
-import { defaultRotation } from './key-rotation.ts';
+import { defaultKeyRotationPolicy } from './key-rotation.ts';
 import { generateSymmetricKey, createKeyring, sealKeyring } from './keyring.ts';
 import type { Random } from './random.ts';
 import { wrapRootKey, type RootKeyWrapResult, type SealMethod } from './root-key.ts';
@@ -36,7 +36,7 @@ export async function initialiseSeals(options: {
       seals: results.map(({ guarded }) => guarded),
       sealedKeyring,
       restoredInto: '',
-      rotation: defaultRotation,
+      rotation: defaultKeyRotationPolicy,
       keyFromIndex: 0,
       encryptedNewRootKey: new Uint8Array(0),
     },

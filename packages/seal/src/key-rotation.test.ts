@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { defaultRotation, isRotationDue } from './key-rotation.ts';
+import { defaultKeyRotationPolicy, isRotationDue } from './key-rotation.ts';
 
 const daily = { isEnabled: true, intervalSeconds: 86_400, operationsMax: 1_000_000 };
 
@@ -9,7 +9,12 @@ test.each([
   ['at the operation limit', daily, { ageMs: 0, operations: 1_000_000 }, true],
   ['no age limit', { ...daily, intervalSeconds: 0 }, { ageMs: 1e15, operations: 0 }, false],
   ['rotation disabled', { ...daily, isEnabled: false }, { ageMs: 1e15, operations: 1e15 }, false],
-  ['at the default operation limit', defaultRotation, { ageMs: 0, operations: defaultRotation.operationsMax }, true],
+  [
+    'at the default operation limit',
+    defaultKeyRotationPolicy,
+    { ageMs: 0, operations: defaultKeyRotationPolicy.operationsMax },
+    true,
+  ],
 ])('determines whether rotation is due: %s', (_, rotation, usage, isDue) => {
   expect(isRotationDue(rotation, usage)).toBe(isDue);
 });

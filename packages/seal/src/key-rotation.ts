@@ -1,5 +1,5 @@
 /** Policy for automatic keyring rotation. Manual rotation is always possible. */
-export interface KeyRotation {
+export interface KeyRotationPolicy {
   readonly isEnabled: boolean;
   /** Maximum age of the active key. 0 disables time-based rotation. */
   readonly intervalSeconds: number;
@@ -8,11 +8,15 @@ export interface KeyRotation {
 }
 
 /** Vault's default policy, kept for compatibility. Per-batch derived keys never approach the AES-GCM usage limit. */
-export const defaultRotation: KeyRotation = { isEnabled: true, intervalSeconds: 0, operationsMax: 3_865_470_566 };
+export const defaultKeyRotationPolicy: KeyRotationPolicy = {
+  isEnabled: true,
+  intervalSeconds: 0,
+  operationsMax: 3_865_470_566,
+};
 
 /** Reports whether the active key version has reached its age or operation limit. */
 export function isRotationDue(
-  { isEnabled, intervalSeconds, operationsMax }: KeyRotation,
+  { isEnabled, intervalSeconds, operationsMax }: KeyRotationPolicy,
   newest: { readonly ageMs: number; readonly operations: number },
 ): boolean {
   if (!isEnabled) return false;

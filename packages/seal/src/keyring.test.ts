@@ -1,7 +1,7 @@
 import { Secret } from '@lockstep/contract/secret';
 import { describe, expect, it } from 'vitest';
 import { generateSymmetricKey, Keyring, createKeyring, openKeyring, sealKeyring } from './keyring.ts';
-import { keyVersionsMax } from './limits.ts';
+import { keyringVersionsMax } from './limits.ts';
 import { createPooledRandom } from './random.ts';
 import { RecordSealer } from './record-sealer.ts';
 
@@ -21,11 +21,11 @@ describe('keyring', () => {
         clusterId,
         Array.from({ length: count }, (_, i) => ({ ...one, version: i + 1 })),
       );
-    const full = many(keyVersionsMax);
+    const full = many(keyringVersionsMax);
     expect(
       openKeyring({ sealed: sealKeyring({ keyring: full, rootKey, random }), rootKey, clusterId }).activeVersion,
-    ).toBe(keyVersionsMax);
-    expect(() => many(keyVersionsMax + 1)).toThrow(/1 to 4096/);
+    ).toBe(keyringVersionsMax);
+    expect(() => many(keyringVersionsMax + 1)).toThrow(/1 to 4096/);
   });
 
   it('does not open under another root key, in another cluster, or with a bit flipped', () => {

@@ -1,8 +1,8 @@
 import { createSecretKey, hkdfSync, type KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
-import { BatchSealer, RecordOpener, recordOverheadBytes, saltBytes, type PurposeKey } from './aead.ts';
-import { keyVersionsMax } from './limits.ts';
+import { BatchSealer, RecordOpener, recordOverheadBytes, saltBytes, type VersionedSubkey } from './aead.ts';
+import { keyringVersionsMax } from './limits.ts';
 import type { Random } from './random.ts';
 
 /** Purposes for which separate keys are derived from each key version with HKDF (RFC 5869). */
@@ -18,7 +18,7 @@ export type KeyPurpose =
   | 'fencing'
   | 'denial';
 
-export const keyBytes = 32;
+export const symmetricKeyBytes = 32;
 
 export interface KeyVersion {
   /** Version number. Versions are consecutive and start at 1. */
@@ -34,20 +34,20 @@ export interface KeyVersion {
 export class Keyring {
   readonly clusterId: string;
   readonly #versions: readonly KeyVersion[];
-  readonly #purposeKeys = new Map<string, PurposeKey>();
+  readonly #purposeKeys = new Map<string, VersionedSubkey>();
   #isWiped = false;
 
   constructor(clusterId: string, versions: readonly KeyVersion[]) {
-    if (versions.length === 0 || versions.length > keyVersionsMax)
+    if (versions.length === 0 || versions.length > keyringVersionsMax)
       throw new LockstepError(
         'invalid-input',
-        `a keyring has 1 to ${keyVersionsMax} key versions, not ${versions.length}`,
+        `a keyring has 1 to ${keyringVersionsMax} key versions, not ${versions.length}`,
       );
     versions.forEach(({ version, key }, at) => {
       if (version !== at + 1)
         throw new LockstepError('invalid-input', `key version ${version} is out of order in the keyring`);
-      if (key.reveal().length !== keyBytes)
-        throw new LockstepError('invalid-input', `key version ${version} must have ${keyBytes} bytes`);
+      if (key.reveal().length !== symmetricKeyBytes)
+        throw new LockstepError('invalid-input', `key version ${version} must have ${symmetricKeyBytes} bytes`);
     });
     this.clusterId = clusterId;
     this.#versions = versions;
@@ -65,7 +65,7 @@ export class Keyring {
    * Returns the key derived for a purpose from `version` (by default the active one), or undefined if the version is
    * unknown.
    */
-  getPurposeKey(use: KeyPurpose, version: number = this.activeVersion): PurposeKey | undefined {
+  getPurposeKey(use: KeyPurpose, version: number = this.activeVersion): VersionedSubkey | undefined {
     const name = `${version}/${use}`;
     const cached = this.#purposeKeys.get(name);
     if (cached !== undefined) return cached;
@@ -117,9 +117,9 @@ export class Keyring {
 
 const encodingVersion = 1;
 const encodedHeadBytes = 3;
-const encodedVersionBytes: number = 4 + 8 + keyBytes;
+const encodedVersionBytes: number = 4 + 8 + symmetricKeyBytes;
 export const sealedKeyringBytesMax: number =
-  recordOverheadBytes + encodedHeadBytes + keyVersionsMax * encodedVersionBytes;
+  recordOverheadBytes + encodedHeadBytes + keyringVersionsMax * encodedVersionBytes;
 
 /** Creates a keyring with one random key. */
 export function createKeyring(options: {
@@ -133,9 +133,9 @@ export function createKeyring(options: {
 
 /** Generates a random 32-byte key in an unshared buffer, so that wiping it leaves no copy. */
 export function generateSymmetricKey(random: Random): Secret {
-  const drawn = random(keyBytes);
-  const key = new Secret(copyBytes(drawn));
-  drawn.fill(0);
+  const randomKeyBytes = random(symmetricKeyBytes);
+  const key = new Secret(copyBytes(randomKeyBytes));
+  randomKeyBytes.fill(0);
   return key;
 }
 
@@ -202,7 +202,7 @@ export function derivePurposeKey(
   from: Secret,
   { clusterId, use }: { readonly clusterId: string; readonly use: string },
 ): KeyObject {
-  const derived = Buffer.from(hkdfSync('sha256', from.reveal(), clusterId, `lockstep 1 ${use}`, keyBytes));
+  const derived = Buffer.from(hkdfSync('sha256', from.reveal(), clusterId, `lockstep 1 ${use}`, symmetricKeyBytes));
   const key = createSecretKey(derived);
   derived.fill(0);
   return key;

@@ -4,16 +4,16 @@ const MiB = 1024 * KiB;
 /**
  * Maximum records per derived key. Exceeds any log entry or LevelDB batch, and is far below the 32-bit counter's range.
  */
-export const recordsPerBatchMax: number = 2 ** 20;
+export const recordsPerDerivedKeyMax: number = 2 ** 20;
 
 /** Maximum plaintext size of a record: twice the largest log entry. */
 export const recordBytesMax: number = 8 * MiB;
 
 /** Maximum size of the location (state key or log position) that a record is bound to. Sizes a preallocated buffer. */
-export const locationBytesMax: number = 4 * KiB;
+export const recordLocationBytesMax: number = 4 * KiB;
 
 /** Maximum size of a cluster ID or record purpose. Each has a one-byte length prefix in the AAD. */
-export const contextBytesMax = 64;
+export const encryptionContextFieldBytesMax = 64;
 
 /**
  * Number of derived keys that a `RecordOpener` caches, at about 300 bytes each. Records of one batch are often read
@@ -25,22 +25,22 @@ export const derivedKeyCacheSize = 1024;
  * Maximum node-to-node messages encrypted with one derived key. After a key rotation, this many messages (about one
  * second at peak rate) still use the old key, so that all nodes have time to receive the new one.
  */
-export const memberMessagesPerKeyMax = 4096;
+export const peerMessagesPerDerivedKeyMax = 4096;
 
 /** Size of the random byte pool. One refill provides 170 salts. */
 export const randomPoolBytes: number = 4 * KiB;
 
 /** Maximum key versions in the keyring, which must fit in one Raft log entry. Allows 11 years of daily rotation. */
-export const keyVersionsMax = 4096;
+export const keyringVersionsMax = 4096;
 
 /** Maximum size of a root key wrapped by an external seal. KMS responses are under 7 KiB. */
 export const wrappedRootKeyBytesMax: number = 16 * KiB;
 
 /** Maximum number of Shamir shares. The x coordinate is one byte, and x = 0 is the secret itself. */
-export const sharesMax = 255;
+export const shamirSharesMax = 255;
 
 /** Maximum length of an encoded share. Longer input is rejected without being decoded. */
-export const shareTextCharsMax = 128;
+export const encodedShareLengthMax = 128;
 
 /** Maximum transactions per encrypted log entry. The leader's group commit limit is much lower. */
 export const transactionsPerEntryMax: number = 64 * KiB;
@@ -51,16 +51,16 @@ export const staticKeyBytes = 32;
 /**
  * Maximum seals per cluster. Auto-unseal calls all of them, and replacing the root key requires all to be reachable.
  */
-export const sealsMax = 8;
+export const sealsPerClusterMax = 8;
 
 /**
  * Timeout for one wrap or unwrap attempt. A KMS normally responds in tens of milliseconds, so a slower call is retried.
  */
-export const sealAttemptTimeoutMs = 5_000;
+export const autoSealCallTimeoutMs = 5_000;
 
 /** Maximum attempts per seal call, and the initial backoff, which doubles. The total backoff is about 1.5 seconds. */
-export const sealAttemptsMax = 4;
-export const sealBackoffMs = 250;
+export const autoSealCallAttemptsMax = 4;
+export const autoSealRetryBackoffMs = 250;
 
 /** Maximum size of a key service response, which contains only a key or token and some metadata. */
 export const kmsResponseBytesMax: number = 64 * KiB;

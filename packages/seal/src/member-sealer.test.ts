@@ -2,8 +2,8 @@ import { Secret } from '@lockstep/contract/secret';
 import { expect, test } from 'vitest';
 import { Barrier } from './barrier.ts';
 import { initialiseSeals } from './initialise.ts';
-import { memberMessagesPerKeyMax } from './limits.ts';
-import type { MemberSealer } from './member-sealer.ts';
+import { peerMessagesPerDerivedKeyMax } from './limits.ts';
+import type { PeerMessageCipher } from './member-sealer.ts';
 import { createPooledRandom } from './random.ts';
 import type { SealConfiguration } from './seal-configuration.ts';
 import { createStaticSeal } from './static/static-seal.ts';
@@ -28,7 +28,7 @@ async function createMembers(secondClusterId = 'c1'): Promise<{
   return { configuration, barriers };
 }
 
-const getSealer = (barrier: Barrier): MemberSealer => barrier.memberSealer() ?? expect.unreachable();
+const getSealer = (barrier: Barrier): PeerMessageCipher => barrier.memberSealer() ?? expect.unreachable();
 
 test('another member decrypts a message only with the same location and keys', async () => {
   const { barriers } = await createMembers();
@@ -48,7 +48,7 @@ test('uses the previous key version for one more batch after rotation, so laggin
   const next = ahead.prepareRotation({ nowMs: 2, lastIndex: 1 });
   ahead.adopt(next);
   expect(getSealer(ahead).open(place, getSealer(behind).seal(place, message))).toEqual(message);
-  for (let sealed = 0; sealed < memberMessagesPerKeyMax; sealed++)
+  for (let sealed = 0; sealed < peerMessagesPerDerivedKeyMax; sealed++)
     expect(getSealer(behind).open(place, getSealer(ahead).seal(place, message))).toEqual(message);
   const newer = getSealer(ahead).seal(place, message);
   expect(getSealer(behind).open(place, newer)).toBeUndefined();
@@ -61,7 +61,7 @@ test('replaces the derived key at the message limit and is unavailable while sea
   const sealer = getSealer(barriers[0]);
   // The record header contains the key derivation salt.
   const getSalt = (sealed: Uint8Array): string => Buffer.from(sealed.subarray(5, 29)).toString('hex');
-  const salts = Array.from({ length: memberMessagesPerKeyMax + 1 }, () => getSalt(sealer.seal(place, message)));
+  const salts = Array.from({ length: peerMessagesPerDerivedKeyMax + 1 }, () => getSalt(sealer.seal(place, message)));
   expect(new Set(salts.slice(0, -1)).size).toBe(1);
   expect(salts.at(-1)).not.toBe(salts[0]);
   barriers[0].seal();

@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { BatchSealer } from './aead.ts';
-import { memberMessagesPerKeyMax } from './limits.ts';
+import { peerMessagesPerDerivedKeyMax } from './limits.ts';
 import type { Keyring } from './keyring.ts';
 import type { RecordSealer } from './record-sealer.ts';
 
@@ -14,7 +14,7 @@ interface Batch {
  * Encrypts messages between unsealed cluster members. It is on the path of every write, so messages share a derived
  * key: derivation costs three times as much as encryption.
  */
-export class MemberSealer {
+export class PeerMessageCipher {
   readonly #records: RecordSealer;
   readonly #clusterId: string;
   #keyring: Keyring;
@@ -40,20 +40,20 @@ export class MemberSealer {
    * Encrypts a message for another node. Pass `'first'` to use the keyring's first key version, which even a lagging
    * node has. That key is never rotated, so use it only for messages without secrets.
    */
-  seal(place: Uint8Array, plaintext: Uint8Array, keyVersion?: 'first'): Uint8Array {
-    if (keyVersion === 'first') return this.#records.startBatch(1).seal(place, plaintext);
+  seal(associatedData: Uint8Array, plaintext: Uint8Array, keyVersion?: 'first'): Uint8Array {
+    if (keyVersion === 'first') return this.#records.startBatch(1).seal(associatedData, plaintext);
     const batch = this.#currentBatch();
     batch.sealed++;
-    return batch.sealer.seal(place, plaintext);
+    return batch.sealer.seal(associatedData, plaintext);
   }
 
   /**
    * Decrypts a message under any known key version. Returns undefined if the associated data, cluster or key does not
    * match.
    */
-  open(place: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
+  open(associatedData: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
     try {
-      return this.#records.open(place, sealed);
+      return this.#records.open(associatedData, sealed);
     } catch (error) {
       if (error instanceof LockstepError) return undefined;
       throw error;
@@ -72,7 +72,7 @@ export class MemberSealer {
   }
 
   #currentBatch(): Batch {
-    if (this.#batch === undefined || this.#batch.sealed >= memberMessagesPerKeyMax)
+    if (this.#batch === undefined || this.#batch.sealed >= peerMessagesPerDerivedKeyMax)
       this.#batch = { sealer: this.#records.startBatch(), sealed: 0 };
     return this.#batch;
   }

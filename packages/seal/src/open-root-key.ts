@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { type AutoSeal, SealError } from '@lockstep/contract/seal';
 import type { Secret } from '@lockstep/contract/secret';
-import { unwrapWithSeal } from './root-key.ts';
+import { unwrapRootKeyWithAutoSeal } from './root-key.ts';
 import type { SealConfiguration } from './seal-configuration.ts';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 
@@ -34,7 +34,11 @@ export async function openRootKey(
   let first: Secret | undefined;
   const attempts = common.map(async ({ guarded, seal }) => {
     const { clusterId } = configuration;
-    const rootKey = await unwrapWithSeal({ clusterId, guarded }, seal, AbortSignal.any([signal, controller.signal]));
+    const rootKey = await unwrapRootKeyWithAutoSeal(
+      { clusterId, guarded },
+      seal,
+      AbortSignal.any([signal, controller.signal]),
+    );
     if (first === undefined) first = rootKey;
     else rootKey.wipe();
     return first;

@@ -37,8 +37,8 @@ export class RecordSealer {
   }
 
   /** Decrypts a record. See `RecordOpener.open` for errors. */
-  open(place: RecordLocation, record: Uint8Array): Buffer {
-    return this.#opener.open(place, record);
+  open(location: RecordLocation, record: Uint8Array): Buffer {
+    return this.#opener.open(location, record);
   }
 
   clearCache(): void {

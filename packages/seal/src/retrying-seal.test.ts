@@ -1,7 +1,7 @@
 import { type AutoSeal, SealError, type SealFault } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { describe, expect, test } from 'vitest';
-import { sealBackoffMs, sealAttemptsMax } from './limits.ts';
+import { autoSealRetryBackoffMs, autoSealCallAttemptsMax } from './limits.ts';
 import { createRetryingSeal, type SealAttempt } from './retrying-seal.ts';
 
 const key = new Secret(Buffer.alloc(32, 1));
@@ -35,7 +35,7 @@ describe('a retrying seal', () => {
   test('retries transient failures with exponential backoff and reports each attempt', async () => {
     const { seal, calls, pauses } = createFailingSeal('unreachable', 'throttled', 'timeout');
     expect(await seal.unwrap(Buffer.alloc(1), context, new AbortController().signal)).toBe(key);
-    expect(pauses).toEqual([0.75, 1.5, 3].map((part) => part * sealBackoffMs));
+    expect(pauses).toEqual([0.75, 1.5, 3].map((part) => part * autoSealRetryBackoffMs));
     expect(calls.map(({ outcome }) => outcome)).toEqual(['unreachable', 'throttled', 'timeout', 'ok']);
     expect(calls[0]).toEqual({ seal: 'kms', operation: 'unwrap', outcome: 'unreachable', seconds: 0 });
   });
@@ -46,10 +46,12 @@ describe('a retrying seal', () => {
     expect(calls).toHaveLength(1);
   });
 
-  test(`stops after ${sealAttemptsMax} attempts`, async () => {
-    const { seal, calls } = createFailingSeal(...Array.from({ length: sealAttemptsMax }, () => 'unreachable' as const));
+  test(`stops after ${autoSealCallAttemptsMax} attempts`, async () => {
+    const { seal, calls } = createFailingSeal(
+      ...Array.from({ length: autoSealCallAttemptsMax }, () => 'unreachable' as const),
+    );
     await expect(seal.wrap(key, context, new AbortController().signal)).rejects.toMatchObject({ fault: 'unreachable' });
-    expect(calls).toHaveLength(sealAttemptsMax);
+    expect(calls).toHaveLength(autoSealCallAttemptsMax);
   });
 
   test('ends a hung call when the caller aborts', async () => {

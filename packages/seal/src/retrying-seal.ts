@@ -1,6 +1,6 @@
 import { type AutoSeal, SealError, type SealFault } from '@lockstep/contract/seal';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import { sealBackoffMs, sealAttemptsMax, sealAttemptTimeoutMs } from './limits.ts';
+import { autoSealRetryBackoffMs, autoSealCallAttemptsMax, autoSealCallTimeoutMs } from './limits.ts';
 
 /** Outcome and duration of one wrap or unwrap attempt. */
 export interface SealAttempt {
@@ -42,9 +42,9 @@ export function createRetryingSeal(seal: AutoSeal, options: SealRetryOptions): A
       } catch (error) {
         if (!(error instanceof SealError)) throw error;
         report(error.fault);
-        if (!transientFaults.has(error.fault) || tries >= sealAttemptsMax || signal.aborted) throw error;
+        if (!transientFaults.has(error.fault) || tries >= autoSealCallAttemptsMax || signal.aborted) throw error;
       }
-      await options.pause(sealBackoffMs * 2 ** (tries - 1) * (0.5 + options.jitter() / 2), signal);
+      await options.pause(autoSealRetryBackoffMs * 2 ** (tries - 1) * (0.5 + options.jitter() / 2), signal);
     }
   };
   return {
@@ -62,7 +62,7 @@ async function withTimeout<T>(
   attempt: (signal: AbortSignal) => Promise<T>,
   of: { readonly name: string; readonly signal: AbortSignal },
 ): Promise<T> {
-  const attemptSignal = AbortSignal.any([of.signal, AbortSignal.timeout(sealAttemptTimeoutMs)]);
+  const attemptSignal = AbortSignal.any([of.signal, AbortSignal.timeout(autoSealCallTimeoutMs)]);
   const timeoutError = new SealError('timeout', `seal "${of.name}" did not answer in time`);
   if (attemptSignal.aborted) throw timeoutError;
   return await untilAborted(attempt(attemptSignal), attemptSignal).catch((error: unknown) => {

@@ -2,9 +2,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type AutoSeal, SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { BatchSealer, RecordOpener, saltBytes } from './aead.ts';
-import { derivePurposeKey, generateSymmetricKey, keyBytes } from './keyring.ts';
+import { derivePurposeKey, generateSymmetricKey, symmetricKeyBytes } from './keyring.ts';
 import type { Random } from './random.ts';
-import { setIdBytes, shamirKind } from './seal-configuration.ts';
+import { shareSetIdBytes, shamirSealType } from './seal-configuration.ts';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { checkShareCounts } from './shamir/share-counts.ts';
 import { splitKey } from './shamir/split-key.ts';
@@ -41,12 +41,12 @@ export async function wrapRootKey(options: {
   const { rootKey, clusterId, by, random, signal } = options;
   if (by.kind === 'shamir') return splitRootKey({ rootKey, clusterId, by, random });
   const { name, kind } = by.seal;
-  if (kind === shamirKind) throw new LockstepError('invalid-input', 'an auto seal must not be called shamir');
-  const setId = Buffer.from(random(setIdBytes));
+  if (kind === shamirSealType) throw new LockstepError('invalid-input', 'an auto seal must not be called shamir');
+  const setId = Buffer.from(random(shareSetIdBytes));
   const wrappedRootKey = await by.seal.wrap(rootKey, buildWrapContext({ clusterId, setId }), signal);
   const guarded = { name, kind, shares: 0, threshold: 0, setId, wrappedRootKey };
   // Permission to encrypt does not imply permission to decrypt. Detect that now rather than at the next restart.
-  const opened = await unwrapWithSeal({ clusterId, guarded }, by.seal, signal);
+  const opened = await unwrapRootKeyWithAutoSeal({ clusterId, guarded }, by.seal, signal);
   const isSame = opened.equals(rootKey);
   opened.wipe();
   if (!isSame) throw new SealError('invalid-response', `seal "${name}" does not unwrap what it wrapped`);
@@ -63,12 +63,15 @@ export function splitRootKey(options: {
   const { rootKey, clusterId, random } = options;
   const { shares: count, threshold } = options.by;
   checkShareCounts({ shares: count, threshold });
-  const setId = Buffer.from(random(setIdBytes));
+  const setId = Buffer.from(random(shareSetIdBytes));
   const wrappingKey = generateSymmetricKey(random);
   try {
     const wrappedRootKey = wrapWithKey({ rootKey, wrappingKey, binding: { clusterId, setId }, random });
     const shares = splitKey({ key: wrappingKey, shares: count, threshold, setId, random });
-    return { guarded: { name: shamirKind, kind: shamirKind, shares: count, threshold, setId, wrappedRootKey }, shares };
+    return {
+      guarded: { name: shamirSealType, kind: shamirSealType, shares: count, threshold, setId, wrappedRootKey },
+      shares,
+    };
   } finally {
     wrappingKey.wipe();
   }
@@ -89,7 +92,7 @@ function wrapWithKey(options: {
 }
 
 /** Decrypts the root key with the key reconstructed from shares. Throws `invalid-input` if that key is wrong. */
-export function unwrapWithKey(
+export function unwrapRootKeyWithShamirKey(
   { clusterId, guarded }: { readonly clusterId: string; readonly guarded: WrappedRootKey },
   wrappingKey: Secret,
 ): Secret {
@@ -113,14 +116,14 @@ export function unwrapWithKey(
 }
 
 /** Unwraps the root key with an auto seal. Propagates the seal's errors. */
-export async function unwrapWithSeal(
+export async function unwrapRootKeyWithAutoSeal(
   { clusterId, guarded }: { readonly clusterId: string; readonly guarded: WrappedRootKey },
   seal: AutoSeal,
   signal: AbortSignal,
 ): Promise<Secret> {
   const { setId, wrappedRootKey } = guarded;
   const rootKey = await seal.unwrap(wrappedRootKey, buildWrapContext({ clusterId, setId }), signal);
-  if (rootKey.reveal().length !== keyBytes)
+  if (rootKey.reveal().length !== symmetricKeyBytes)
     throw new SealError('invalid-response', `seal "${seal.name}" returned a root key of the wrong length`);
   return rootKey;
 }

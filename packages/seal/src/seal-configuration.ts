@@ -2,9 +2,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { WireError } from '@lockstep/contract/wire';
 import { type WrappedRootKey, sealConfigurationCodec } from '@lockstep/contract/log.generated';
 import { recordOverheadBytes } from './aead.ts';
-import { keyBytes, sealedKeyringBytesMax } from './keyring.ts';
-import { contextBytesMax, sealsMax, wrappedRootKeyBytesMax } from './limits.ts';
-import { defaultRotation, type KeyRotation } from './key-rotation.ts';
+import { symmetricKeyBytes, sealedKeyringBytesMax } from './keyring.ts';
+import { encryptionContextFieldBytesMax, sealsPerClusterMax, wrappedRootKeyBytesMax } from './limits.ts';
+import { defaultKeyRotationPolicy, type KeyRotationPolicy } from './key-rotation.ts';
 import { checkShareCounts } from './shamir/share-counts.ts';
 
 /**
@@ -23,7 +23,7 @@ export interface SealConfiguration {
    */
   readonly restoredInto: string;
   /** Policy for automatic keyring rotation. */
-  readonly rotation: KeyRotation;
+  readonly rotation: KeyRotationPolicy;
   /** Last log index at the time the active key version was created. */
   readonly keyFromIndex: number;
   /**
@@ -33,15 +33,15 @@ export interface SealConfiguration {
   readonly encryptedNewRootKey: Uint8Array;
 }
 
-export const setIdBytes = 16;
-export const shamirKind = 'shamir';
+export const shareSetIdBytes = 16;
+export const shamirSealType = 'shamir';
 
 /**
  * Returns the Shamir seal, whose shares operators use to unseal and to authorize key operations, or undefined if there
  * is none.
  */
 export function findShamirSeal({ seals }: Pick<SealConfiguration, 'seals'>): WrappedRootKey | undefined {
-  return seals.find(({ kind }) => kind === shamirKind);
+  return seals.find(({ kind }) => kind === shamirSealType);
 }
 
 export function encodeSealConfiguration(configuration: SealConfiguration): Buffer {
@@ -58,7 +58,11 @@ export function decodeSealConfiguration(input: Uint8Array): SealConfiguration {
       sealConfigurationCodec.decode(Buffer.from(input));
     // Older configurations had a single, unnamed seal. Use its type as its name.
     const first = { name: name === '' ? kind : name, kind, shares, threshold, setId, wrappedRootKey };
-    return validateConfiguration({ ...rest, seals: [first, ...otherSeals], rotation: rotation ?? defaultRotation });
+    return validateConfiguration({
+      ...rest,
+      seals: [first, ...otherSeals],
+      rotation: rotation ?? defaultKeyRotationPolicy,
+    });
   } catch (cause) {
     if (!(cause instanceof WireError)) throw cause;
     throw new LockstepError('invalid-input', `seal configuration is not a valid message: ${cause.message}`, { cause });
@@ -70,12 +74,15 @@ function requireValid(condition: boolean, message: string): void {
 }
 
 function validateConfiguration(configuration: SealConfiguration): SealConfiguration {
-  const { clusterId, version, seals, sealedKeyring, restoredInto, encryptedNewRootKey: handedOver } = configuration;
+  const { clusterId, version, seals, sealedKeyring, restoredInto, encryptedNewRootKey } = configuration;
   const idBytes = Buffer.byteLength(clusterId);
-  requireValid(idBytes > 0 && idBytes <= contextBytesMax, `cluster_id must have 1 to ${contextBytesMax} bytes`);
   requireValid(
-    Buffer.byteLength(restoredInto) <= contextBytesMax,
-    `restored_into must have at most ${contextBytesMax} bytes`,
+    idBytes > 0 && idBytes <= encryptionContextFieldBytesMax,
+    `cluster_id must have 1 to ${encryptionContextFieldBytesMax} bytes`,
+  );
+  requireValid(
+    Buffer.byteLength(restoredInto) <= encryptionContextFieldBytesMax,
+    `restored_into must have at most ${encryptionContextFieldBytesMax} bytes`,
   );
   requireValid(version > 0, 'version must be at least 1');
   requireValid(sealedKeyring.length > recordOverheadBytes, 'sealed_keyring is too short');
@@ -83,14 +90,17 @@ function validateConfiguration(configuration: SealConfiguration): SealConfigurat
     sealedKeyring.length <= sealedKeyringBytesMax,
     `sealed_keyring has more than ${sealedKeyringBytesMax} bytes`,
   );
-  const handedOverBytes = handedOver.length;
+  const newRootKeyBytes = encryptedNewRootKey.length;
   requireValid(
-    handedOverBytes === 0 || handedOverBytes === recordOverheadBytes + keyBytes,
+    newRootKeyBytes === 0 || newRootKeyBytes === recordOverheadBytes + symmetricKeyBytes,
     'handed_over has the wrong length',
   );
-  requireValid(seals.length > 0 && seals.length <= sealsMax, `it must have 1 to ${sealsMax} seals`);
+  requireValid(seals.length > 0 && seals.length <= sealsPerClusterMax, `it must have 1 to ${sealsPerClusterMax} seals`);
   requireValid(new Set(seals.map(({ name }) => name)).size === seals.length, 'its seals must have different names');
-  requireValid(seals.filter(({ kind }) => kind === shamirKind).length <= 1, 'it must have at most one set of shares');
+  requireValid(
+    seals.filter(({ kind }) => kind === shamirSealType).length <= 1,
+    'it must have at most one set of shares',
+  );
   for (const seal of seals) checkSeal(seal);
   return configuration;
 }
@@ -101,10 +111,13 @@ export const sealNamePattern: RegExp = /^[a-z0-9][a-z0-9-]{0,31}$/;
 function checkSeal({ name, kind, shares, threshold, setId, wrappedRootKey }: WrappedRootKey): void {
   requireValid(sealNamePattern.test(name), 'name must be a short lower-case name');
   requireValid(/^[a-z][a-z0-9-]{0,31}$/.test(kind), 'kind must be a short lower-case name');
-  requireValid(setId.length === setIdBytes, `set_id must have ${setIdBytes} bytes`);
-  if (kind === shamirKind) {
+  requireValid(setId.length === shareSetIdBytes, `set_id must have ${shareSetIdBytes} bytes`);
+  if (kind === shamirSealType) {
     checkShareCounts({ shares, threshold });
-    requireValid(wrappedRootKey.length === recordOverheadBytes + keyBytes, 'wrapped_root_key has the wrong length');
+    requireValid(
+      wrappedRootKey.length === recordOverheadBytes + symmetricKeyBytes,
+      'wrapped_root_key has the wrong length',
+    );
     return;
   }
   requireValid(shares === 0 && threshold === 0, `a ${kind} seal has no shares`);

@@ -37,7 +37,7 @@ export interface ConfiguredSeal {
 }
 
 /** Definition of an auto seal type. */
-export interface SealKind {
+export interface AutoSealDefinition {
   /** Value of `type` in the configuration. */
   readonly type: string;
   /** Description of each configuration key, other than `type` and `name`. */
@@ -47,10 +47,10 @@ export interface SealKind {
 
 export function defineSeal<S extends object>(spec: {
   readonly type: string;
-  readonly keys: SealKind['keys'];
+  readonly keys: AutoSealDefinition['keys'];
   readonly read: (entry: SealConfigEntry) => S;
   readonly open: (settings: S, dependencies: SealDependencies) => AutoSeal | Promise<AutoSeal>;
-}): SealKind {
+}): AutoSealDefinition {
   const { type, keys } = spec;
   return {
     type,

@@ -38,12 +38,12 @@ class RuleViolation extends Error {
  * Reports an invalid configuration value from inside {@link withConfigErrors}. `path` is relative to the value being
  * transformed.
  */
-export function reject(path: PropertyKey[], rule: string): never {
+export function rejectConfigValue(path: PropertyKey[], rule: string): never {
   throw new RuleViolation(path, rule);
 }
 
 /** Wraps a zod transform so that calls to {@link rejectConfigValue} inside it become validation issues. */
-export function checked<In, Out>(transform: (value: In) => Out): (value: In, context: z.RefinementCtx) => Out {
+export function withConfigErrors<In, Out>(transform: (value: In) => Out): (value: In, context: z.RefinementCtx) => Out {
   return (value, context) => {
     try {
       return transform(value);
@@ -55,20 +55,20 @@ export function checked<In, Out>(transform: (value: In) => Out): (value: In, con
   };
 }
 
-export const nonEmptyString: z.ZodString = z.string('must be a non-empty string').min(1);
-export const flag: z.ZodBoolean = z.boolean('must be true or false');
-export const sha256Hex: z.ZodString = matching(/^[0-9a-f]{64}$/, '64 hexadecimal digits');
-export const identifier: z.ZodString = matching(
+export const nonEmptyStringSchema: z.ZodString = z.string('must be a non-empty string').min(1);
+export const booleanSchema: z.ZodBoolean = z.boolean('must be true or false');
+export const sha256HexSchema: z.ZodString = createPatternSchema(/^[0-9a-f]{64}$/, '64 hexadecimal digits');
+export const identifierSchema: z.ZodString = createPatternSchema(
   /^[\w.-]{1,128}$/,
   'at most 128 letters, digits, dots, dashes and underscores',
 );
 
-export function matching(pattern: RegExp, rule: string): z.ZodString {
-  return nonEmptyString.regex(pattern, `must be ${rule}`);
+export function createPatternSchema(pattern: RegExp, rule: string): z.ZodString {
+  return nonEmptyStringSchema.regex(pattern, `must be ${rule}`);
 }
 
 /** Returns an object schema that rejects unknown keys with an error that lists the known ones. */
-export function section<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
+export function createSectionSchema<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
   return z.strictObject(shape, {
     error: (issue) =>
       issue.code === 'unrecognized_keys'
@@ -77,7 +77,7 @@ export function section<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<
   });
 }
 
-export function list<Item extends z.ZodType>(item: Item): z.ZodArray<Item> {
+export function createListSchema<Item extends z.ZodType>(item: Item): z.ZodArray<Item> {
   return z.array(item, 'must be a list');
 }
 
@@ -86,13 +86,13 @@ export function areUnique(values: readonly unknown[]): boolean {
 }
 
 /** Returns a schema that resolves a path against the directory of the configuration file. */
-export function filePath(configFile: string): z.ZodType<string, string> {
-  return nonEmptyString.transform((path) => resolve(dirname(configFile), path));
+export function createFilePathSchema(configFile: string): z.ZodType<string, string> {
+  return nonEmptyStringSchema.transform((path) => resolve(dirname(configFile), path));
 }
 
 /** Returns a schema that accepts a file path and yields the content of that file. */
-export function fileContent(configFile: string): z.ZodType<string, string> {
-  return nonEmptyString.transform(checked((path) => readReferencedFile(configFile, path, [])));
+export function createFileContentSchema(configFile: string): z.ZodType<string, string> {
+  return nonEmptyStringSchema.transform(withConfigErrors((path) => readReferencedFile(configFile, path, [])));
 }
 
 /**
@@ -103,7 +103,10 @@ export function readReferencedFile(configFile: string, relativePath: string, key
   try {
     return readFileSync(path, 'utf8');
   } catch (cause) {
-    return reject(key, `names ${path}, which can't be read: ${cause instanceof Error ? cause.message : String(cause)}`);
+    return rejectConfigValue(
+      key,
+      `names ${path}, which can't be read: ${cause instanceof Error ? cause.message : String(cause)}`,
+    );
   }
 }
 

@@ -1,23 +1,23 @@
 /** Maximum number of times that a request handler runs if its transaction keeps conflicting with concurrent writes. */
-export const decisionAttemptsMax = 8;
+export const transactionAttemptsMax = 8;
 /** Default request deadline. Longer than two elections and shorter than the 60 s timeout of Vault clients. */
 export const requestDeadlineMs = 30_000;
 
 /** Delay between attempts to initialize a new cluster while the bootstrap node waits to be elected. */
-export const initializeRetryMs = 250;
+export const clusterInitRetryMs = 250;
 /** Longest deadline that a caller may ask for; Vault's default_max_request_duration. */
 export const requestDeadlineMsMax = 90_000;
 /** Delay between attempts to revoke a lease whose credential never reached the client. */
-export const abandonRetryMs = 250;
+export const undeliveredLeaseRevokeRetryMs = 250;
 /** Request duration after which an issued credential is revalidated, because it may have expired or been revoked. */
-export const revalidateAfterMs = 1_000;
+export const credentialRevalidationThresholdMs = 1_000;
 /** Maximum in-flight requests per node. At 2 ms each, a longer backlog would only time out. */
 export const requestsInFlightMax = 20_000;
 /**
  * Number of recent log entries whose results are cached. A follower may apply its own write before the leader tells it
  * the write's log index.
  */
-export const recentEntriesMax = 1024;
+export const cachedEntryResultsMax = 1024;
 /** Lifetime of an idempotency record, measured by the timestamps of log entries. */
 export const idempotencyTtlMs = 600_000;
 /** Maximum length of an idempotency key. Keys are hashed, so longer ones have no benefit. */
@@ -30,19 +30,19 @@ export const disconnectDetectionMs = 25;
 /** Maximum size of a reply stored in an idempotency record, to keep the log small. */
 export const idempotencyReplyBytesMax: number = 64 * 1024;
 /** The state is fsynced at least this often while it changes, so that compaction can proceed. */
-export const stateSyncMs = 1_000;
+export const stateFsyncIntervalMs = 1_000;
 /** Maximum tasks, such as RSA key generation, queued for worker threads. About one second of signing. */
-export const offloadQueueMax = 512;
+export const workerTaskQueueMax = 512;
 /**
  * Maximum queued worker tasks of unauthenticated clients. At 100 ms per password check, a full queue drains in less
  * than half of the request timeout.
  */
-export const unauthenticatedOffloadQueueMax = 256;
+export const unauthenticatedWorkerTaskQueueMax = 256;
 /**
  * Maximum queued slow tasks, such as SLH-DSA signatures. At half a second each, one worker drains a full queue in about
  * the request timeout.
  */
-export const slowOffloadQueueMax = 64;
+export const slowWorkerTaskQueueMax = 64;
 /**
  * Time per event loop turn that may be spent starting unauthenticated requests. It is short, so that a flood does not
  * delay Raft heartbeats.
@@ -54,18 +54,18 @@ export const unauthenticatedTimeSliceMs = 5;
  */
 export const effectStepsMax = 8;
 /** Maximum concurrent scheduled jobs that call external systems. */
-export const externalJobsMax = 1_024;
+export const concurrentExternalJobsMax = 1_024;
 /**
  * Number of running jobs at which a new job starts only if its external system has no running job. This stops hung
  * systems from starving the others.
  */
 export const sharedJobSlotsMax = 64;
 /** Maximum concurrent scheduled jobs per external system, such as one database connection. */
-export const jobsPerSystemMax = 16;
+export const jobsPerExternalSystemMax = 16;
 /** Maximum concurrent scheduled jobs that call no external system. They can share one log entry and fsync. */
-export const internalJobsMax = 512;
+export const concurrentInternalJobsMax = 512;
 /** Maximum number of scheduled jobs read from storage in one scan. */
-export const jobScanKeysMax = 1_024;
+export const scheduledJobsPerScanMax = 1_024;
 /** Interval between the leader's scans for scheduled jobs that are ready to run. */
 export const jobScanIntervalMs = 1_000;
 /** Deadline for one scheduled job. A job that times out is retried later. */
@@ -81,33 +81,33 @@ export const leaseBatchMax = 1_000;
 /** Default size limit for responses to outbound HTTP requests. A key set or token review is a few kilobytes. */
 export const outboundResponseBytesMax: number = 1024 * 1024;
 /** Maximum worker threads, kept low to leave CPU time for consensus. */
-export const offloadWorkersMax = 2;
+export const workerThreadsMax = 2;
 /** Maximum resident memory of the process that runs user-supplied programs. Node and the interpreter use about half. */
-export const isolatedMebibytesMax = 256;
+export const isolatedProcessMebibytesMax = 256;
 /**
  * Maximum JavaScript heap of the process that runs user-supplied programs. It forces garbage collection before the
  * process reaches its memory limit.
  */
-export const isolatedHeapMebibytesMax = 96;
+export const isolatedProcessHeapMebibytesMax = 96;
 /**
  * Timeout for one job in the isolated process, including startup on a busy machine. Interpreters set shorter timeouts.
  */
-export const isolatedMsMax = 15_000;
+export const isolatedProcessTimeoutMs = 15_000;
 /**
  * Maximum tokens per mount scanned to list leases. Beyond it the request fails, because a truncated list would look
  * complete.
  */
 export const listedTokensMax = 100_000;
 /** Maximum keys deleted per sweep transaction. A batch applies in a few milliseconds, so it does not stall requests. */
-export const sweepKeysMax = 512;
+export const cleanupBatchKeysMax = 512;
 /** Maximum tokens checked per sweep round for revoked or expired ancestors, which keeps the full scan cheap. */
-export const sweepTokenScanMax = 256;
+export const tokensScannedPerCleanupMax = 256;
 /**
  * Maximum number of expired or revoked tokens whose child tokens, leases and cubbyholes are deleted per cleanup round.
  */
-export const endedTokensMax = 64;
+export const revokedTokensPerCleanupMax = 64;
 /** Maximum disabled mounts purged per sweep round. */
-export const disabledMountsMax = 1;
+export const mountsPurgedPerCleanupMax = 1;
 /**
  * How long an unmounted mount is retained, because in-flight external calls may still complete. Covers the longest
  * request and its cleanup retries.
@@ -127,18 +127,18 @@ export const unmountWaitMs = 20_000;
 /** Polling interval while an unmount waits for lease revocation. */
 export const unmountPollMs = 100;
 /** Minimum interval between log messages about a failing audit sink, which fails on every request. */
-export const sinkFailureLogMs = 10_000;
+export const auditFailureLogIntervalMs = 10_000;
 /** Timeout for one round of auto-unseal attempts, including retries. */
 export const unsealTimeoutMs = 25_000;
 /**
  * Initial delay between auto-unseal attempts. It doubles after each failure, to avoid flooding a KMS during an outage.
  */
-export const unsealPauseMs = 500;
-export const unsealPauseMsMax = 30_000;
+export const autoUnsealRetryMsMin = 500;
+export const autoUnsealRetryMsMax = 30_000;
 /** Interval between seal health checks. Matches Vault, and is frequent enough for one-hour tokens. */
 export const sealCheckIntervalMs = 600_000;
 /** Idle time after which a rekey or root token generation is canceled. Long enough for key holders to coordinate. */
-export const ceremonyIdleMs = 900_000;
+export const keyCeremonyIdleTimeoutMs = 900_000;
 /**
  * Maximum unauthenticated generate-root requests per address and minute. Each is audited, so a flood could fill the
  * disk.
@@ -148,50 +148,50 @@ export const generateRootRequestsPerMinute = 100;
  * Timeout for the auto-unseal seals to encrypt a new root key. It must expire before a follower that forwarded the
  * request stops waiting.
  */
-export const ceremonySealMs = 8_000;
+export const rootKeyWrapTimeoutMs = 8_000;
 /** Interval at which the leader checks whether the keyring needs rotating. Vault checks every five minutes. */
-export const rotationCheckMs = 10_000;
+export const keyRotationCheckIntervalMs = 10_000;
 
 /** Maximum time requests wait for an audit device to open. A slower device misses the first lines. */
-export const deviceOpenMs = 2_000;
+export const auditDeviceOpenTimeoutMs = 2_000;
 /** Delay between attempts to open an audit device. */
-export const deviceRetryMs = 10_000;
+export const auditDeviceOpenRetryMs = 10_000;
 /**
  * Interval at which a node writes the latest hash of each audit log to the Raft log. At most the last second of audit
  * lines can be removed undetected.
  */
-export const auditHeadIntervalMs = 500;
+export const auditHashPublishIntervalMs = 500;
 
 /**
  * Maximum shutdown time before a forced exit. Long enough to transfer leadership, drain requests and stop background
  * work.
  */
-export const stopMsMax = 10_000;
+export const shutdownTimeoutMs = 10_000;
 /**
  * How long requests wait for Raft during shutdown. Shorter than the listeners' grace period, so that they still get a
  * response and an audit line.
  */
-export const drainingWaitMs = 3_000;
+export const shutdownRequestWaitMs = 3_000;
 /**
  * How long background work waits for Raft during shutdown. Without a limit, a sealed node or one without a quorum would
  * hang.
  */
-export const stoppingWaitMs = 1_500;
+export const shutdownBackgroundWaitMs = 1_500;
 /**
  * Maximum requests per page of audit search results. Each adds about 1 kB to the response, and HMACs to its audit line.
  */
-export const auditPageMax = 200;
-export const auditPageDefault = 50;
+export const auditSearchPageSizeMax = 200;
+export const auditSearchPageSizeDefault = 50;
 /** Maximum queued audit searches. Sized for interactive use in the console. */
-export const auditSearchesMax = 8;
+export const queuedAuditSearchesMax = 8;
 /** Timeout for a search of audit files. Shorter than the request deadline. */
-export const auditSearchMs = 20_000;
+export const auditSearchTimeoutMs = 20_000;
 
 /**
  * Maximum entries after a restore that may still be encrypted with the old keys. Far more than a leader appends during
  * one commit.
  */
-export const oldKeyEntriesMax = 10_000;
+export const undecryptableEntriesAfterRestoreMax = 10_000;
 /** Number of storage keys that `sys/internal/counters` reads before it yields to other requests. */
 export const counterScanBatchSize = 1_000;
 
@@ -199,16 +199,16 @@ export const counterScanBatchSize = 1_000;
  * Maximum size of the replayable event history. It holds over 100,000 events: minutes at full write load, otherwise
  * days.
  */
-export const keptBytesMax: number = 16 * 1024 * 1024;
+export const eventHistoryBytesMax: number = 16 * 1024 * 1024;
 
 /** Maximum size of a decoded path. Paths become storage keys, which LevelDB compares in full. */
-export const pathBytesMax: number = 4 * 1024;
+export const requestPathBytesMax: number = 4 * 1024;
 
 /** Maximum number of path segments, which bounds the cost of policy matching. */
-export const segmentsMax = 64;
+export const requestPathSegmentsMax = 64;
 
 /**
  * Maximum number of forced recoveries retained in the state. They are rare, and `sys/cluster/members` returns all of
  * them.
  */
-export const recoveriesKept = 16;
+export const recoveryHistoryEntriesMax = 16;

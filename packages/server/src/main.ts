@@ -4,8 +4,8 @@ import { handleUncaughtDriverError } from '@lockstep/contract/driver-errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { type ConfigSource, type NodeConfig, readStartConfig } from './node/config.ts';
 import { OutdatedBuild } from './apply/outdated-build.ts';
-import { stopMsMax } from './limits.ts';
-import { exitCodeDiskFailure, exitCodeOutdated } from './node/exit-codes.ts';
+import { shutdownTimeoutMs } from './limits.ts';
+import { exitCodeDiskFailure, exitCodeOutdatedBuild } from './node/exit-codes.ts';
 import { toErrorLogFields, type Logger, createLogger } from './telemetry/log.ts';
 import { resolveNodeConfig } from './node/bootstrap/resolve-node-config.ts';
 import { deriveInitialRootToken } from './features/cluster/auto-join/initial-root-token.ts';
@@ -30,7 +30,7 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
     if (isFatal) return;
     isFatal = true;
     log.error('fatal', toErrorLogFields(error));
-    process.exit(error instanceof OutdatedBuild ? exitCodeOutdated : exitCodeDiskFailure);
+    process.exit(error instanceof OutdatedBuild ? exitCodeOutdatedBuild : exitCodeDiskFailure);
   };
   const onUncaught = (error: unknown): void => {
     if (handleUncaughtDriverError(error)) log.error('driver-failed', toErrorLogFields(error));
@@ -45,7 +45,7 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
     if (isStopping) return;
     isStopping = true;
     log.info('stopping', { reason });
-    setTimeout(forceExit, stopMsMax, log).unref();
+    setTimeout(forceExit, shutdownTimeoutMs, log).unref();
     startup.abort();
     // Transfer leadership first, because one slow client can use up all the time for draining.
     if (node !== undefined)
@@ -88,11 +88,11 @@ export interface ServerOptions {
    * Callback that configures a self-initializing cluster. It runs at every node start, and can make changes until the
    * initial root token is revoked.
    */
-  readonly firstStart?: ((cluster: NewCluster) => Promise<void>) | undefined;
+  readonly firstStart?: ((cluster: FirstStartContext) => Promise<void>) | undefined;
 }
 
 /** Address and credentials passed to the `firstStart` callback, which configures a self-initializing cluster. */
-export interface NewCluster {
+export interface FirstStartContext {
   /** The URL of this process's HTTP listener. */
   readonly address: string;
   readonly rootToken: Secret;
@@ -103,7 +103,7 @@ export interface NewCluster {
 async function runFirstStart(
   node: RunningNode,
   { autoJoin, isJoining, clusterId, http: { host, tls } }: NodeConfig,
-  { log, firstStart }: { readonly log: Logger; readonly firstStart: (cluster: NewCluster) => Promise<void> },
+  { log, firstStart }: { readonly log: Logger; readonly firstStart: (cluster: FirstStartContext) => Promise<void> },
 ): Promise<void> {
   if (autoJoin === undefined) return;
   const rootToken = deriveInitialRootToken(autoJoin, clusterId);

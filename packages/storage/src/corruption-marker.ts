@@ -41,7 +41,7 @@ export class CorruptionMarker {
   }
 
   throwIfMarked(): void {
-    if (this.#reason !== undefined) throw corruptStateError(this.#reason);
+    if (this.#reason !== undefined) throw createCorruptStateError(this.#reason);
   }
 }
 
@@ -52,7 +52,7 @@ export async function markStateMissing(directory: string): Promise<void> {
 }
 
 /** Builds the `unavailable` error that clients receive while the state is corrupt. */
-export function corruptStateError(reason: string, cause?: unknown): LockstepError {
+export function createCorruptStateError(reason: string, cause?: unknown): LockstepError {
   return new LockstepError(
     'unavailable',
     `this node's copy of the state is corrupt (${reason}) and is being replaced from a peer; try another node`,

@@ -1,11 +1,11 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type MountId, type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { WritableState } from '@lockstep/contract/state';
-import { valueBytesMax } from './limits.ts';
+import { stateValueBytesMax } from './limits.ts';
 import { validateStateKey, mountPrefix } from './state-key.ts';
 import type { VersionedValue } from './stored-value.ts';
-import { hostMount } from './mounts.ts';
-import { setDueTime } from './schedule-index.ts';
+import { internalMountId } from './mounts.ts';
+import { setJobRunTime } from './schedule-index.ts';
 
 interface UndoRecord {
   readonly fullKey: string;
@@ -73,7 +73,7 @@ export class EntryWriter {
       get: (key) => this.#read(prefix + key),
       put: (key, value) => this.#put(prefix, key, value),
       delete: (key) => this.#write(prefix, key, undefined),
-      wake: (key, atMs) => setDueTime(this.mount(hostMount, namespace), { mount, key }, atMs),
+      wake: (key, atMs) => setJobRunTime(this.mount(internalMountId, namespace), { mount, key }, atMs),
     };
     this.#mounts.set(prefix, state);
     return state;
@@ -107,8 +107,11 @@ export class EntryWriter {
   }
 
   #put(prefix: string, key: string, value: Uint8Array): void {
-    if (value.length > valueBytesMax)
-      throw new LockstepError('too-large', `a state value must be at most ${valueBytesMax} bytes, got ${value.length}`);
+    if (value.length > stateValueBytesMax)
+      throw new LockstepError(
+        'too-large',
+        `a state value must be at most ${stateValueBytesMax} bytes, got ${value.length}`,
+      );
     this.#write(prefix, key, value);
   }
 

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
-import { type ScanKeyProvider, StateScan } from './scan-state.ts';
+import { type StateScanCryptoProvider, StateScan } from './scan-state.ts';
 import { type SnapshotHeader, SnapshotReader } from './snapshot-file.ts';
 import {
   openDatabase,
@@ -17,12 +17,12 @@ import { statePrefix } from './state-key.ts';
  * Builds a database in `target` from a peer's snapshot, using `buildDatabase`. Also throws `invalid-input` if the
  * snapshot belongs to another cluster or has the wrong index.
  */
-export async function buildFromSnapshot(options: {
+export async function buildDatabaseFromPeerSnapshot(options: {
   readonly snapshotPath: string;
   readonly meta: SnapshotMeta;
   readonly clusterId: string;
   readonly target: string;
-  readonly keys: ScanKeyProvider;
+  readonly keys: StateScanCryptoProvider;
 }): Promise<void> {
   const { snapshotPath, meta, clusterId, target, keys } = options;
   const buildMetadata = (header: SnapshotHeader): StateMetadata => {
@@ -53,7 +53,7 @@ export async function buildDatabase(options: {
   readonly clusterId: string;
   readonly target: string;
   readonly buildMetadata: (header: SnapshotHeader) => StateMetadata;
-  readonly keys?: ScanKeyProvider;
+  readonly keys?: StateScanCryptoProvider;
 }): Promise<void> {
   const { snapshotPath, id, clusterId, target, buildMetadata, keys = () => undefined } = options;
   await rm(target, { recursive: true, force: true });
@@ -86,7 +86,7 @@ export async function buildDatabase(options: {
 async function copyRecords(
   reader: SnapshotReader,
   database: StateDatabase,
-  keys: ScanKeyProvider,
+  keys: StateScanCryptoProvider,
 ): Promise<Buffer | undefined> {
   const scan = new StateScan(keys);
   let isScanned = true;

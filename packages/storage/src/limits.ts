@@ -5,18 +5,18 @@ const MiB = 1024 * KiB;
  * Maximum size of a storage key within a mount. The key and its namespace and mount IDs are used as AEAD associated
  * data, which is limited to 4 KiB.
  */
-export const keyBytesMax: number = 3 * KiB;
+export const storageKeyBytesMax: number = 3 * KiB;
 
 /** Maximum length of a namespace or mount ID. Generated IDs have 36 characters. */
-export const idCharsMax = 128;
+export const namespaceOrMountIdCharsMax = 128;
 
 /** Maximum size of a value. Matches the log entry limit, so that any committed value can be stored. */
-export const valueBytesMax: number = 4 * MiB;
+export const stateValueBytesMax: number = 4 * MiB;
 
 /**
  * Capacity of the plaintext read cache: about 32,000 values of 2 KiB. The least recently read values are evicted first.
  */
-export const cacheBytesMax: number = 64 * MiB;
+export const plaintextCacheBytesMax: number = 64 * MiB;
 
 /** Estimated memory overhead of a cached value, for its map entry and array header. */
 export const cacheEntryOverheadBytes = 256;
@@ -25,7 +25,7 @@ export const cacheEntryOverheadBytes = 256;
  * Maximum size of the writes queued for LevelDB, about two seconds of work for a busy disk. Above it, no log entries
  * are applied until the queue drains.
  */
-export const pendingBytesMax: number = 64 * MiB;
+export const writeQueueBytesMax: number = 64 * MiB;
 
 /** Maximum keys per range query: 100,000 (a few megabytes of JSON), plus one to detect truncation. */
 export const keysPerRangeMax = 100_001;
@@ -33,13 +33,13 @@ export const keysPerRangeMax = 100_001;
 /**
  * Size of a LevelDB write buffer; up to two are in memory. Larger buffers mean fewer table files but slower recovery.
  */
-export const writeBufferBytes: number = 16 * MiB;
+export const levelDbWriteBufferBytes: number = 16 * MiB;
 
 /** Size of LevelDB's block cache, which contains ciphertext. */
-export const blockCacheBytes: number = 32 * MiB;
+export const levelDbBlockCacheBytes: number = 32 * MiB;
 
 /** Size of a LevelDB table file. With the default of 2 MiB, 10 GB would need 5,000 files. */
-export const tableFileBytes: number = 8 * MiB;
+export const levelDbTableFileBytes: number = 8 * MiB;
 
 /** Chunk size for snapshot I/O and hashing. One chunk blocks the event loop for less than a millisecond. */
 export const snapshotChunkBytes: number = 256 * KiB;
@@ -60,7 +60,7 @@ export const receivedSnapshotBytesMax: number = 1024 * 1024 * MiB;
  * Maximum number of unsynced LevelDB write-ahead log files that crash recovery may discard. A database has two such
  * logs, rarely three.
  */
-export const quarantinedLogFilesMax = 8;
+export const discardedWriteAheadLogsMax = 8;
 
 /** Maximum cached per-mount state views. The cache is cleared when full. */
 export const cachedMountStatesMax = 4096;
@@ -69,11 +69,11 @@ export const cachedMountStatesMax = 4096;
  * Number of recent entries whose state digest is retained. Covers one second at peak load, so that nodes at slightly
  * different indexes can compare digests.
  */
-export const recentDigestsMax = 4096;
+export const recentStateDigestsMax = 4096;
 
 /** Chunk size of a state scan. Decrypting and hashing one chunk blocks the event loop for a few milliseconds. */
-export const scanChunkBytes: number = 256 * KiB;
-export const scanRecordsPerRead = 500;
+export const stateScanChunkBytes: number = 256 * KiB;
+export const stateScanRecordsPerRead = 500;
 
 /** Read rate of the background integrity scan (scrub): 10 GB in 40 minutes, a small fraction of disk bandwidth. */
 export const scrubBytesPerSecond: number = 4 * MiB;
@@ -92,4 +92,4 @@ export const scrubPollIntervalMs = 2_000;
  * Maximum unused bytes in a cached value's underlying buffer; with more, the value is copied. Leaves room for the
  * version number that precedes each decrypted value.
  */
-export const cacheSlackBytesMax = 32;
+export const cachedBufferUnusedBytesMax = 32;

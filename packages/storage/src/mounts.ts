@@ -20,7 +20,7 @@ export interface BuiltInMounts {
 }
 
 /** Built-in mounts of the root namespace, currently the only one. Request handling should use `host.mounts` instead. */
-export const rootMounts: BuiltInMounts = {
+export const rootNamespaceMounts: BuiltInMounts = {
   system: MountId('sys'),
   policy: MountId('policy'),
   token: MountId('token'),
@@ -33,4 +33,4 @@ export const rootMounts: BuiltInMounts = {
 };
 
 /** Internal mount for idempotency records, the last log timestamp and the job schedule. Clients cannot access it. */
-export const hostMount: MountId = MountId('host');
+export const internalMountId: MountId = MountId('host');

@@ -1,5 +1,5 @@
 import { emptyValue } from '@lockstep/contract/state';
-import { cacheEntryOverheadBytes, cacheSlackBytesMax } from './limits.ts';
+import { cacheEntryOverheadBytes, cachedBufferUnusedBytesMax } from './limits.ts';
 import type { VersionedValue } from './stored-value.ts';
 
 /** Cache marker for a key that is known to be absent. No stored value has version 0. */
@@ -86,7 +86,7 @@ function estimateBytes(fullKey: string, cell: VersionedValue): number {
 /** Copies a value that is a view of a much larger buffer, which the cache would retain without counting it. */
 function compact(cell: VersionedValue): VersionedValue {
   const { value, version } = cell;
-  if (value.buffer.byteLength - value.length <= cacheSlackBytesMax) return cell;
+  if (value.buffer.byteLength - value.length <= cachedBufferUnusedBytesMax) return cell;
   // Buffer.slice() returns a view, and Buffer.from() allocates from a shared pool.
   return { value: new Uint8Array(value), version };
 }

@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { KeyRange } from '@lockstep/contract/state';
 import { keysPerRangeMax } from './limits.ts';
 import type { StateDatabase } from './state-directory.ts';
-import { prefixUpperBound } from './state-key.ts';
+import { getPrefixUpperBound } from './state-key.ts';
 
 /**
  * Lists a mount's keys in byte order as of the call, merging LevelDB with queued writes. Throws `invalid-input` if the
@@ -32,7 +32,7 @@ export async function listKeysInRange(options: {
   const stored = await database
     .keys<Uint8Array>({
       gte: start,
-      lt: prefixUpperBound(prefix + range.prefix),
+      lt: getPrefixUpperBound(prefix + range.prefix),
       limit: limit + deleted.size,
       keyEncoding: 'view',
     })

@@ -1,21 +1,23 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import { digestBytes, type StateRecordHasher } from './state-record-hasher.ts';
-import { scanChunkBytes, scanRecordsPerRead } from './limits.ts';
+import { stateScanChunkBytes, stateScanRecordsPerRead } from './limits.ts';
 import type { StateDatabase } from './state-directory.ts';
-import { prefixUpperBound, statePrefix } from './state-key.ts';
+import { getPrefixUpperBound, statePrefix } from './state-key.ts';
 import { openStateValue } from './stored-value.ts';
 
 /** Returns the cipher and hasher for a state scan. Returns undefined once the node is sealed, which aborts the scan. */
-export type ScanKeyProvider = () => { readonly sealer: RecordSealer; readonly hasher: StateRecordHasher } | undefined;
+export type StateScanCryptoProvider = () =>
+  | { readonly sealer: RecordSealer; readonly hasher: StateRecordHasher }
+  | undefined;
 
 /** Computes the state digest from encrypted records. Throws a corruption error if a record fails to decrypt. */
 export class StateScan {
   readonly digest: Buffer = Buffer.alloc(digestBytes);
   records = 0;
-  readonly #keys: ScanKeyProvider;
+  readonly #keys: StateScanCryptoProvider;
 
-  constructor(keys: ScanKeyProvider) {
+  constructor(keys: StateScanCryptoProvider) {
     this.#keys = keys;
   }
 
@@ -47,23 +49,23 @@ function decryptRecord(sealer: RecordSealer, fullKey: string, value: Uint8Array)
 export async function scanState(options: {
   readonly database: StateDatabase;
   readonly view: ReturnType<StateDatabase['snapshot']>;
-  readonly keys: ScanKeyProvider;
+  readonly keys: StateScanCryptoProvider;
   readonly throttle: (bytes: number) => Promise<'continue' | 'stop'>;
 }): Promise<Buffer | undefined> {
   const { database, view, keys, throttle } = options;
   const scan = new StateScan(keys);
   const records = database.iterator<Uint8Array, Uint8Array>({
     gte: Buffer.from(statePrefix),
-    lt: prefixUpperBound(statePrefix),
+    lt: getPrefixUpperBound(statePrefix),
     keyEncoding: 'view',
     valueEncoding: 'view',
     snapshot: view,
-    highWaterMarkBytes: scanChunkBytes,
+    highWaterMarkBytes: stateScanChunkBytes,
     fillCache: false,
   });
   try {
     for (;;) {
-      const chunk = await records.nextv(scanRecordsPerRead);
+      const chunk = await records.nextv(stateScanRecordsPerRead);
       if (chunk.length === 0) return scan.digest;
       if (!scan.add(chunk)) return undefined;
       const bytes = chunk.reduce((sum, [key, value]) => sum + key.length + value.length, 0);

@@ -2,7 +2,7 @@ import { MountId } from '@lockstep/contract/ids';
 import { emptyValue, type ReadableState, type WritableState } from '@lockstep/contract/state';
 
 /** Identifies a scheduled job by its mount and key. */
-export interface ScheduledKey {
+export interface ScheduledJobId {
   readonly mount: string;
   readonly key: string;
 }
@@ -12,23 +12,23 @@ const schedulePrefix = 'wake/';
 const timeDigits = 15;
 
 /** Returns the storage key that holds a job's scheduled run time. */
-function dueTimeKey({ mount, key }: ScheduledKey): string {
+function dueTimeKey({ mount, key }: ScheduledJobId): string {
   return `woken/${mount}/${key}`;
 }
 
-function scheduleKey(atMs: number, { mount, key }: ScheduledKey): string {
+function scheduleKey(atMs: number, { mount, key }: ScheduledJobId): string {
   return `${schedulePrefix}${String(atMs).padStart(timeDigits, '0')}/${mount}/${key}`;
 }
 
-export const deferredJobPrefix = 'deferred/';
+export const jobRetryKeyPrefix = 'deferred/';
 
 /** Returns the state key of a failed job's retry record. */
-export function deferredJobKey({ mount, key }: ScheduledKey): string {
-  return `${deferredJobPrefix}${mount}/${key}`;
+export function jobRetryKey({ mount, key }: ScheduledJobId): string {
+  return `${jobRetryKeyPrefix}${mount}/${key}`;
 }
 
 /** Returns the job's scheduled run time in epoch milliseconds, or undefined if it is not scheduled. */
-export function getDueTime(host: Pick<ReadableState, 'get'>, job: ScheduledKey): number | undefined {
+export function getJobRunTime(host: Pick<ReadableState, 'get'>, job: ScheduledJobId): number | undefined {
   const stored = host.get(dueTimeKey(job));
   return stored === undefined ? undefined : Number(Buffer.from(stored).toString());
 }
@@ -37,8 +37,8 @@ export function getDueTime(host: Pick<ReadableState, 'get'>, job: ScheduledKey):
  * Sets or replaces the job's scheduled run time. An undefined `atMs` cancels the job. Call only while applying a log
  * entry.
  */
-export function setDueTime(host: WritableState, job: ScheduledKey, atMs: number | undefined): void {
-  const before = getDueTime(host, job);
+export function setJobRunTime(host: WritableState, job: ScheduledJobId, atMs: number | undefined): void {
+  const before = getJobRunTime(host, job);
   if (before !== undefined) host.delete(scheduleKey(before, job));
   if (atMs !== undefined) {
     host.put(dueTimeKey(job), Buffer.from(String(atMs)));
@@ -46,7 +46,7 @@ export function setDueTime(host: WritableState, job: ScheduledKey, atMs: number 
   } else if (before !== undefined) host.delete(dueTimeKey(job));
 }
 
-export interface DueJob extends ScheduledKey {
+export interface DueJob extends ScheduledJobId {
   readonly mount: MountId;
   readonly atMs: number;
   /** Key in the schedule index, from which a scan can resume. */

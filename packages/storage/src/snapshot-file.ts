@@ -3,9 +3,9 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
-import { locationBytesMax } from '@lockstep/seal/limits';
-import { snapshotChunkBytes, snapshotHeaderBytesMax, valueBytesMax } from './limits.ts';
-import { type ControlRecord, type RestoredRecord, toRestoredRecord } from './state-records.ts';
+import { recordLocationBytesMax } from '@lockstep/seal/limits';
+import { snapshotChunkBytes, snapshotHeaderBytesMax, stateValueBytesMax } from './limits.ts';
+import { type SealConfigRecord, type LastRestoreRecord, toLastRestoreRecord } from './state-records.ts';
 import { snapshotHeaderCodec } from '@lockstep/contract/log.generated';
 
 // Snapshot file format:
@@ -18,8 +18,8 @@ import { snapshotHeaderCodec } from '@lockstep/contract/log.generated';
 export interface SnapshotHeader {
   readonly clusterId: string;
   readonly applied: LogIndex;
-  readonly control: ControlRecord | undefined;
-  readonly restored: RestoredRecord | undefined;
+  readonly control: SealConfigRecord | undefined;
+  readonly restored: LastRestoreRecord | undefined;
   /** Keyed digest of the records (see state-hash.ts). Undefined if the source node did not know its digest. */
   readonly digest: Uint8Array | undefined;
 }
@@ -34,8 +34,8 @@ const format = 1;
 const recordMark = 1;
 const endMark = 0;
 const hashBytes = 32;
-export const trailerBytes: number = 1 + 8 + hashBytes;
-const storedValueBytesMax: number = valueBytesMax + recordOverheadBytes + 8;
+export const snapshotTrailerBytes: number = 1 + 8 + hashBytes;
+const storedValueBytesMax: number = stateValueBytesMax + recordOverheadBytes + 8;
 
 /** Formats a snapshot ID. The index is padded to 16 digits so that IDs sort by index. */
 export function formatSnapshotId(index: LogIndex, hash: Buffer): string {
@@ -191,7 +191,7 @@ export class SnapshotReader {
       }
       count += batch.length;
       if (batch.length > 0) yield batch;
-      if (this.#buffer[this.#offset] === endMark && this.#buffer.length - this.#offset >= trailerBytes) break;
+      if (this.#buffer[this.#offset] === endMark && this.#buffer.length - this.#offset >= snapshotTrailerBytes) break;
       await this.#fill();
     }
     await this.#checkTrailer(count);
@@ -208,7 +208,7 @@ export class SnapshotReader {
     if (this.#buffer[this.#offset] !== recordMark) throw invalidSnapshotError('has a record of an unknown kind');
     if (remaining < 3) return undefined;
     const keyLength = this.#buffer.readUInt16BE(this.#offset + 1);
-    if (keyLength > locationBytesMax) throw invalidSnapshotError(`has a key of ${keyLength} bytes`);
+    if (keyLength > recordLocationBytesMax) throw invalidSnapshotError(`has a key of ${keyLength} bytes`);
     if (remaining < 7 + keyLength) return undefined;
     const valueOffset = this.#offset + 7 + keyLength;
     const valueLength = this.#buffer.readUInt32BE(valueOffset - 4);
@@ -235,7 +235,7 @@ export class SnapshotReader {
   async #checkTrailer(count: number): Promise<void> {
     const trailer = this.#buffer.subarray(this.#offset);
     const { bytesRead } = await this.#file.read(Buffer.alloc(1), 0, 1, null);
-    if (trailer.length !== trailerBytes || bytesRead > 0) throw invalidSnapshotError('has trailing data');
+    if (trailer.length !== snapshotTrailerBytes || bytesRead > 0) throw invalidSnapshotError('has trailing data');
     if (trailer.readBigUInt64BE(1) !== BigInt(count)) throw invalidSnapshotError('has an incorrect record count');
     const hash = this.#hash.update(trailer.subarray(0, 9)).digest();
     if (!timingSafeEqual(hash, trailer.subarray(9))) throw invalidSnapshotError('does not match its hash');
@@ -260,7 +260,7 @@ function decodeHeader(body: Buffer): SnapshotHeader {
       clusterId,
       applied: LogIndex(applied),
       control: control === undefined ? undefined : { index: LogIndex(controlIndex), data: control },
-      restored: restored === undefined ? undefined : toRestoredRecord(restored),
+      restored: restored === undefined ? undefined : toLastRestoreRecord(restored),
       digest,
     };
   } catch (cause) {

@@ -11,8 +11,8 @@ import { RecordSealer } from '@lockstep/seal/record-sealer';
 import fc from 'fast-check';
 import { Level } from 'level';
 import { afterEach, describe, expect, it } from 'vitest';
-import { buildFromSnapshot } from './install-snapshot.ts';
-import { keyBytesMax, keysPerRangeMax, valueBytesMax } from './limits.ts';
+import { buildDatabaseFromPeerSnapshot } from './install-snapshot.ts';
+import { storageKeyBytesMax, keysPerRangeMax, stateValueBytesMax } from './limits.ts';
 import { type EntryWriter, openState, type StateDb } from './state-db.ts';
 import type { StateOptions } from './state-options.ts';
 import { setCurrentDatabase } from './state-directory.ts';
@@ -208,13 +208,15 @@ describe('key and value limits', () => {
   it('a key has 1 to keyBytesMax bytes of well-formed text', async () => {
     expect(await tryPut('', Buffer.from('x'))).toMatchObject({ code: 'invalid-input' });
     expect(await tryPut('a\ud800', Buffer.from('x'))).toMatchObject({ code: 'invalid-input' });
-    expect(await tryPut('é'.repeat(keyBytesMax / 2), Buffer.from('x'))).toBe(1);
-    expect(await tryPut(`${'é'.repeat(keyBytesMax / 2)}a`, Buffer.from('x'))).toMatchObject({ code: 'too-large' });
+    expect(await tryPut('é'.repeat(storageKeyBytesMax / 2), Buffer.from('x'))).toBe(1);
+    expect(await tryPut(`${'é'.repeat(storageKeyBytesMax / 2)}a`, Buffer.from('x'))).toMatchObject({
+      code: 'too-large',
+    });
   });
 
-  it('a value has up to valueBytesMax bytes', async () => {
-    expect(await tryPut('k', Buffer.alloc(valueBytesMax))).toBe(valueBytesMax);
-    expect(await tryPut('k', Buffer.alloc(valueBytesMax + 1))).toMatchObject({ code: 'too-large' });
+  it('a value has up to stateValueBytesMax bytes', async () => {
+    expect(await tryPut('k', Buffer.alloc(stateValueBytesMax))).toBe(stateValueBytesMax);
+    expect(await tryPut('k', Buffer.alloc(stateValueBytesMax + 1))).toMatchObject({ code: 'too-large' });
   });
 
   it('treats a key with a lone surrogate as absent instead of reading its replacement character', async () => {
@@ -704,14 +706,14 @@ describe('snapshots', () => {
     expect(await reopened()).toEqual(old);
     expect(readdirSync(directory)).not.toContain('state-2');
     // Crash after building the database but before writing the `current` file, which names the active database.
-    await buildFromSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
+    await buildDatabaseFromPeerSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
     expect(await reopened()).toEqual(old);
     // Crash after writing `current.new`, which names the new database, but before renaming it to `current`.
-    await buildFromSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
+    await buildDatabaseFromPeerSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
     writeFileSync(join(directory, 'current.new'), 'state-2\n');
     expect(await reopened()).toEqual(old);
     // Crash after the rename but before cleanup.
-    await buildFromSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
+    await buildDatabaseFromPeerSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
     await setCurrentDatabase(directory, 2);
     expect(await reopened()).toEqual([2, undefined, 'one', snapshot.id]);
     expect(readdirSync(directory).toSorted()).toEqual(['closed', 'current', 'snapshots', 'state-2']);

@@ -5,28 +5,28 @@ import type { KeyRange, ReadableState } from '@lockstep/contract/state';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { EntryWriter } from './entry-writer.ts';
 import { StateValueReader } from './state-value-reader.ts';
-import { buildDatabase, buildFromSnapshot } from './install-snapshot.ts';
+import { buildDatabase, buildDatabaseFromPeerSnapshot } from './install-snapshot.ts';
 import { cachedMountStatesMax } from './limits.ts';
 import { listKeysInRange } from './range-keys.ts';
 import { SnapshotFolder } from './snapshot-folder.ts';
 import {
   resetStateDatabase,
-  databaseDirectory,
+  getDatabaseDirectory,
   markCleanShutdown,
   type OpenedDatabase,
   openCurrentDatabase,
   openDatabase,
   setCurrentDatabase,
   readStateMetadata,
-  removeQuarantinedDatabase,
-  snapshotsDirectory,
+  removeCorruptDatabaseCopy,
+  getSnapshotsDirectory,
   type StateDatabase,
   type StateMetadata,
 } from './state-directory.ts';
 import { CorruptionMarker } from './corruption-marker.ts';
 import { StateIntegrity } from './state-integrity.ts';
 import { mountPrefix } from './state-key.ts';
-import type { ControlRecord, RestoredRecord } from './state-records.ts';
+import type { SealConfigRecord, LastRestoreRecord } from './state-records.ts';
 import type { StateOptions } from './state-options.ts';
 import { sealStateValue, type VersionedValue } from './stored-value.ts';
 import { takeSnapshot } from './take-snapshot.ts';
@@ -67,9 +67,9 @@ export class StateDb {
   #database: StateDatabase;
   #generation: number;
   #applied: LogIndex;
-  #control: ControlRecord | undefined;
+  #control: SealConfigRecord | undefined;
   #installed: SnapshotMeta | undefined;
-  #restored: RestoredRecord | undefined;
+  #restored: LastRestoreRecord | undefined;
   #isTakingSnapshot = false;
   /** Serializes database replacements. */
   #replacing: Promise<unknown> = Promise.resolve();
@@ -87,10 +87,10 @@ export class StateDb {
       readStored: (fullKey) => this.#readStored(fullKey),
       onCorruption: (reason) => this.integrity.markCorrupt(reason),
     });
-    this.#snapshots = new SnapshotFolder(snapshotsDirectory(options.directory));
+    this.#snapshots = new SnapshotFolder(getSnapshotsDirectory(options.directory));
     this.#queue = new WriteQueue({
       database: opened.database,
-      path: databaseDirectory(options.directory, opened.number),
+      path: getDatabaseDirectory(options.directory, opened.number),
       applied: opened.metadata.applied,
       onFatal: options.onFatal,
       onCaughtUp: () => options.onCaughtUp?.(),
@@ -126,7 +126,7 @@ export class StateDb {
   }
 
   /** Details of the last restore from a saved snapshot, if any. */
-  get restored(): RestoredRecord | undefined {
+  get restored(): LastRestoreRecord | undefined {
     return this.#restored;
   }
 
@@ -281,14 +281,14 @@ export class StateDb {
   async restore(source: {
     readonly snapshotPath: string;
     readonly id: string;
-    readonly control: ControlRecord;
-    readonly restored: RestoredRecord;
+    readonly control: SealConfigRecord;
+    readonly restored: LastRestoreRecord;
   }): Promise<void> {
     const { snapshotPath, id, control, restored } = source;
     const { directory, clusterId } = this.#options;
     await this.#replace(async (number) => {
       this.#requireNewerIndex(restored.index);
-      const target = databaseDirectory(directory, number);
+      const target = getDatabaseDirectory(directory, number);
       const installed = this.#installed;
       // The snapshot's digest may use another cluster's key, so leave it for a scan to recompute.
       const buildMetadata = (): StateMetadata => ({
@@ -360,9 +360,9 @@ export class StateDb {
   async #buildReceived(meta: SnapshotMeta): Promise<void> {
     this.#requireNewerIndex(meta.index);
     const { directory, clusterId } = this.#options;
-    const target = databaseDirectory(directory, this.#generation + 1);
+    const target = getDatabaseDirectory(directory, this.#generation + 1);
     const snapshotPath = this.#snapshots.receivedPath(meta.id);
-    await buildFromSnapshot({ snapshotPath, meta, clusterId, target, keys: this.integrity.keys });
+    await buildDatabaseFromPeerSnapshot({ snapshotPath, meta, clusterId, target, keys: this.integrity.keys });
   }
 
   #requireNewerIndex(index: LogIndex): void {
@@ -391,7 +391,7 @@ export class StateDb {
 
   async #swap(number: number): Promise<void> {
     const { directory, clusterId } = this.#options;
-    const path = databaseDirectory(directory, number);
+    const path = getDatabaseDirectory(directory, number);
     await setCurrentDatabase(directory, number);
     const database = await openDatabase(path);
     const metadata = await readStateMetadata(database, clusterId);
@@ -400,7 +400,7 @@ export class StateDb {
     assert(isLater, 'the new database must contain a newer state');
     while (!this.#queue.isIdle) await this.#queue.flush();
     // Switch synchronously, so that readers see either the old state or the new one.
-    const old = { database: this.#database, path: databaseDirectory(directory, this.#generation) };
+    const old = { database: this.#database, path: getDatabaseDirectory(directory, this.#generation) };
     this.#queue.replace({ database, path, applied: metadata.applied });
     this.#database = database;
     this.#generation = number;
@@ -413,7 +413,7 @@ export class StateDb {
     else if (this.#control !== undefined) this.#queue.addControl(this.#control);
     await old.database.close();
     await rm(old.path, { recursive: true, force: true });
-    await removeQuarantinedDatabase(directory);
+    await removeCorruptDatabaseCopy(directory);
   }
 
   /** Calls `done` once with the result of `work`, or with undefined if it fails. */

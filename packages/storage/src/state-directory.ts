@@ -6,18 +6,30 @@ import { getRootCauseMessage, isLevelDbCorruption } from '@lockstep/core/log/lev
 import { scanLevelDb } from '@lockstep/core/log/scan-leveldb';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { Level } from 'level';
-import { blockCacheBytes, quarantinedLogFilesMax, tableFileBytes, writeBufferBytes } from './limits.ts';
-import { digestBytes } from './state-record-hasher.ts';
-import { appliedKey, controlKey, digestKey, identityKey, installedKey, restoredKey } from './state-key.ts';
 import {
-  appliedRecordCodec,
-  type ControlRecord,
-  controlRecord,
+  levelDbBlockCacheBytes,
+  discardedWriteAheadLogsMax,
+  levelDbTableFileBytes,
+  levelDbWriteBufferBytes,
+} from './limits.ts';
+import { digestBytes } from './state-record-hasher.ts';
+import {
+  appliedIndexKey,
+  sealConfigRecordKey,
+  stateDigestKey,
+  stateIdentityKey,
+  installedSnapshotKey,
+  lastRestoreKey,
+} from './state-key.ts';
+import {
+  appliedIndexRecordCodec,
+  type SealConfigRecord,
+  sealConfigRecordCodec,
   digestRecordCodec,
   identityRecordCodec,
-  installedRecordCodec,
-  type RestoredRecord,
-  restoredRecordCodec,
+  installedSnapshotRecordCodec,
+  type LastRestoreRecord,
+  lastRestoreRecordCodec,
 } from './state-records.ts';
 
 // Layout of the state directory:
@@ -33,9 +45,9 @@ export type StateDatabase = Level<string, Uint8Array>;
 /** Unencrypted metadata stored in the state database. */
 export interface StateMetadata {
   readonly applied: LogIndex;
-  readonly control: ControlRecord | undefined;
+  readonly control: SealConfigRecord | undefined;
   readonly installed: SnapshotMeta | undefined;
-  readonly restored: RestoredRecord | undefined;
+  readonly restored: LastRestoreRecord | undefined;
   /** State digest at the applied index, if known. */
   readonly digest: Uint8Array | undefined;
 }
@@ -50,11 +62,11 @@ const stateFormat = 1;
 const pointerName = 'current';
 const closedName = 'closed';
 
-export function databaseDirectory(directory: string, number: number): string {
+export function getDatabaseDirectory(directory: string, number: number): string {
   return join(directory, `state-${number}`);
 }
 
-export function snapshotsDirectory(directory: string): string {
+export function getSnapshotsDirectory(directory: string): string {
   return join(directory, 'snapshots');
 }
 
@@ -66,10 +78,10 @@ export function snapshotsDirectory(directory: string): string {
  * another cluster.
  */
 export async function openCurrentDatabase(directory: string, clusterId: string): Promise<OpenedDatabase> {
-  await mkdir(snapshotsDirectory(directory), { recursive: true, mode: 0o700 });
+  await mkdir(getSnapshotsDirectory(directory), { recursive: true, mode: 0o700 });
   const number = (await readPointer(directory)) ?? (await createFirstPointer(directory));
   await removeStaleDatabases(directory, number);
-  const path = databaseDirectory(directory, number);
+  const path = getDatabaseDirectory(directory, number);
   // Some corruption makes LevelDB abort the process, so verify the table files after an unclean shutdown. Doing so on
   // every start would be too slow.
   const tables = (await consumeCleanShutdownMarker(directory)) ? 'skip' : 'check';
@@ -94,7 +106,7 @@ export async function openCurrentDatabase(directory: string, clusterId: string):
 export async function inspectCurrentDatabase(directory: string, clusterId: string): Promise<StateMetadata> {
   const number = await readPointer(directory);
   if (number === undefined) throw new LockstepError('corrupt', `state: no database found in ${directory}`);
-  const path = databaseDirectory(directory, number);
+  const path = getDatabaseDirectory(directory, number);
   await scanLevelDb(path, { gapBetweenLogs: 'accept', tables: 'check' });
   await quarantineLogsAfterGap(path);
   const database = await openDatabase(path);
@@ -128,9 +140,9 @@ export async function openDatabase(path: string): Promise<StateDatabase> {
     valueEncoding: 'view',
     // Encrypted values do not compress.
     compression: false,
-    writeBufferSize: writeBufferBytes,
-    cacheSize: blockCacheBytes,
-    maxFileSize: tableFileBytes,
+    writeBufferSize: levelDbWriteBufferBytes,
+    cacheSize: levelDbBlockCacheBytes,
+    maxFileSize: levelDbTableFileBytes,
   });
   try {
     await database.open();
@@ -148,12 +160,12 @@ export async function readStateMetadata(
   clusterId: string,
 ): Promise<StateMetadata | undefined> {
   const [identity, applied, control, installed, restored, digest] = await database.getMany([
-    identityKey,
-    appliedKey,
-    controlKey,
-    installedKey,
-    restoredKey,
-    digestKey,
+    stateIdentityKey,
+    appliedIndexKey,
+    sealConfigRecordKey,
+    installedSnapshotKey,
+    lastRestoreKey,
+    stateDigestKey,
   ]);
   if (identity === undefined || applied === undefined) {
     const [anyKey] = await database.keys({ limit: 1 }).all();
@@ -168,18 +180,18 @@ export async function readStateMetadata(
     );
   if (stored.clusterId !== clusterId)
     throw new LockstepError('failed-precondition', `state: belongs to cluster ${stored.clusterId}, not ${clusterId}`);
-  const index = appliedRecordCodec.decode(applied);
+  const index = appliedIndexRecordCodec.decode(applied);
   return {
     applied: index,
-    control: control === undefined ? undefined : controlRecord.decode(control),
-    installed: installed === undefined ? undefined : installedRecordCodec.decode(installed),
-    restored: restored === undefined ? undefined : restoredRecordCodec.decode(restored),
-    digest: decodeDigestAt(digest, index),
+    control: control === undefined ? undefined : sealConfigRecordCodec.decode(control),
+    installed: installed === undefined ? undefined : installedSnapshotRecordCodec.decode(installed),
+    restored: restored === undefined ? undefined : lastRestoreRecordCodec.decode(restored),
+    digest: decodeDigestAtIndex(digest, index),
   };
 }
 
 /** Decodes a digest record. Returns undefined unless it was written at index `applied`. */
-export function decodeDigestAt(record: Uint8Array | undefined, applied: LogIndex): Uint8Array | undefined {
+export function decodeDigestAtIndex(record: Uint8Array | undefined, applied: LogIndex): Uint8Array | undefined {
   const found = record === undefined ? undefined : digestRecordCodec.decode(record);
   return found?.index === applied ? found.digest : undefined;
 }
@@ -191,13 +203,14 @@ export async function writeStateMetadata(
   metadata: StateMetadata,
 ): Promise<void> {
   const batch = database.batch();
-  batch.put(identityKey, identityRecordCodec.encode({ format: stateFormat, clusterId }));
-  batch.put(appliedKey, appliedRecordCodec.encode(metadata.applied));
-  if (metadata.control !== undefined) batch.put(controlKey, controlRecord.encode(metadata.control));
-  if (metadata.installed !== undefined) batch.put(installedKey, installedRecordCodec.encode(metadata.installed));
-  if (metadata.restored !== undefined) batch.put(restoredKey, restoredRecordCodec.encode(metadata.restored));
+  batch.put(stateIdentityKey, identityRecordCodec.encode({ format: stateFormat, clusterId }));
+  batch.put(appliedIndexKey, appliedIndexRecordCodec.encode(metadata.applied));
+  if (metadata.control !== undefined) batch.put(sealConfigRecordKey, sealConfigRecordCodec.encode(metadata.control));
+  if (metadata.installed !== undefined)
+    batch.put(installedSnapshotKey, installedSnapshotRecordCodec.encode(metadata.installed));
+  if (metadata.restored !== undefined) batch.put(lastRestoreKey, lastRestoreRecordCodec.encode(metadata.restored));
   if (metadata.digest !== undefined)
-    batch.put(digestKey, digestRecordCodec.encode({ digest: metadata.digest, index: metadata.applied }));
+    batch.put(stateDigestKey, digestRecordCodec.encode({ digest: metadata.digest, index: metadata.applied }));
   await batch.write({ sync: true });
 }
 
@@ -253,7 +266,7 @@ export async function syncPath(path: string): Promise<void> {
 }
 
 /** Returns the metadata of a state with no applied entries. */
-function emptyMetadata(): StateMetadata {
+function createEmptyMetadata(): StateMetadata {
   const digest = Buffer.alloc(digestBytes);
   return { applied: LogIndex(0), control: undefined, installed: undefined, restored: undefined, digest };
 }
@@ -267,12 +280,12 @@ export async function resetStateDatabase(directory: string, clusterId: string): 
   const number = Math.max(0, ...found) + 1;
   for (const old of found) {
     await rm(quarantineDirectory(directory), { recursive: true, force: true });
-    await rename(databaseDirectory(directory, old), quarantineDirectory(directory));
+    await rename(getDatabaseDirectory(directory, old), quarantineDirectory(directory));
   }
-  const path = databaseDirectory(directory, number);
+  const path = getDatabaseDirectory(directory, number);
   const database = await openDatabase(path);
   try {
-    const metadata = emptyMetadata();
+    const metadata = createEmptyMetadata();
     await writeStateMetadata(database, clusterId, metadata);
     await syncLogFiles(path);
     await setCurrentDatabase(directory, number);
@@ -284,7 +297,7 @@ export async function resetStateDatabase(directory: string, clusterId: string): 
 }
 
 /** Deletes the corrupt database that `resetStateDatabase` moved aside, if any. */
-export async function removeQuarantinedDatabase(directory: string): Promise<void> {
+export async function removeCorruptDatabaseCopy(directory: string): Promise<void> {
   await rm(quarantineDirectory(directory), { recursive: true, force: true });
 }
 
@@ -299,7 +312,7 @@ async function initializeDatabase(
   // Only the first database may be empty. Later ones are fully built before they are activated.
   if (location.number !== 1)
     throw new LockstepError('corrupt', `state: the database in ${location.path} is empty, though it was installed`);
-  const metadata = emptyMetadata();
+  const metadata = createEmptyMetadata();
   await writeStateMetadata(database, location.clusterId, metadata);
   await syncLogFiles(location.path);
   return metadata;
@@ -311,7 +324,7 @@ async function initializeDatabase(
  * consistent earlier state.
  */
 async function quarantineLogsAfterGap(path: string): Promise<void> {
-  for (let attempt = 0; attempt <= quarantinedLogFilesMax; attempt++) {
+  for (let attempt = 0; attempt <= discardedWriteAheadLogsMax; attempt++) {
     try {
       await scanLevelDb(path, { gapBetweenLogs: 'refuse', tables: 'skip' });
       return;
@@ -320,7 +333,7 @@ async function quarantineLogsAfterGap(path: string): Promise<void> {
       await scanLevelDb(path, { gapBetweenLogs: 'accept', tables: 'skip' });
       const logs = (await readdir(path)).filter((name) => /^\d+\.log$/.test(name));
       const newest = logs.toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10)).at(-1);
-      if (newest === undefined || attempt === quarantinedLogFilesMax) throw cause;
+      if (newest === undefined || attempt === discardedWriteAheadLogsMax) throw cause;
       await rename(join(path, newest), join(path, `${newest}.unsynced`));
       await syncPath(path);
     }
@@ -353,7 +366,7 @@ async function createFirstPointer(directory: string): Promise<number> {
 
 async function removeStaleDatabases(directory: string, current: number): Promise<void> {
   for (const number of await listDatabaseNumbers(directory)) {
-    if (number !== current) await rm(databaseDirectory(directory, number), { recursive: true, force: true });
+    if (number !== current) await rm(getDatabaseDirectory(directory, number), { recursive: true, force: true });
   }
 }
 

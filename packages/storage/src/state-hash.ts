@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto';
-import type { StateCheckpoint } from '@lockstep/core/peers/node-report';
+import type { StateDigestAtIndex } from '@lockstep/core/peers/node-report';
 import { digestBytes, StateRecordHasher, xorDigest } from './state-record-hasher.ts';
-import { recentDigestsMax } from './limits.ts';
+import { recentStateDigestsMax } from './limits.ts';
 import type { VersionedValue } from './stored-value.ts';
 
 /**
@@ -15,7 +15,7 @@ export class StateHash {
   #isKnown: boolean;
   #applied: number;
   /** Ring buffer of the digests after recent entries, by log index. */
-  readonly #recent: Buffer = Buffer.alloc(recentDigestsMax * digestBytes);
+  readonly #recent: Buffer = Buffer.alloc(recentStateDigestsMax * digestBytes);
   #recentFrom: number;
   /** Applied log index at each of the last two calls to `checkpoint()`. */
   #checkpointed: readonly [number, number];
@@ -63,7 +63,7 @@ export class StateHash {
   /** Records the digest after all writes of the entry at `index`. */
   finishEntry(index: number): void {
     this.#applied = index;
-    if (index - this.#recentFrom >= recentDigestsMax) this.#recentFrom = index - recentDigestsMax + 1;
+    if (index - this.#recentFrom >= recentStateDigestsMax) this.#recentFrom = index - recentStateDigestsMax + 1;
     this.#recordRecentDigest();
   }
 
@@ -75,7 +75,7 @@ export class StateHash {
   /** Returns the accumulated hash after entry `index`, even if the initial digest is unknown. */
   changesAt(index: number): Buffer | undefined {
     if (index < this.#recentFrom || index > this.#applied) return undefined;
-    const offset = (index % recentDigestsMax) * digestBytes;
+    const offset = (index % recentStateDigestsMax) * digestBytes;
     return Buffer.from(this.#recent.subarray(offset, offset + digestBytes));
   }
 
@@ -89,7 +89,7 @@ export class StateHash {
     xorDigest(base, changes);
     xorDigest(this.#digest, base);
     for (let index = this.#recentFrom; index <= this.#applied; index++) {
-      const offset = (index % recentDigestsMax) * digestBytes;
+      const offset = (index % recentStateDigestsMax) * digestBytes;
       xorDigest(this.#recent.subarray(offset, offset + digestBytes), base);
     }
     this.#isKnown = true;
@@ -99,11 +99,11 @@ export class StateHash {
    * Returns the digest at a recent log index, to compare with peers. Picks the recent index divisible by the largest
    * power of two, so that nodes at slightly different indexes often pick the same one.
    */
-  checkpoint(): StateCheckpoint | undefined {
+  checkpoint(): StateDigestAtIndex | undefined {
     const [from] = this.#checkpointed;
     this.#checkpointed = [this.#checkpointed[1], this.#applied];
     if (!this.#isKnown) return undefined;
-    const index = mostAlignedIndex(Math.max(from, this.#recentFrom - 1), this.#applied);
+    const index = findIndexWithMostTrailingZeros(Math.max(from, this.#recentFrom - 1), this.#applied);
     const digest = this.digestAt(index);
     return digest === undefined ? undefined : { index, digest };
   }
@@ -115,7 +115,7 @@ export class StateHash {
   }
 
   #recordRecentDigest(): void {
-    this.#recent.set(this.#digest, (this.#applied % recentDigestsMax) * digestBytes);
+    this.#recent.set(this.#digest, (this.#applied % recentStateDigestsMax) * digestBytes);
   }
 }
 
@@ -123,7 +123,7 @@ export class StateHash {
  * Returns the index in (from, through] that is divisible by the largest power of two, or `through` if the range is
  * empty.
  */
-export function mostAlignedIndex(from: number, through: number): number {
+export function findIndexWithMostTrailingZeros(from: number, through: number): number {
   if (from >= through) return through;
   let step = 1;
   while (Math.floor(through / (2 * step)) * (2 * step) > from) step *= 2;

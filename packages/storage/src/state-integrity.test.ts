@@ -11,9 +11,9 @@ import fc from 'fast-check';
 import { Level } from 'level';
 import { afterEach, describe, expect, it } from 'vitest';
 import { digestBytes, StateRecordHasher } from './state-record-hasher.ts';
-import { recentDigestsMax } from './limits.ts';
+import { recentStateDigestsMax } from './limits.ts';
 import { type EntryWriter, openState, type StateDb } from './state-db.ts';
-import { mostAlignedIndex, StateHash } from './state-hash.ts';
+import { findIndexWithMostTrailingZeros, StateHash } from './state-hash.ts';
 import type { StateOptions } from './state-options.ts';
 
 const random = createPooledRandom();
@@ -167,16 +167,16 @@ describe('the incremental digest', () => {
     expect(digest).toEqual(createHash('sha256').update(contents).digest());
   });
 
-  it('is retained for exactly recentDigestsMax entries', () => {
+  it('is retained for exactly recentStateDigestsMax entries', () => {
     const hash = new StateHash({ digest: Buffer.alloc(digestBytes), applied: 0 });
-    for (let index = 1; index <= recentDigestsMax + 5; index++) {
+    for (let index = 1; index <= recentStateDigestsMax + 5; index++) {
       hash.recordChange(hashKey(), `k${index}`, { before: undefined, after: { value: Buffer.of(1), version: index } });
       hash.finishEntry(index);
     }
-    expect(hash.digestAt(recentDigestsMax + 6)).toBeUndefined();
+    expect(hash.digestAt(recentStateDigestsMax + 6)).toBeUndefined();
     expect(hash.digestAt(6)).toBeDefined();
     expect(hash.digestAt(5)).toBeUndefined();
-    expect(hash.digestAt(recentDigestsMax + 5)).toEqual(hash.digest);
+    expect(hash.digestAt(recentStateDigestsMax + 5)).toEqual(hash.digest);
   });
 
   it.each([
@@ -188,7 +188,7 @@ describe('the incremental digest', () => {
     [1000, 1100, 1024],
     [4095, 9000, 8192],
   ])('is checkpointed for the range (%d, %d] at index %d', (from, through, at) => {
-    expect(mostAlignedIndex(from, through)).toBe(at);
+    expect(findIndexWithMostTrailingZeros(from, through)).toBe(at);
   });
 
   it('is recovered by a scan despite concurrent writes', async () => {

@@ -1,14 +1,14 @@
 import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getRootCauseMessage, isLevelDbCorruption } from '@lockstep/core/log/leveldb-error';
-import type { StateCheckpoint } from '@lockstep/core/peers/node-report';
+import type { StateDigestAtIndex } from '@lockstep/core/peers/node-report';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
-import { type ScanKeyProvider, scanState } from './scan-state.ts';
+import { type StateScanCryptoProvider, scanState } from './scan-state.ts';
 import { CorruptionMarker } from './corruption-marker.ts';
-import { decodeDigestAt, type StateDatabase, type StateMetadata } from './state-directory.ts';
+import { decodeDigestAtIndex, type StateDatabase, type StateMetadata } from './state-directory.ts';
 import { StateHash } from './state-hash.ts';
-import { appliedKey, digestKey } from './state-key.ts';
-import { appliedRecordCodec } from './state-records.ts';
+import { appliedIndexKey, stateDigestKey } from './state-key.ts';
+import { appliedIndexRecordCodec } from './state-records.ts';
 import type { VersionedValue } from './stored-value.ts';
 
 /** Rate limiter that a state scan awaits after each chunk. The result determines whether the scan continues. */
@@ -85,7 +85,7 @@ export class StateIntegrity {
    * Returns a recent state digest and its log index, for comparison with peers. Returns undefined if the digest is
    * unknown or the state is corrupt.
    */
-  checkpoint(): StateCheckpoint | undefined {
+  checkpoint(): StateDigestAtIndex | undefined {
     return this.#marker.reason === undefined ? this.#hash.checkpoint() : undefined;
   }
 
@@ -107,7 +107,7 @@ export class StateIntegrity {
   }
 
   /** Returns the cipher and hasher for a scan, or undefined while the node is sealed. */
-  readonly keys: ScanKeyProvider = () => {
+  readonly keys: StateScanCryptoProvider = () => {
     const [sealer, key] = [this.#options.values(), this.#options.hashKey()];
     return sealer === undefined || key === undefined ? undefined : { sealer, hasher: this.#hash.getHasher(key) };
   };
@@ -126,9 +126,11 @@ export class StateIntegrity {
     const database = await this.#options.flush();
     const view = database.snapshot();
     try {
-      const index = appliedRecordCodec.decode(database.getSync(appliedKey, { snapshot: view }) ?? new Uint8Array(0));
+      const index = appliedIndexRecordCodec.decode(
+        database.getSync(appliedIndexKey, { snapshot: view }) ?? new Uint8Array(0),
+      );
       const changes = hash.changesAt(index);
-      const expected = decodeDigestAt(database.getSync(digestKey, { snapshot: view }), index);
+      const expected = decodeDigestAtIndex(database.getSync(stateDigestKey, { snapshot: view }), index);
       const actual = await scanState({ database, view, keys, throttle });
       if (actual === undefined || changes === undefined || hash !== this.#hash) return false;
       if (expected !== undefined && !actual.equals(expected))

@@ -12,20 +12,20 @@ import {
   type StateIdentity,
   stateIdentityCodec,
 } from '@lockstep/contract/log.generated';
-import { decodeRoster, encodeRoster } from '@lockstep/core/raft/roster-codec';
+import { decodeMemberList, encodeMemberList } from '@lockstep/core/raft/roster-codec';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 
 // State metadata is unencrypted because sealed nodes must read it. Each record is a 4-byte CRC-32 followed by a
 // protobuf message. The checksum detects bit flips that LevelDB would not report.
 
 /** The encoded record that holds the seal configuration and keyring, with the log index at which it was written. */
-export interface ControlRecord {
+export interface SealConfigRecord {
   readonly index: LogIndex;
   readonly data: Uint8Array;
 }
 
 /** Details of the last restore from a saved snapshot. */
-export interface RestoredRecord {
+export interface LastRestoreRecord {
   /** Log index at which the restore took effect. */
   readonly index: LogIndex;
   readonly savedId: string;
@@ -42,13 +42,13 @@ interface RecordCodec<T> {
 
 export const identityRecordCodec: RecordCodec<StateIdentity> = withChecksum('identity', stateIdentityCodec);
 
-export const appliedRecordCodec: RecordCodec<LogIndex> = {
+export const appliedIndexRecordCodec: RecordCodec<LogIndex> = {
   encode: (index) => appliedCodec.encode({ index }),
   decode: (stored) => LogIndex(appliedCodec.decode(stored).index),
 };
 const appliedCodec = withChecksum('applied index', appliedIndexCodec);
 
-export const controlRecord: RecordCodec<ControlRecord> = {
+export const sealConfigRecordCodec: RecordCodec<SealConfigRecord> = {
   encode: (record) => controlCodec.encode(record),
   decode: (stored) => {
     const { index, data } = controlCodec.decode(stored);
@@ -57,19 +57,19 @@ export const controlRecord: RecordCodec<ControlRecord> = {
 };
 const controlCodec = withChecksum('control record', controlRecordCodec);
 
-export const restoredRecordCodec: RecordCodec<RestoredRecord> = {
+export const lastRestoreRecordCodec: RecordCodec<LastRestoreRecord> = {
   encode: (record) => checkedRestoredCodec.encode(record),
-  decode: (stored) => toRestoredRecord(checkedRestoredCodec.decode(stored)),
+  decode: (stored) => toLastRestoreRecord(checkedRestoredCodec.decode(stored)),
 };
 const checkedRestoredCodec = withChecksum('restored snapshot', restoredCodec);
 
-export function toRestoredRecord(wire: RestoredWire): RestoredRecord {
+export function toLastRestoreRecord(wire: RestoredWire): LastRestoreRecord {
   return { ...wire, index: LogIndex(wire.index) };
 }
 
-export const installedRecordCodec: RecordCodec<SnapshotMeta> = {
+export const installedSnapshotRecordCodec: RecordCodec<SnapshotMeta> = {
   encode: ({ id, index, term, membership: { roster, ...membership } }) => {
-    const encodedRoster = roster === undefined ? new Uint8Array(0) : encodeRoster(roster);
+    const encodedRoster = roster === undefined ? new Uint8Array(0) : encodeMemberList(roster);
     return installedCodec.encode({ id, index, term, ...membership, roster: encodedRoster });
   },
   decode: (stored) => {
@@ -80,7 +80,7 @@ export const installedRecordCodec: RecordCodec<SnapshotMeta> = {
       learners: lists.learners.map(NodeId),
       learnersNext: lists.learnersNext.map(NodeId),
       autoLeave,
-      ...(roster.length === 0 ? {} : { roster: decodeRoster(roster) }),
+      ...(roster.length === 0 ? {} : { roster: decodeMemberList(roster) }),
     };
     return { id, index: LogIndex(index), term: Term(term), membership };
   },

@@ -1,9 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { isLevelDbCorruption } from '@lockstep/core/log/leveldb-error';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
-import { cacheBytesMax } from './limits.ts';
+import { plaintextCacheBytesMax } from './limits.ts';
 import { absentValueMarker, PlaintextCache } from './plaintext-cache.ts';
-import { corruptStateError } from './corruption-marker.ts';
+import { createCorruptStateError } from './corruption-marker.ts';
 import { openStateValue, type VersionedValue } from './stored-value.ts';
 
 export interface StateValueReaderOptions {
@@ -18,7 +18,7 @@ export interface StateValueReaderOptions {
 /** Decrypts and caches stored values, and reports corruption. */
 export class StateValueReader {
   readonly #options: StateValueReaderOptions;
-  readonly #cache = new PlaintextCache(cacheBytesMax);
+  readonly #cache = new PlaintextCache(plaintextCacheBytesMax);
 
   constructor(options: StateValueReaderOptions) {
     this.#options = options;
@@ -66,7 +66,7 @@ export class StateValueReader {
       if (!isLevelDbCorruption(cause) && !(cause instanceof LockstepError && cause.code === 'internal')) throw cause;
       const reason = 'a stored value failed its integrity check';
       this.#options.onCorruption(reason);
-      throw corruptStateError(reason, cause);
+      throw createCorruptStateError(reason, cause);
     }
   }
 }

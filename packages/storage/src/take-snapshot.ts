@@ -1,11 +1,18 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex } from '@lockstep/contract/ids';
 import { snapshotChunkBytes } from './limits.ts';
-import { type ScanKeyProvider, StateScan } from './scan-state.ts';
+import { type StateScanCryptoProvider, StateScan } from './scan-state.ts';
 import type { SnapshotFolder } from './snapshot-folder.ts';
-import { decodeDigestAt, type StateDatabase } from './state-directory.ts';
-import { appliedKey, controlKey, digestKey, prefixUpperBound, restoredKey, statePrefix } from './state-key.ts';
-import { appliedRecordCodec, controlRecord, restoredRecordCodec } from './state-records.ts';
+import { decodeDigestAtIndex, type StateDatabase } from './state-directory.ts';
+import {
+  appliedIndexKey,
+  sealConfigRecordKey,
+  stateDigestKey,
+  getPrefixUpperBound,
+  lastRestoreKey,
+  statePrefix,
+} from './state-key.ts';
+import { appliedIndexRecordCodec, sealConfigRecordCodec, lastRestoreRecordCodec } from './state-records.ts';
 
 /** Maximum records per LevelDB iterator call. `snapshotChunkBytes` also limits each call. */
 const recordsPerRead = 1000;
@@ -19,29 +26,29 @@ export async function takeSnapshot(options: {
   readonly database: StateDatabase;
   readonly folder: SnapshotFolder;
   readonly clusterId: string;
-  readonly keys: ScanKeyProvider;
+  readonly keys: StateScanCryptoProvider;
 }): Promise<{ readonly id: string; readonly index: LogIndex }> {
   const { database, folder, clusterId, keys } = options;
   const view = database.snapshot();
   try {
-    const applied = database.getSync(appliedKey, { snapshot: view });
+    const applied = database.getSync(appliedIndexKey, { snapshot: view });
     assert(applied !== undefined, 'the state must have an applied index');
-    const control = database.getSync(controlKey, { snapshot: view });
-    const restored = database.getSync(restoredKey, { snapshot: view });
-    const index = appliedRecordCodec.decode(applied);
+    const control = database.getSync(sealConfigRecordKey, { snapshot: view });
+    const restored = database.getSync(lastRestoreKey, { snapshot: view });
+    const index = appliedIndexRecordCodec.decode(applied);
     const header = {
       clusterId,
       applied: index,
-      control: control === undefined ? undefined : controlRecord.decode(control),
-      restored: restored === undefined ? undefined : restoredRecordCodec.decode(restored),
-      digest: decodeDigestAt(database.getSync(digestKey, { snapshot: view }), index),
+      control: control === undefined ? undefined : sealConfigRecordCodec.decode(control),
+      restored: restored === undefined ? undefined : lastRestoreRecordCodec.decode(restored),
+      digest: decodeDigestAtIndex(database.getSync(stateDigestKey, { snapshot: view }), index),
     };
     const scan = new StateScan(keys);
     let isScanned = true;
     const id = await folder.write(header, async (writer) => {
       const records = database.iterator<Uint8Array, Uint8Array>({
         gte: Buffer.from(statePrefix),
-        lt: prefixUpperBound(statePrefix),
+        lt: getPrefixUpperBound(statePrefix),
         keyEncoding: 'view',
         valueEncoding: 'view',
         snapshot: view,

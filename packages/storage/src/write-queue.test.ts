@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex } from '@lockstep/contract/ids';
 import { afterEach, describe, expect, it } from 'vitest';
-import { pendingBytesMax, valueBytesMax } from './limits.ts';
+import { writeQueueBytesMax, stateValueBytesMax } from './limits.ts';
 import { openDatabase, type StateDatabase } from './state-directory.ts';
 import { WriteQueue } from './write-queue.ts';
 
@@ -68,18 +68,18 @@ describe('WriteQueue', () => {
     expect(Buffer.from((await database.get('s/a'))!).toString()).toBe('2');
   });
 
-  it('is full above pendingBytesMax and calls onCaughtUp at half capacity', async () => {
+  it('is full above writeQueueBytesMax and calls onCaughtUp at half capacity', async () => {
     const { promise: caughtUp, resolve: onCaughtUp } = Promise.withResolvers<void>();
     const { queue } = await createQueue({ onCaughtUp });
-    const large = Buffer.alloc(valueBytesMax);
+    const large = Buffer.alloc(stateValueBytesMax);
     let index = 0;
     const next = (): void => queue.add(LogIndex(++index), new Map([[`s/${index}`, large]]), undefined);
-    while (queue.pendingBytes + valueBytesMax + 10 <= pendingBytesMax) next();
+    while (queue.pendingBytes + stateValueBytesMax + 10 <= writeQueueBytesMax) next();
     expect(queue.isFull).toBe(false);
     next();
     expect(queue.isFull).toBe(true);
     await caughtUp;
-    expect([queue.isFull, queue.pendingBytes <= pendingBytesMax / 2]).toEqual([false, true]);
+    expect([queue.isFull, queue.pendingBytes <= writeQueueBytesMax / 2]).toEqual([false, true]);
     await queue.flush();
   });
 });

@@ -1,9 +1,14 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
-import { pendingBytesMax } from './limits.ts';
+import { writeQueueBytesMax } from './limits.ts';
 import { type StateDatabase, syncLogFiles } from './state-directory.ts';
-import { appliedKey, controlKey, digestKey } from './state-key.ts';
-import { appliedRecordCodec, type ControlRecord, controlRecord, digestRecordCodec } from './state-records.ts';
+import { appliedIndexKey, sealConfigRecordKey, stateDigestKey } from './state-key.ts';
+import {
+  appliedIndexRecordCodec,
+  type SealConfigRecord,
+  sealConfigRecordCodec,
+  digestRecordCodec,
+} from './state-records.ts';
 
 /** Encoded values by storage key, including the mount prefix. An undefined value is a deletion. */
 export type StoredWrites = ReadonlyMap<string, Uint8Array | undefined>;
@@ -13,7 +18,7 @@ interface Batch {
   bytes: number;
   /** Applied index of the database after this batch. */
   applied: LogIndex;
-  control: ControlRecord | undefined;
+  control: SealConfigRecord | undefined;
   /** State digest at the applied index, if known. */
   digest: Uint8Array | undefined;
   mustSync: boolean;
@@ -89,12 +94,12 @@ export class WriteQueue {
       batch.bytes += fullKey.length + (stored?.length ?? 0) - (before?.length ?? 0);
       batch.writes.set(fullKey, stored);
     }
-    if (this.pendingBytes > pendingBytesMax) this.#isFull = true;
+    if (this.pendingBytes > writeQueueBytesMax) this.#isFull = true;
     this.#start();
   }
 
   /** Queues a synced write of the record that holds the seal configuration and keyring. */
-  addControl(control: ControlRecord): void {
+  addControl(control: SealConfigRecord): void {
     const batch = this.#nextBatch();
     batch.control = control;
     batch.mustSync = true;
@@ -181,10 +186,10 @@ export class WriteQueue {
       if (stored === undefined) chain.del(fullKey);
       else chain.put(fullKey, stored);
     }
-    if (batch.control !== undefined) chain.put(controlKey, controlRecord.encode(batch.control));
+    if (batch.control !== undefined) chain.put(sealConfigRecordKey, sealConfigRecordCodec.encode(batch.control));
     if (batch.digest !== undefined)
-      chain.put(digestKey, digestRecordCodec.encode({ digest: batch.digest, index: batch.applied }));
-    chain.put(appliedKey, appliedRecordCodec.encode(batch.applied));
+      chain.put(stateDigestKey, digestRecordCodec.encode({ digest: batch.digest, index: batch.applied }));
+    chain.put(appliedIndexKey, appliedIndexRecordCodec.encode(batch.applied));
     await chain.write({ sync: batch.mustSync });
     if (batch.mustSync) await syncLogFiles(this.#path);
   }
@@ -194,7 +199,7 @@ export class WriteQueue {
     if (batch.mustSync) this.#synced = batch.applied;
     this.#start();
     for (const done of batch.done) done();
-    if (this.#isFull && this.pendingBytes <= pendingBytesMax / 2) {
+    if (this.#isFull && this.pendingBytes <= writeQueueBytesMax / 2) {
       this.#isFull = false;
       this.#options.onCaughtUp();
     }

@@ -1,5 +1,5 @@
 // Encodes and strictly parses certificate revocation lists (RFC 5280 §5).
-import { bitString, type Der, encode, explicit, integer, sequence, time } from './der.ts';
+import { bitString, type Der, encode, tagExplicit, integer, sequence, encodeTime } from './der.ts';
 import { DerReader } from './der-reader.ts';
 import { type SignatureAlgorithm, type SigningKey, signBytesAsync } from './sign-der.ts';
 
@@ -18,11 +18,11 @@ export async function writeCrl(content: CrlContent, key: SigningKey, algorithm: 
     integer(1),
     algorithm.der,
     content.issuer,
-    time(content.thisUpdateMs),
-    time(content.nextUpdateMs),
+    encodeTime(content.thisUpdateMs),
+    encodeTime(content.nextUpdateMs),
     // RFC 5280 requires an empty `revokedCertificates` list to be omitted.
     ...(content.entries.length === 0 ? [] : [sequence(content.entries)]),
-    explicit(0, sequence(...content.extensions)),
+    tagExplicit(0, sequence(...content.extensions)),
   );
   const bytes = encode(toBeSigned);
   const signature = await signBytesAsync(bytes, key, algorithm);

@@ -8,18 +8,18 @@ import {
   bitString,
   type Der,
   encode,
-  explicit,
+  tagExplicit,
   integer,
   octetString,
   sequence,
-  setOfOne,
+  buildSingleElementSet,
   utf8String,
-  wrap,
+  buildTaggedValue,
 } from './der.ts';
-import { generalNames, type AlternativeNames, emptyAlternativeNames } from './general-names.ts';
+import { encodeGeneralNames, type AlternativeNames, emptyAlternativeNames } from './general-names.ts';
 import { generateKey, type KeyPair, type KeySpec } from './generate-key.ts';
 import * as oids from './oids.ts';
-import { pem } from './pem.ts';
+import { encodePem } from './pem.ts';
 import { selectSignatureAlgorithm, signBytes } from './sign-der.ts';
 
 /** A key pair for signing test CSRs. */
@@ -61,23 +61,25 @@ export function buildCsrDer(parts: CsrParts): Buffer {
   const algorithm = selectSignatureAlgorithm(record);
   const subject =
     parts.subject ??
-    sequence(...(parts.commonName === undefined ? [] : [attribute(oids.commonName, utf8String(parts.commonName))]));
+    sequence(
+      ...(parts.commonName === undefined ? [] : [buildSubjectAttribute(oids.commonName, utf8String(parts.commonName))]),
+    );
   const wanted = [
     ...(names === undefined
       ? []
-      : [sequence(oids.subjectAltName, octetString(generalNames({ ...emptyAlternativeNames, ...names })))]),
+      : [sequence(oids.subjectAltName, octetString(encodeGeneralNames({ ...emptyAlternativeNames, ...names })))]),
     ...(parts.extensions ?? []),
   ];
-  const attributes = parts.attributes ?? (wanted.length === 0 ? [] : [extensionRequest(wanted)]);
-  const info = encode(sequence(integer(0), subject, parts.spki ?? key.publicKey.spki, explicit(0, ...attributes)));
+  const attributes = parts.attributes ?? (wanted.length === 0 ? [] : [buildExtensionRequest(wanted)]);
+  const info = encode(sequence(integer(0), subject, parts.spki ?? key.publicKey.spki, tagExplicit(0, ...attributes)));
   const signature = parts.signature ?? signBytes(info, { record, key: key.key }, algorithm);
   return encode(sequence(info, parts.algorithm ?? algorithm.der, bitString(signature)));
 }
 
-export const buildCsrPem = (parts: CsrParts): string => pem('CERTIFICATE REQUEST', buildCsrDer(parts));
-export const attribute = (id: Uint8Array, value: Der): Der => setOfOne(sequence(id, value));
-export const extensionRequest = (extensions: readonly Der[]): Der =>
-  sequence(oids.extensionRequest, wrap(0x31, [sequence(...extensions)]));
+export const buildCsrPem = (parts: CsrParts): string => encodePem('CERTIFICATE REQUEST', buildCsrDer(parts));
+export const buildSubjectAttribute = (id: Uint8Array, value: Der): Der => buildSingleElementSet(sequence(id, value));
+export const buildExtensionRequest = (extensions: readonly Der[]): Der =>
+  sequence(oids.extensionRequest, buildTaggedValue(0x31, [sequence(...extensions)]));
 
 const hasCommand = (command: string, flag: string): boolean => spawnSync(command, [flag]).status === 0;
 export const hasOpenssl: boolean = hasCommand('openssl', 'version');
@@ -113,7 +115,7 @@ export function runWithFiles(
   }
 }
 
-export const openssl = (
+export const runOpenssl = (
   args: readonly string[],
   files: { readonly [name: string]: string | Uint8Array },
 ): CommandResult => runWithFiles('openssl', args, files);

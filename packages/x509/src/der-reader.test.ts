@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { encode, time } from './der.ts';
+import { encode, encodeTime } from './der.ts';
 import { DerReader } from './der-reader.ts';
 
 const reader = (hex: string): DerReader => new DerReader(Buffer.from(hex, 'hex'), 'csr');
@@ -68,7 +68,7 @@ describe('the DER reader', () => {
   test('round-trips encoded times', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 253_402_300_799 }), (seconds) => {
-        expect(new DerReader(encode(time(seconds * 1000)), 'csr').time()).toBe(seconds * 1000);
+        expect(new DerReader(encode(encodeTime(seconds * 1000)), 'csr').time()).toBe(seconds * 1000);
       }),
     );
   });

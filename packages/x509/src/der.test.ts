@@ -4,17 +4,17 @@ import { describe, expect, test } from 'vitest';
 import {
   bitString,
   encode,
-  explicit,
+  tagExplicit,
   integer,
   integerFromBytes,
   isPrintable,
-  namedBits,
+  encodeNamedBits,
   octetString,
   oid,
   tryEncodeOid,
   decodeOid,
   sequence,
-  time,
+  encodeTime,
   utf8String,
 } from './der.ts';
 
@@ -82,20 +82,20 @@ describe('DER', () => {
     [[0, 2, 4], '030203a8'],
     [[8], '0303070080'],
   ])('encodes named bits %j without trailing zeros', (bits, encoded) => {
-    expect(hex(encode(namedBits(bits)))).toBe(encoded);
+    expect(hex(encode(encodeNamedBits(bits)))).toBe(encoded);
   });
 
   test('a time is UTCTime until the end of 2049 and GeneralizedTime from 2050 on', () => {
     const last = Date.UTC(2049, 11, 31, 23, 59, 59);
-    expect(encode(time(last)).toString('latin1').slice(2)).toBe('491231235959Z');
-    expect(encode(time(last))[0]).toBe(0x17);
+    expect(encode(encodeTime(last)).toString('latin1').slice(2)).toBe('491231235959Z');
+    expect(encode(encodeTime(last))[0]).toBe(0x17);
     expect(
-      encode(time(last + 1000))
+      encode(encodeTime(last + 1000))
         .toString('latin1')
         .slice(2),
     ).toBe('20500101000000Z');
-    expect(encode(time(last + 1000))[0]).toBe(0x18);
-    expect(encode(time(Date.UTC(1949, 11, 31)))[0]).toBe(0x18);
+    expect(encode(encodeTime(last + 1000))[0]).toBe(0x18);
+    expect(encode(encodeTime(Date.UTC(1949, 11, 31)))[0]).toBe(0x18);
   });
 
   test('an underscore, an asterisk and an @ are not printable', () => {
@@ -113,7 +113,7 @@ describe('DER', () => {
     const list = fc.array(leaf, { maxLength: 5 }).map((parts) => sequence(...parts));
     const tree = fc
       .array(fc.oneof(leaf, list), { maxLength: 6 })
-      .map((parts) => sequence(explicit(3, ...parts), ...parts));
+      .map((parts) => sequence(tagExplicit(3, ...parts), ...parts));
     fc.assert(
       fc.property(tree, (der) => {
         const bytes = encode(der);

@@ -46,28 +46,28 @@ function lengthBytes(length: number): number {
 }
 
 /** Builds a value with a single-byte tag and `parts` as its content. */
-export function wrap(tag: number, parts: readonly Der[]): DerNode {
+export function buildTaggedValue(tag: number, parts: readonly Der[]): DerNode {
   let contentLength = 0;
   for (const part of parts) contentLength += part.length;
   const header = contentLength < 0x80 ? 2 : 2 + lengthBytes(contentLength);
   return { tag, contentLength, length: header + contentLength, parts };
 }
 
-export const sequence = (...parts: readonly Der[]): DerNode => wrap(0x30, parts);
+export const sequence = (...parts: readonly Der[]): DerNode => buildTaggedValue(0x30, parts);
 /** Builds a SET OF with a single element, which needs no DER sorting. */
-export const setOfOne = (part: Der): DerNode => wrap(0x31, [part]);
-export const octetString = (content: Der): DerNode => wrap(0x04, [content]);
+export const buildSingleElementSet = (part: Der): DerNode => buildTaggedValue(0x31, [part]);
+export const octetString = (content: Der): DerNode => buildTaggedValue(0x04, [content]);
 /** Builds an `[n] EXPLICIT` tagged value. */
-export const explicit = (n: number, ...parts: readonly Der[]): DerNode => wrap(0xa0 | n, parts);
+export const tagExplicit = (n: number, ...parts: readonly Der[]): DerNode => buildTaggedValue(0xa0 | n, parts);
 /** Builds a primitive `[n] IMPLICIT` tagged value. */
-export const implicit = (n: number, content: Uint8Array): DerNode => wrap(0x80 | n, [content]);
+export const tagImplicit = (n: number, content: Uint8Array): DerNode => buildTaggedValue(0x80 | n, [content]);
 
 const zero = Buffer.from([0]);
 /** Builds a BIT STRING with no unused bits. */
-export const bitString = (content: Uint8Array): DerNode => wrap(0x03, [zero, content]);
+export const bitString = (content: Uint8Array): DerNode => buildTaggedValue(0x03, [zero, content]);
 
 /** Builds a named-bit BIT STRING (X.680 §22.7). Bit 0 comes first, and trailing zero bits are omitted. */
-export function namedBits(bits: readonly number[]): DerNode {
+export function encodeNamedBits(bits: readonly number[]): DerNode {
   const last = Math.max(...bits);
   const content = Buffer.alloc(2 + (last >> 3));
   content[0] = 7 - (last & 7);
@@ -75,7 +75,7 @@ export function namedBits(bits: readonly number[]): DerNode {
     const at = 1 + (bit >> 3);
     content[at] = (content[at] ?? 0) | (0x80 >> (bit & 7));
   }
-  return wrap(0x03, [content]);
+  return buildTaggedValue(0x03, [content]);
 }
 
 /**
@@ -86,7 +86,10 @@ export function integerFromBytes(bytes: Uint8Array): DerNode {
   let start = 0;
   while (start < bytes.length - 1 && bytes[start] === 0) start++;
   const minimal = bytes.subarray(start);
-  return wrap(0x02, (minimal[0] ?? 0) >= 0x80 ? [zero, minimal] : minimal.length === 0 ? [zero] : [minimal]);
+  return buildTaggedValue(
+    0x02,
+    (minimal[0] ?? 0) >= 0x80 ? [zero, minimal] : minimal.length === 0 ? [zero] : [minimal],
+  );
 }
 
 export function integer(n: number): DerNode {
@@ -96,8 +99,8 @@ export function integer(n: number): DerNode {
 export const derTrue: Buffer = Buffer.from([0x01, 0x01, 0xff]);
 export const derNull: Buffer = Buffer.from([0x05, 0x00]);
 
-export const utf8String = (text: string): DerNode => wrap(0x0c, [Buffer.from(text, 'utf8')]);
-export const printableString = (text: string): DerNode => wrap(0x13, [Buffer.from(text, 'latin1')]);
+export const utf8String = (text: string): DerNode => buildTaggedValue(0x0c, [Buffer.from(text, 'utf8')]);
+export const printableString = (text: string): DerNode => buildTaggedValue(0x13, [Buffer.from(text, 'latin1')]);
 
 /** Reports whether `text` contains only PrintableString characters (X.680 §41.4). */
 export function isPrintable(text: string): boolean {
@@ -105,17 +108,17 @@ export function isPrintable(text: string): boolean {
 }
 
 /** Encodes a time in whole seconds: UTCTime through 2049, GeneralizedTime afterwards (RFC 5280 §4.1.2.5). */
-export function time(ms: number): DerNode {
+export function encodeTime(ms: number): DerNode {
   const iso = new Date(ms).toISOString();
   const digits = iso.slice(5, 7) + iso.slice(8, 10) + iso.slice(11, 13) + iso.slice(14, 16) + iso.slice(17, 19);
   return ms < utcTimeEndMs && ms >= utcTimeStartMs
-    ? wrap(0x17, [Buffer.from(`${iso.slice(2, 4)}${digits}Z`, 'latin1')])
-    : wrap(0x18, [Buffer.from(`${iso.slice(0, 4)}${digits}Z`, 'latin1')]);
+    ? buildTaggedValue(0x17, [Buffer.from(`${iso.slice(2, 4)}${digits}Z`, 'latin1')])
+    : buildTaggedValue(0x18, [Buffer.from(`${iso.slice(0, 4)}${digits}Z`, 'latin1')]);
 }
 /** Encodes a GeneralizedTime regardless of the year, as OCSP requires (RFC 6960 §4.2.1). */
-export function generalizedTime(ms: number): DerNode {
+export function encodeGeneralizedTime(ms: number): DerNode {
   const digits = new Date(ms).toISOString().slice(0, 19).replaceAll(/\D/g, '');
-  return wrap(0x18, [Buffer.from(`${digits}Z`, 'latin1')]);
+  return buildTaggedValue(0x18, [Buffer.from(`${digits}Z`, 'latin1')]);
 }
 const utcTimeStartMs = Date.UTC(1950, 0, 1);
 const utcTimeEndMs = Date.UTC(2050, 0, 1);
@@ -126,7 +129,7 @@ export function tryEncodeOid(dotted: string): Buffer | undefined {
   const [first = 0, second = 0, ...rest] = dotted.split('.').map(Number);
   if (first < 2 && second > 39) return undefined;
   const content = [first * 40 + second, ...rest].flatMap(base128);
-  return encode(wrap(0x06, [Buffer.from(content)]));
+  return encode(buildTaggedValue(0x06, [Buffer.from(content)]));
 }
 
 function base128(arc: number): readonly number[] {

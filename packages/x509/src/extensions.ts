@@ -4,17 +4,23 @@ import {
   type Der,
   derTrue,
   encode,
-  explicit,
-  implicit,
+  tagExplicit,
+  tagImplicit,
   integer,
-  namedBits,
+  encodeNamedBits,
   octetString,
   oid,
   tryEncodeOid,
   sequence,
-  wrap,
+  buildTaggedValue,
 } from './der.ts';
-import { type AlternativeNames, generalNames, getNetworkMask, type IpNetwork, uriName } from './general-names.ts';
+import {
+  type AlternativeNames,
+  encodeGeneralNames,
+  getNetworkMask,
+  type IpNetwork,
+  encodeUriName,
+} from './general-names.ts';
 import * as oids from './oids.ts';
 import type { KeyType } from './public-key.ts';
 
@@ -29,17 +35,17 @@ export interface RawExtension {
 const extension = (id: Buffer, value: Der): Der => sequence(id, octetString(value));
 const critical = (id: Buffer, value: Der): Der => sequence(id, derTrue, octetString(value));
 
-export const subjectKeyIdentifier = (id: Uint8Array): Der => extension(oids.subjectKeyIdentifier, octetString(id));
-export const authorityKeyIdentifier = (id: Uint8Array): Der =>
-  extension(oids.authorityKeyIdentifier, sequence(implicit(0, id)));
+export const buildSubjectKeyIdentifier = (id: Uint8Array): Der => extension(oids.subjectKeyIdentifier, octetString(id));
+export const buildAuthorityKeyIdentifier = (id: Uint8Array): Der =>
+  extension(oids.authorityKeyIdentifier, sequence(tagImplicit(0, id)));
 
 /** Builds the subjectAltName extension, which is critical if the subject is empty (RFC 5280 §4.2.1.6). */
-export function subjectAltName(names: AlternativeNames, { isSubjectEmpty }: { isSubjectEmpty: boolean }): Der {
-  return (isSubjectEmpty ? critical : extension)(oids.subjectAltName, generalNames(names));
+export function buildSubjectAltName(names: AlternativeNames, { isSubjectEmpty }: { isSubjectEmpty: boolean }): Der {
+  return (isSubjectEmpty ? critical : extension)(oids.subjectAltName, encodeGeneralNames(names));
 }
 
 /** Builds the basicConstraints extension for a CA. An undefined `maxPathLength` sets no limit. */
-export function caBasicConstraints(maxPathLength: number | undefined): Der {
+export function buildCaBasicConstraints(maxPathLength: number | undefined): Der {
   return critical(
     oids.basicConstraints,
     maxPathLength === undefined ? sequence(derTrue) : sequence(derTrue, integer(maxPathLength)),
@@ -58,30 +64,30 @@ export interface NameConstraints {
 }
 
 /** Builds the nameConstraints extension. Returns undefined if both sets are empty. */
-export function nameConstraints(permitted: NameConstraints, excluded: NameConstraints): Der | undefined {
+export function buildNameConstraintsExtension(permitted: NameConstraints, excluded: NameConstraints): Der | undefined {
   const parts = [subtrees(0xa0, permitted), subtrees(0xa1, excluded)].filter((part) => part.contentLength > 0);
   return parts.length === 0 ? undefined : critical(oids.nameConstraints, sequence(...parts));
 }
 
-function subtrees(tag: number, { dns, emails, uris, networks }: NameConstraints): ReturnType<typeof wrap> {
+function subtrees(tag: number, { dns, emails, uris, networks }: NameConstraints): ReturnType<typeof buildTaggedValue> {
   const text = (kind: number, values: readonly string[]): readonly Der[] =>
-    values.map((value) => sequence(implicit(kind, Buffer.from(value, 'latin1'))));
+    values.map((value) => sequence(tagImplicit(kind, Buffer.from(value, 'latin1'))));
   const ranges = networks.map((network) =>
-    sequence(implicit(7, Buffer.concat([network.bytes, getNetworkMask(network)]))),
+    sequence(tagImplicit(7, Buffer.concat([network.bytes, getNetworkMask(network)]))),
   );
-  return wrap(tag, [...text(1, emails), ...text(2, dns), ...text(6, uris), ...ranges]);
+  return buildTaggedValue(tag, [...text(1, emails), ...text(2, dns), ...text(6, uris), ...ranges]);
 }
 
-export const crlNumber = (bytes: Der): Der => extension(oids.crlNumber, bytes);
+export const buildCrlNumberExtension = (bytes: Der): Der => extension(oids.crlNumber, bytes);
 /** Builds the extension that marks a delta CRL and identifies its base CRL (RFC 5280 §5.2.4). */
-export const deltaCrlIndicator = (bytes: Der): Der => critical(oids.deltaCrlIndicator, bytes);
+export const buildDeltaCrlIndicator = (bytes: Der): Der => critical(oids.deltaCrlIndicator, bytes);
 
 /**
  * Builds the extension that limits a CRL's scope to certificates with one of these distribution points (RFC 5280
  * §5.2.5).
  */
-export const issuingDistributionPoint = (uris: readonly string[]): Der =>
-  critical(oids.issuingDistributionPoint, sequence(explicit(0, wrap(0xa0, uris.map(uriName)))));
+export const buildIssuingDistributionPoint = (uris: readonly string[]): Der =>
+  critical(oids.issuingDistributionPoint, sequence(tagExplicit(0, buildTaggedValue(0xa0, uris.map(encodeUriName)))));
 
 /** Issuer, CRL and OCSP responder URLs to embed in a certificate. */
 export interface CertificateUrls {
@@ -94,11 +100,11 @@ export interface CertificateUrls {
 /** Builds the authorityInfoAccess, cRLDistributionPoints and freshestCRL extensions, omitting those without URLs. */
 export function buildUrlExtensions(urls: CertificateUrls): readonly Der[] {
   const descriptions = [
-    ...urls.ocspServers.map((uri) => sequence(oids.accessOcsp, uriName(uri))),
-    ...urls.issuingCertificates.map((uri) => sequence(oids.accessCaIssuers, uriName(uri))),
+    ...urls.ocspServers.map((uri) => sequence(oids.accessOcsp, encodeUriName(uri))),
+    ...urls.issuingCertificates.map((uri) => sequence(oids.accessCaIssuers, encodeUriName(uri))),
   ];
   const encodeDistributionPoints = (uris: readonly string[]): Der =>
-    sequence(...uris.map((uri) => sequence(explicit(0, wrap(0xa0, [uriName(uri)])))));
+    sequence(...uris.map((uri) => sequence(tagExplicit(0, buildTaggedValue(0xa0, [encodeUriName(uri)])))));
   return [
     ...(descriptions.length === 0 ? [] : [extension(oids.authorityInfoAccess, sequence(...descriptions))]),
     ...(urls.crlDistributionPoints.length === 0
@@ -110,7 +116,7 @@ export function buildUrlExtensions(urls: CertificateUrls): readonly Der[] {
   ];
 }
 
-export function certificatePolicies(policies: readonly string[]): Der {
+export function buildCertificatePolicies(policies: readonly string[]): Der {
   return extension(
     oids.certificatePolicies,
     sequence(...policies.map((dotted) => sequence(requireOid('policy_identifiers', dotted)))),
@@ -155,15 +161,15 @@ export function parseLeafKeyUsage(names: readonly string[]): UsageBits {
  * Builds the keyUsage extension without the bits that the key type cannot use, such as keyAgreement for RSA. Returns
  * undefined if none remain.
  */
-export function keyUsage(bits: UsageBits, type: KeyType): Der | undefined {
+export function buildKeyUsage(bits: UsageBits, type: KeyType): Der | undefined {
   const left = bits.filter((bit) => usagesByKeyType[type].includes(bit));
-  return left.length === 0 ? undefined : critical(oids.keyUsage, namedBits(left));
+  return left.length === 0 ? undefined : critical(oids.keyUsage, encodeNamedBits(left));
 }
 
 /** Builds a CA's keyUsage extension: keyCertSign, cRLSign and the usages in `names`. */
 export function buildCaKeyUsage(names: readonly string[]): Der {
   const others = names.filter((name) => !/^(keyusage)?(certsign|crlsign)$/i.test(name));
-  return critical(oids.keyUsage, namedBits([...new Set([5, 6, ...parseLeafKeyUsage(others)])]));
+  return critical(oids.keyUsage, encodeNamedBits([...new Set([5, 6, ...parseLeafKeyUsage(others)])]));
 }
 export const defaultCaKeyUsage: Buffer = encode(buildCaKeyUsage([]));
 
@@ -198,7 +204,7 @@ export interface ExtendedKeyUsageOptions {
  * Builds the extKeyUsage extension for a role, or returns undefined if it has no usages. Throws `invalid-input` for an
  * unknown name or malformed OID.
  */
-export function extendedKeyUsage(role: ExtendedKeyUsageOptions): Der | undefined {
+export function buildExtendedKeyUsage(role: ExtendedKeyUsageOptions): Der | undefined {
   const names = [
     ...(role.server_flag ? ['serverauth'] : []),
     ...(role.client_flag ? ['clientauth'] : []),

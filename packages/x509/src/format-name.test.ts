@@ -1,5 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { type Der, encode, oid, printableString, sequence, setOfOne, utf8String, wrap } from './der.ts';
+import {
+  type Der,
+  encode,
+  oid,
+  printableString,
+  sequence,
+  buildSingleElementSet,
+  utf8String,
+  buildTaggedValue,
+} from './der.ts';
 import { getCommonName, formatDistinguishedName } from './format-name.ts';
 
 const attribute = (type: string, text: string): Der => sequence(oid(type), utf8String(text));
@@ -10,32 +19,32 @@ const organization = '2.5.4.10';
 describe('a distinguished name as text', () => {
   test.each<[string, Buffer, string]>([
     ['no attribute', encodeName(), ''],
-    ['one', encodeName(setOfOne(attribute(commonName, 'Root'))), 'CN=Root'],
+    ['one', encodeName(buildSingleElementSet(attribute(commonName, 'Root'))), 'CN=Root'],
     [
       'multiple attributes in reverse order',
       encodeName(
-        setOfOne(sequence(oid('2.5.4.6'), printableString('DE'))),
-        setOfOne(attribute(organization, 'Example')),
-        setOfOne(attribute(commonName, 'Root')),
+        buildSingleElementSet(sequence(oid('2.5.4.6'), printableString('DE'))),
+        buildSingleElementSet(attribute(organization, 'Example')),
+        buildSingleElementSet(attribute(commonName, 'Root')),
       ),
       'CN=Root,O=Example,C=DE',
     ],
     [
       'a multi-valued RDN',
-      encodeName(wrap(0x31, [encode(attribute(commonName, 'a')), encode(attribute(organization, 'b'))])),
+      encodeName(buildTaggedValue(0x31, [encode(attribute(commonName, 'a')), encode(attribute(organization, 'b'))])),
       'CN=a+O=b',
     ],
     [
       'special characters',
-      encodeName(setOfOne(attribute(commonName, 'a,b+c"d\\e<f>;'))),
+      encodeName(buildSingleElementSet(attribute(commonName, 'a,b+c"d\\e<f>;'))),
       'CN=a\\,b\\+c\\"d\\\\e\\<f\\>\\;',
     ],
-    ['leading and trailing spaces', encodeName(setOfOne(attribute(commonName, ' a '))), 'CN=\\ a\\ '],
-    ['a leading number sign', encodeName(setOfOne(attribute(commonName, '#a#'))), 'CN=\\#a#'],
-    ['an attribute without a short name', encodeName(setOfOne(attribute('1.2.3', 'x'))), '1.2.3=#0c0178'],
+    ['leading and trailing spaces', encodeName(buildSingleElementSet(attribute(commonName, ' a '))), 'CN=\\ a\\ '],
+    ['a leading number sign', encodeName(buildSingleElementSet(attribute(commonName, '#a#'))), 'CN=\\#a#'],
+    ['an attribute without a short name', encodeName(buildSingleElementSet(attribute('1.2.3', 'x'))), '1.2.3=#0c0178'],
     [
       'an unsupported string type',
-      encodeName(setOfOne(sequence(oid(commonName), wrap(0x1e, [Buffer.from([0, 65])])))),
+      encodeName(buildSingleElementSet(sequence(oid(commonName), buildTaggedValue(0x1e, [Buffer.from([0, 65])])))),
       '2.5.4.3=#1e020041',
     ],
   ])('%s', (_label, der, text) => {
@@ -43,9 +52,12 @@ describe('a distinguished name as text', () => {
   });
 
   test('returns the last common name, or an empty string if there is none', () => {
-    const two = encodeName(setOfOne(attribute(commonName, 'first')), setOfOne(attribute(commonName, 'last')));
+    const two = encodeName(
+      buildSingleElementSet(attribute(commonName, 'first')),
+      buildSingleElementSet(attribute(commonName, 'last')),
+    );
     expect(getCommonName(two, 'name')).toBe('last');
-    expect(getCommonName(encodeName(setOfOne(attribute(organization, 'x'))), 'name')).toBe('');
+    expect(getCommonName(encodeName(buildSingleElementSet(attribute(organization, 'x'))), 'name')).toBe('');
   });
 
   test('rejects a malformed name', () => {

@@ -1,6 +1,6 @@
 // Subject alternative names (RFC 5280 §4.2.1.6).
 import { parseIp } from '@lockstep/net/ip-address';
-import { type Der, explicit, implicit, sequence, utf8String, wrap } from './der.ts';
+import { type Der, tagExplicit, tagImplicit, sequence, utf8String, buildTaggedValue } from './der.ts';
 
 export interface OtherName {
   readonly oid: string;
@@ -26,18 +26,18 @@ export function countNames(names: AlternativeNames): number {
 
 const ascii = (text: string): Buffer => Buffer.from(text, 'latin1');
 
-export function generalNames(names: AlternativeNames): Der {
+export function encodeGeneralNames(names: AlternativeNames): Der {
   const parts: Der[] = [];
-  for (const { oidDer, value } of names.others) parts.push(explicit(0, oidDer, explicit(0, utf8String(value))));
-  for (const email of names.emails) parts.push(implicit(1, ascii(email)));
-  for (const name of names.dns) parts.push(implicit(2, ascii(name)));
-  for (const uri of names.uris) parts.push(implicit(6, ascii(uri)));
-  for (const ip of names.ips) parts.push(implicit(7, ip));
+  for (const { oidDer, value } of names.others) parts.push(tagExplicit(0, oidDer, tagExplicit(0, utf8String(value))));
+  for (const email of names.emails) parts.push(tagImplicit(1, ascii(email)));
+  for (const name of names.dns) parts.push(tagImplicit(2, ascii(name)));
+  for (const uri of names.uris) parts.push(tagImplicit(6, ascii(uri)));
+  for (const ip of names.ips) parts.push(tagImplicit(7, ip));
   return sequence(...parts);
 }
 
 /** Builds a URI GeneralName, as used in distribution points and access descriptions. */
-export const uriName = (uri: string): Der => wrap(0x86, [ascii(uri)]);
+export const encodeUriName = (uri: string): Der => buildTaggedValue(0x86, [ascii(uri)]);
 
 /**
  * Parses an IP address. IPv4 and IPv4-mapped addresses yield four bytes. Returns undefined if the address is invalid or

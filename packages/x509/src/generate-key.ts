@@ -3,7 +3,7 @@
 import { createECDH } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { bitString, type Der, encode, explicit, integer, octetString, sequence } from './der.ts';
+import { bitString, type Der, encode, tagExplicit, integer, octetString, sequence } from './der.ts';
 import type { GeneratedRsaKey } from './generate-rsa-key.ts';
 import { keyGenerationAttemptsMax } from './limits.ts';
 import { type Curve, curves, ed25519Algorithm, type KeyType, type PublicKey, rsaAlgorithm } from './public-key.ts';
@@ -85,7 +85,7 @@ const curveWriters: ReadonlyMap<Curve, CurveWriter> = new Map(
     curve,
     {
       ecdh: createECDH(curve.nodeName),
-      parameters: encode(explicit(0, curve.oid)),
+      parameters: encode(tagExplicit(0, curve.oid)),
     },
   ]),
 );
@@ -97,7 +97,7 @@ function generateEcKeyPair(curve: Curve, random: (size: number) => Buffer): KeyP
   const writer = curveWriters.get(curve);
   if (writer === undefined) throw new Error(`invariant broken: no writer for ${curve.nodeName}`);
   const { secret, point } = generateScalar(writer.ecdh, curve, random);
-  const publicBits: Der = explicit(1, bitString(point));
+  const publicBits: Der = tagExplicit(1, bitString(point));
   const scalar = octetString(secret);
   return {
     publicKey: { type: 'ec', bits: curve.bits, raw: point, spki: encode(sequence(curve.algorithm, bitString(point))) },

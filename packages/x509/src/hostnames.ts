@@ -1,6 +1,6 @@
 // Normalizes hostnames, wildcards and email addresses for use in certificates and role matching.
 import { domainToASCII, domainToUnicode } from 'node:url';
-import { hostnameLengthMax, mailboxLengthMax } from './limits.ts';
+import { hostnameLengthMax, emailLocalPartLengthMax } from './limits.ts';
 
 const label = '[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?';
 const hostname = new RegExp(`^${label}(?:\\.${label})*$`);
@@ -62,6 +62,6 @@ function parseEmail(text: string): ParsedName | undefined {
   const [mailbox = '', domain = '', more] = text.split('@');
   const host = normalizeHostname(domain);
   const isAtom = /^[\w!#$%&'*+/=?^`{|}~-]+(\.[\w!#$%&'*+/=?^`{|}~-]+)*$/.test(mailbox);
-  if (more !== undefined || host === undefined || !isAtom || mailbox.length > mailboxLengthMax) return undefined;
+  if (more !== undefined || host === undefined || !isAtom || mailbox.length > emailLocalPartLengthMax) return undefined;
   return { name: `${mailbox}@${host}`, kind: 'email', host };
 }

@@ -2,7 +2,7 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { decodeOid } from './der.ts';
 import { DerReader } from './der-reader.ts';
-import { keyBytesMax, rsaBitsMax, rsaExponentMax } from './limits.ts';
+import { derKeyBytesMax, rsaBitsMax, rsaExponentMax } from './limits.ts';
 
 const rsa = '1.2.840.113549.1.1.1';
 const rsaPss = '1.2.840.113549.1.1.10';
@@ -23,7 +23,7 @@ const coordinateBytes: ReadonlyMap<string, number> = new Map([
   ['1.3.36.3.3.2.8.1.1.13', 64], // brainpoolP512r1
 ]);
 
-export const unsupportedAlgorithm = 'has a key of an unsupported algorithm; use RSA, ECDSA or EdDSA';
+export const unsupportedAlgorithmMessage = 'has a key of an unsupported algorithm; use RSA, ECDSA or EdDSA';
 
 /** Checks a SubjectPublicKeyInfo (RFC 5280, section 4.1.2.7). */
 export function checkSpki(der: Uint8Array, field: string): void {
@@ -34,7 +34,7 @@ export function checkSpki(der: Uint8Array, field: string): void {
   spki.finish();
   if (algorithm === rsa || algorithm === rsaPss) return checkPkcs1PublicKey(key, field);
   if (algorithm === ec) return checkEcPoint(key, readCurve(parameters, field), field);
-  if (!fixedSize.test(algorithm)) throw fieldError(field, unsupportedAlgorithm);
+  if (!fixedSize.test(algorithm)) throw fieldError(field, unsupportedAlgorithmMessage);
   parameters.finish();
   if (algorithm === ed25519) checkEdwardsPoint('Ed25519', key, field);
   if (algorithm === ed448) checkEdwardsPoint('Ed448', key, field);
@@ -68,7 +68,7 @@ export function checkPrivateKey(der: Uint8Array, field: string): 'pkcs1' | 'sec1
   if (algorithm === rsa) checkPkcs1PrivateKey(inner, field);
   else if (algorithm === ec) checkSec1(inner, readCurve(parameters, field), field);
   else if (fixedSize.test(algorithm)) parameters.finish();
-  else throw fieldError(field, unsupportedAlgorithm);
+  else throw fieldError(field, unsupportedAlgorithmMessage);
   return 'pkcs8';
 }
 
@@ -96,8 +96,8 @@ function checkSec1(der: Uint8Array, outer: NamedCurve | undefined, field: string
 export function checkJwk(jwk: { readonly [name: string]: unknown }, field: string): void {
   const member = (name: string): Buffer => {
     const text = jwk[name] ?? '';
-    if (typeof text === 'string' && text.length <= keyBytesMax) return Buffer.from(text, 'base64url');
-    throw fieldError(field, `is not a valid key: "${name}" must be a string of at most ${keyBytesMax} characters`);
+    if (typeof text === 'string' && text.length <= derKeyBytesMax) return Buffer.from(text, 'base64url');
+    throw fieldError(field, `is not a valid key: "${name}" must be a string of at most ${derKeyBytesMax} characters`);
   };
   const { kty, crv } = jwk;
   if (kty === 'RSA') {
@@ -106,7 +106,7 @@ export function checkJwk(jwk: { readonly [name: string]: unknown }, field: strin
   }
   if (kty === 'OKP' && (crv === 'Ed25519' || crv === 'Ed448')) return checkEdwardsPoint(crv, member('x'), field);
   if (kty !== 'EC' || (crv !== 'P-256' && crv !== 'P-384' && crv !== 'P-521'))
-    throw fieldError(field, unsupportedAlgorithm);
+    throw fieldError(field, unsupportedAlgorithmMessage);
   if (['x', 'y', 'd'].some((name) => bitLength(member(name)) > Number(crv.slice('P-'.length))))
     throw fieldError(field, 'is not a valid key: a number is too large for its curve');
 }
@@ -175,7 +175,7 @@ function checkEcPoint(point: Uint8Array, { bytes }: NamedCurve, field: string): 
 }
 
 function enterKey(der: Uint8Array, field: string): DerReader {
-  if (der.length > keyBytesMax) throw fieldError(field, `must have a key of at most ${keyBytesMax} bytes`);
+  if (der.length > derKeyBytesMax) throw fieldError(field, `must have a key of at most ${derKeyBytesMax} bytes`);
   const outer = new DerReader(der, field);
   const key = outer.enter(0x30);
   outer.finish();

@@ -4,19 +4,19 @@
  * Maximum names per certificate. Public CAs allow 100. A certificate must fit in one log entry, and 256 full-length
  * names stay under 70 KB.
  */
-export const namesMax = 256;
+export const namesPerCertificateMax = 256;
 /** Maximum hostname length, excluding the trailing dot (RFC 1035 §2.3.4). */
 export const hostnameLengthMax = 253;
 /** Maximum length of an email address's local part (RFC 5321 §4.5.3.1.1). */
-export const mailboxLengthMax = 64;
+export const emailLocalPartLengthMax = 64;
 
 /** Maximum size of a DER CSR: twice that of a request with an RSA-8192 key and 100 names. */
 export const csrBytesMax = 16_384;
 /** Maximum length of a PEM CSR: `csrBytesMax` in base64, plus newlines, header and footer. */
-export const csrTextMax = 24_576;
+export const csrPemLengthMax = 24_576;
 /** Maximum size of a DER certificate in a request, such as `revoke`. */
 export const certificateBytesMax = 65_536;
-export const certificateTextMax = 96_000;
+export const certificatePemLengthMax = 96_000;
 /** Maximum attributes in a CSR's subject. Enough for every known attribute type. */
 export const subjectAttributesMax = 64;
 
@@ -28,12 +28,12 @@ export const rsaBitsMin = 2048;
 export const rsaBitsMax = 8192;
 
 /** Maximum number of presented intermediates considered during path building. */
-export const intermediatesMax = 8;
+export const intermediateCertificatesMax = 8;
 /**
  * Maximum cost of validating one leaf's certification paths, counted in name or policy comparisons. Enough to check 256
  * names against 500 name constraints.
  */
-export const pathWorkMax = 200_000;
+export const pathValidationCostMax = 200_000;
 /**
  * Cost of one signature verification, charged against `pathValidationCostMax`. This allows 40 verifications per leaf,
  * each taking at most a few milliseconds.
@@ -43,7 +43,7 @@ export const signatureVerificationCost = 5_000;
 /** Size of a serial number, the maximum in RFC 5280 §4.1.2.2. The top two bits are fixed, leaving 158 random bits. */
 export const serialBytes = 20;
 /** Maximum length of a serial number in a request. 20 colon-separated bytes take 59 characters. */
-export const serialTextMax = 128;
+export const serialNumberTextLengthMax = 128;
 
 /** Maximum attempts to sample an EC private key. Each attempt fails with probability at most 2^-32. */
 export const keyGenerationAttemptsMax = 128;
@@ -51,7 +51,7 @@ export const keyGenerationAttemptsMax = 128;
 /** Maximum certificates per OCSP request. Clients usually query one, and a full chain also fits. */
 export const ocspCertIdsMax = 16;
 /** Maximum size of the OCSP nonce extension. Fits the longest nonce of RFC 8954 (32 bytes) and RFC 9654 (128 bytes). */
-export const ocspNonceMax = 160;
+export const ocspNonceBytesMax = 160;
 /** Maximum size of an OCSP request. Fits `ocspCertIdsMax` certificates; typical requests have a few hundred bytes. */
 export const ocspRequestBytesMax = 4096;
 /** Iterations for deriving the PKCS #12 MAC key. This is OpenSSL's default and takes about a millisecond. */
@@ -60,7 +60,7 @@ export const pkcs12MacIterations = 2048;
 export const rsaExponentMax: number = 2 ** 32 - 1;
 
 /** Maximum size of a DER key. The largest supported one, an expanded ML-DSA-87 private key, has about 5,000 bytes. */
-export const keyBytesMax = 8192;
+export const derKeyBytesMax = 8192;
 /**
  * Maximum blocks in one PEM field. Mozilla's root store has about 150, and OpenSSL parses each in under a millisecond.
  */

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type OcspStatus, readOcspResponse, writeOcspRequest } from './ocsp-client.ts';
 import { type ParsedCertificate, parseCertificate } from './parse-certificate.ts';
 import { parsePemBlocks } from './pem.ts';
-import { hasOpenssl, openssl, runWithFiles } from './csr.fixture.ts';
+import { hasOpenssl, runOpenssl, runWithFiles } from './csr.fixture.ts';
 
 const purposes = '[appointed]\nextendedKeyUsage=OCSPSigning\n[leaf]\nextendedKeyUsage=serverAuth\n';
 
@@ -37,7 +37,7 @@ test('parses OpenSSL responses and accepts only authorized responders', ({ skip 
     const query = { issuer, serial: read(certificate).serial };
     const files = { authority, signer, key, index: index.join('\n'), asked: writeOcspRequest(query) };
     const options = '-index index -CA authority -rsigner signer -rkey key -reqin asked -respout made -ndays 1';
-    const { outputFile: made } = openssl(['ocsp', ...options.split(' ')], files);
+    const { outputFile: made } = runOpenssl(['ocsp', ...options.split(' ')], files);
     return readOcspResponse(made, query, { alsoTrusted: [], nowMs: Date.now() });
   };
   expect([

@@ -4,15 +4,15 @@ import {
   bitString,
   type Der,
   encode,
-  explicit,
-  generalizedTime,
-  implicit,
+  tagExplicit,
+  encodeGeneralizedTime,
+  tagImplicit,
   octetString,
   sequence,
-  wrap,
+  buildTaggedValue,
 } from './der.ts';
 import { DerReader } from './der-reader.ts';
-import { ocspNonceMax, ocspCertIdsMax } from './limits.ts';
+import { ocspNonceBytesMax, ocspCertIdsMax } from './limits.ts';
 import * as oids from './oids.ts';
 import type { ParsedCertificate } from './parse-certificate.ts';
 import { type SignatureAlgorithm, type SigningKey, signBytes } from './sign-der.ts';
@@ -82,7 +82,7 @@ function readNonce(extensions: DerReader): Uint8Array | undefined {
   while (!extensions.isAtEnd) {
     const extension = extensions.next(0x30);
     const isNonce = oids.ocspNonce.equals(extensions.inside(extension).next(0x06).whole);
-    if (isNonce && extension.content.length > ocspNonceMax) extensions.refuse('the nonce is too long');
+    if (isNonce && extension.content.length > ocspNonceBytesMax) extensions.refuse('the nonce is too long');
     if (isNonce) nonce = extension.whole;
   }
   return nonce;
@@ -113,32 +113,32 @@ export interface OcspContent {
 /** Encodes a successful OCSP response, signed directly by the issuer. */
 export function writeOcspResponse(content: OcspContent, key: SigningKey, algorithm: SignatureAlgorithm): Buffer {
   const { responder, nowMs, untilMs, nonce } = content;
-  const byKey = explicit(2, octetString(hash('sha1', responder.publicKey.raw, 'buffer')));
+  const byKey = tagExplicit(2, octetString(hash('sha1', responder.publicKey.raw, 'buffer')));
   const responses = content.responses.map(({ certId, status }) =>
     sequence(
       certId.der,
       encodeStatus(status),
-      generalizedTime(nowMs),
-      ...(untilMs === undefined ? [] : [explicit(0, generalizedTime(untilMs))]),
+      encodeGeneralizedTime(nowMs),
+      ...(untilMs === undefined ? [] : [tagExplicit(0, encodeGeneralizedTime(untilMs))]),
     ),
   );
   const toBeSigned = encode(
     sequence(
       byKey,
-      generalizedTime(nowMs),
+      encodeGeneralizedTime(nowMs),
       sequence(...responses),
-      ...(nonce === undefined ? [] : [explicit(1, sequence(nonce))]),
+      ...(nonce === undefined ? [] : [tagExplicit(1, sequence(nonce))]),
     ),
   );
   const signature = bitString(signBytes(toBeSigned, key, algorithm));
   const basic = encode(sequence(toBeSigned, algorithm.der, signature));
-  return encode(sequence(enumerated(0), explicit(0, sequence(oids.ocspBasic, octetString(basic)))));
+  return encode(sequence(enumerated(0), tagExplicit(0, sequence(oids.ocspBasic, octetString(basic)))));
 }
 
 function encodeStatus(status: OcspSingleResponse['status']): Der {
-  if (status === 'good') return implicit(0, empty);
-  if (status === 'unknown') return implicit(2, empty);
-  return wrap(0xa1, [generalizedTime(status.revokedAtMs)]);
+  if (status === 'good') return tagImplicit(0, empty);
+  if (status === 'unknown') return tagImplicit(2, empty);
+  return buildTaggedValue(0xa1, [encodeGeneralizedTime(status.revokedAtMs)]);
 }
 const empty = new Uint8Array(0);
 
@@ -147,4 +147,4 @@ export function writeOcspErrorResponse(reason: 'malformed' | 'internal' | 'unaut
   return encode(sequence(enumerated({ malformed: 1, internal: 2, unauthorized: 6 }[reason])));
 }
 
-const enumerated = (value: number): Der => wrap(0x0a, [Buffer.from([value])]);
+const enumerated = (value: number): Der => buildTaggedValue(0x0a, [Buffer.from([value])]);

@@ -2,21 +2,21 @@
 import { fieldError } from '@lockstep/contract/errors';
 
 /** Encodes DER as a PEM block without a trailing newline, matching Vault's responses. */
-export function pem(label: string, der: Uint8Array): string {
+export function encodePem(label: string, der: Uint8Array): string {
   const base64 = Buffer.from(der.buffer, der.byteOffset, der.length).toString('base64');
   let text = `-----BEGIN ${label}-----\n`;
   for (let at = 0; at < base64.length; at += 64) text += `${base64.slice(at, at + 64)}\n`;
   return `${text}-----END ${label}-----`;
 }
 
-export interface PemRules {
+export interface PemDecodeOptions {
   readonly field: string;
   readonly labels: readonly string[];
   readonly bytesMax: number;
 }
 
 /** Decodes a single PEM block. Throws `invalid-input` for an unexpected label, surrounding text or invalid base64. */
-export function derFromPem(text: string, { field, labels, bytesMax }: PemRules): Buffer {
+export function decodePem(text: string, { field, labels, bytesMax }: PemDecodeOptions): Buffer {
   const refuse = (rule: string): never => {
     throw fieldError(field, rule);
   };

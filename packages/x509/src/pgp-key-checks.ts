@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { fieldError } from '@lockstep/contract/errors';
-import { checkEdwardsPoint, checkRsaNumbers, unsupportedAlgorithm } from './key-checks.ts';
+import { checkEdwardsPoint, checkRsaNumbers, unsupportedAlgorithmMessage } from './key-checks.ts';
 import { pgpEd448SelfSignaturesMax, pgpPacketBytesMax, pgpPacketsMax, pgpSelfSignaturesMax } from './limits.ts';
 
 // OpenPGP packet tags and public key algorithm IDs (RFC 9580, sections 5 and 9.1).
@@ -68,7 +68,7 @@ function checkKeyPacket({ tag, body }: Packet, field: string): number {
     length = oidEnd + 2 + point.length;
   } else if (algorithm === algorithms.ed25519) checkEdwardsPoint('Ed25519', key, field);
   else if (algorithm === algorithms.ed448) checkEdwardsPoint('Ed448', key, field);
-  else if (isPrimary) throw fieldError(field, unsupportedAlgorithm);
+  else if (isPrimary) throw fieldError(field, unsupportedAlgorithmMessage);
   // Require canonical encoding. OpenPGP.js re-encodes a key before hashing it, so any other encoding would make its key
   // ID differ from the one that `computeKeyId` returns.
   if (length !== key.length || (version === 6 && body.readUInt32BE(6) !== length))

@@ -1,6 +1,6 @@
 // Encodes PKCS #12 key stores (RFC 7292) for Java and Windows, and certificate-only PKCS #7 bundles.
 import { createHash, createHmac } from 'node:crypto';
-import { type Der, derNull, encode, explicit, integer, octetString, sequence, wrap } from './der.ts';
+import { type Der, derNull, encode, tagExplicit, integer, octetString, sequence, buildTaggedValue } from './der.ts';
 import { pkcs12MacIterations } from './limits.ts';
 import * as oids from './oids.ts';
 import { loadStoredPrivateKey } from './stored-key.ts';
@@ -23,15 +23,17 @@ export function writeKeyStore({ pkcs8, certificates, password, salt }: KeyStoreC
     .update(certificates[0] ?? '')
     .digest()
     .subarray(0, 20);
-  const keyIdAttributes = wrap(0x31, [sequence(oids.localKeyId, wrap(0x31, [octetString(localKeyId)]))]);
+  const keyIdAttributes = buildTaggedValue(0x31, [
+    sequence(oids.localKeyId, buildTaggedValue(0x31, [octetString(localKeyId)])),
+  ]);
   const key = loadStoredPrivateKey(pkcs8);
   const shrouded = key.export({ type: 'pkcs8', format: 'der', cipher: 'aes-256-cbc', passphrase: password });
   const bags = [
-    sequence(oids.shroudedKeyBag, explicit(0, shrouded), keyIdAttributes),
+    sequence(oids.shroudedKeyBag, tagExplicit(0, shrouded), keyIdAttributes),
     ...certificates.map((der, at) =>
       sequence(
         oids.certificateBag,
-        explicit(0, sequence(oids.x509Certificate, explicit(0, octetString(der)))),
+        tagExplicit(0, sequence(oids.x509Certificate, tagExplicit(0, octetString(der)))),
         ...(at === 0 ? [keyIdAttributes] : []),
       ),
     ),
@@ -44,7 +46,7 @@ export function writeKeyStore({ pkcs8, certificates, password, salt }: KeyStoreC
   );
 }
 
-const plainContent = (content: Uint8Array): Der => sequence(oids.pkcs7Data, explicit(0, octetString(content)));
+const plainContent = (content: Uint8Array): Der => sequence(oids.pkcs7Data, tagExplicit(0, octetString(content)));
 
 const blockBytes = 64;
 const hashBytes = 32;
@@ -66,10 +68,10 @@ const repeatToBlockSize = (bytes: Uint8Array): Buffer =>
 export function writePkcs7Bundle(certificates: readonly Uint8Array[]): Buffer {
   const content = sequence(
     integer(1),
-    wrap(0x31, []),
+    buildTaggedValue(0x31, []),
     sequence(oids.pkcs7Data),
-    wrap(0xa0, certificates),
-    wrap(0x31, []),
+    buildTaggedValue(0xa0, certificates),
+    buildTaggedValue(0x31, []),
   );
-  return encode(sequence(oids.pkcs7SignedData, explicit(0, content)));
+  return encode(sequence(oids.pkcs7SignedData, tagExplicit(0, content)));
 }

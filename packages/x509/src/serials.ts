@@ -1,6 +1,6 @@
 // Generates, parses and formats certificate serial numbers.
 import { fieldError } from '@lockstep/contract/errors';
-import { serialBytes, serialTextMax } from './limits.ts';
+import { serialBytes, serialNumberTextLengthMax } from './limits.ts';
 
 /**
  * Parses a serial number, with optional colon or hyphen separators, into lowercase hex. Throws `invalid-input` if it is
@@ -8,7 +8,7 @@ import { serialBytes, serialTextMax } from './limits.ts';
  */
 export function parseSerial(field: string, text: string): string {
   const hex = normalizeSerial(text);
-  if (text.length > serialTextMax || !/^([0-9a-f]{2})+$/.test(hex))
+  if (text.length > serialNumberTextLengthMax || !/^([0-9a-f]{2})+$/.test(hex))
     throw fieldError(field, 'must be hexadecimal bytes, such as 17:6f:03');
   return hex;
 }

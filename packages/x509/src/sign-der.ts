@@ -1,6 +1,6 @@
 // Signs and verifies DER structures with CA keys.
 import { constants, type KeyObject, sign, verify } from 'node:crypto';
-import { bitString, type Der, derNull, encode, explicit, integer, sequence } from './der.ts';
+import { bitString, type Der, derNull, encode, tagExplicit, integer, sequence } from './der.ts';
 import * as oids from './oids.ts';
 import type { KeyType } from './public-key.ts';
 import { loadStoredPrivateKey } from './stored-key.ts';
@@ -48,9 +48,9 @@ function pss(
 ): SignatureAlgorithm {
   const digest = sequence(hashOid, ...hashParameters);
   const parameters = sequence(
-    explicit(0, digest),
-    explicit(1, sequence(oids.mgf1, digest)),
-    explicit(2, integer(digestBytes[hash] ?? 0)),
+    tagExplicit(0, digest),
+    tagExplicit(1, sequence(oids.mgf1, digest)),
+    tagExplicit(2, integer(digestBytes[hash] ?? 0)),
   );
   return { name, type: 'rsa', hash, isPss: true, der: encode(sequence(oids.rsaPss, parameters)) };
 }

@@ -1,6 +1,6 @@
 // Builds distinguished names (RFC 5280 §4.1.2.4) with one attribute per RelativeDistinguishedName.
 import { LockstepError } from '@lockstep/contract/errors';
-import { type Der, isPrintable, oid, printableString, sequence, setOfOne, utf8String } from './der.ts';
+import { type Der, isPrintable, oid, printableString, sequence, buildSingleElementSet, utf8String } from './der.ts';
 
 interface AttributeKind {
   readonly field: string;
@@ -87,7 +87,7 @@ function attribute({ field, oid, max, mustBePrintable }: AttributeKind, value: s
     throw new LockstepError('invalid-input', `${field} must be made of PrintableString's characters (X.680)`);
   if (field === 'country' && value.length !== 2)
     throw new LockstepError('invalid-input', 'country must be a code of two letters (ISO 3166)');
-  return setOfOne(sequence(oid, printable ? printableString(value) : utf8String(value)));
+  return buildSingleElementSet(sequence(oid, printable ? printableString(value) : utf8String(value)));
 }
 
 /** Reports whether `text` contains C0, DEL or C1 controls, Unicode line separators or bidirectional controls. */

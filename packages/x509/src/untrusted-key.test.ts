@@ -1,11 +1,16 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import { expect, test } from 'vitest';
-import { bitString, type Der, encode, integer, octetString, oid, sequence, time } from './der.ts';
-import { dsaPrivateKey, forgePrivateKey, identitySpki, oddNumber } from './hostile-keys.fixture.ts';
+import { bitString, type Der, encode, integer, octetString, oid, sequence, encodeTime } from './der.ts';
+import {
+  buildSlowDsaPrivateKey,
+  forgePrivateKey,
+  ed25519IdentityPointSpki,
+  buildLargeOddInteger,
+} from './hostile-keys.fixture.ts';
 import { pemBlocksMax } from './limits.ts';
 import { ecPublicKey, ed25519, p256 } from './oids.ts';
-import { pem } from './pem.ts';
+import { encodePem } from './pem.ts';
 import { rsaAlgorithm } from './public-key.ts';
 import {
   checkTlsKey,
@@ -46,13 +51,17 @@ test('accepts PKCS #1, and SEC 1 after its parameters', () => {
   const pkcs1 = { format: 'pem', type: 'pkcs1' } as const;
   expect(parseUntrustedPrivateKey(rsa.privateKey.export(pkcs1), 'key').equals(rsa.privateKey)).toBe(true);
   expect(parseUntrustedPublicKey(rsa.publicKey.export(pkcs1), 'key').equals(rsa.publicKey)).toBe(true);
-  expect(checkTlsKey(`${pem('EC PARAMETERS', p256)}\n${ecPem}`, 'key')).toContain(ecPem);
+  expect(checkTlsKey(`${encodePem('EC PARAMETERS', p256)}\n${ecPem}`, 'key')).toContain(ecPem);
 });
 
 test.each<[string, EncodedKey, string]>([
-  ['DSA', dsaPrivateKey(4000), 'unsupported algorithm'],
-  ['DSA under an RSA label', dsaPrivateKey(4000).replaceAll('PRIVATE', 'RSA PRIVATE'), 'unsupported algorithm'],
-  ['too many bytes', dsaPrivateKey(20_000), 'at most 8192 bytes'],
+  ['DSA', buildSlowDsaPrivateKey(4000), 'unsupported algorithm'],
+  [
+    'DSA under an RSA label',
+    buildSlowDsaPrivateKey(4000).replaceAll('PRIVATE', 'RSA PRIVATE'),
+    'unsupported algorithm',
+  ],
+  ['too many bytes', buildSlowDsaPrivateKey(20_000), 'at most 8192 bytes'],
   ['encrypted PEM', ec.privateKey.export({ format: 'pem', ...encryption }), 'must not be encrypted'],
   ['encrypted DER', ec.privateKey.export({ format: 'der', ...encryption }), 'must not be encrypted'],
   ['explicit parameters', explicitSec1, 'named curve'],
@@ -72,11 +81,11 @@ test.each<[string, EncodedKey, string]>([
 });
 
 test.each<[string, EncodedKey, string]>([
-  ['a private key, which OpenSSL would parse', dsaPrivateKey(4000), 'must be public keys'],
+  ['a private key, which OpenSSL would parse', buildSlowDsaPrivateKey(4000), 'must be public keys'],
   ['a private JWK', rsaWith({}), 'private key'],
-  ['a long modulus', rsaSpki(oddNumber(1025), integer(3)), 'at most 8192 bits'],
-  ['a long exponent', rsaSpki(oddNumber(256), oddNumber(5)), 'exponent'],
-  ['the exponent 1', rsaSpki(oddNumber(256), integer(1)), 'exponent'],
+  ['a long modulus', rsaSpki(buildLargeOddInteger(1025), integer(3)), 'at most 8192 bits'],
+  ['a long exponent', rsaSpki(buildLargeOddInteger(256), buildLargeOddInteger(5)), 'exponent'],
+  ['the exponent 1', rsaSpki(buildLargeOddInteger(256), integer(1)), 'exponent'],
   ['explicit parameters', explicit.publicKey.export({ format: 'der', type: 'spki' }), 'named curve'],
   ['the point at infinity', encode(sequence(sequence(ecPublicKey, p256), bitString(Buffer.alloc(1)))), 'wrong length'],
 ])('rejects a public key: %s', (_, input, rule) => {
@@ -107,20 +116,29 @@ test.each([
 test.each(['PRIVATE KEY', 'X9.42 DH PRIVATE KEY', 'PUBLIC KEY', 'CERTIFICATE', 'EC PARAMETERS'])(
   'rejects a TLS key that hides a DSA key in a %s block',
   (label) => {
-    expect(() => checkTlsKey(`${ecPem}${dsaPrivateKey(64).replaceAll('PRIVATE KEY', label)}`, 'key')).toThrow(/^key/);
+    expect(() => checkTlsKey(`${ecPem}${buildSlowDsaPrivateKey(64).replaceAll('PRIVATE KEY', label)}`, 'key')).toThrow(
+      /^key/,
+    );
   },
 );
 
 function certificate(spki: Buffer, signature: string): Buffer {
-  const tbs = sequence(integer(1), sequence(ed25519), sequence(), sequence(time(0), time(0)), sequence(), spki);
+  const tbs = sequence(
+    integer(1),
+    sequence(ed25519),
+    sequence(),
+    sequence(encodeTime(0), encodeTime(0)),
+    sequence(),
+    spki,
+  );
   return encode(sequence(tbs, sequence(ed25519), bitString(Buffer.from(signature))));
 }
 
 test('returns the certificate that was checked, not one embedded in it', () => {
-  const inner = certificate(identitySpki, 'x');
+  const inner = certificate(ed25519IdentityPointSpki, 'x');
   const outer = certificate(
     edwards.publicKey.export({ format: 'der', type: 'spki' }),
-    `\n${pem('CERTIFICATE', inner)}\n`,
+    `\n${encodePem('CERTIFICATE', inner)}\n`,
   );
   expect(() => parseUntrustedCertificate(inner, 'ca')).toThrow('low order');
   expect(new X509Certificate(outer).raw).toEqual(inner);

@@ -4,9 +4,15 @@
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { fieldError } from '@lockstep/contract/errors';
 import { DerReader } from './der-reader.ts';
-import { checkJwk, checkPkcs1PublicKey, checkPrivateKey, checkSpki, unsupportedAlgorithm } from './key-checks.ts';
+import {
+  checkJwk,
+  checkPkcs1PublicKey,
+  checkPrivateKey,
+  checkSpki,
+  unsupportedAlgorithmMessage,
+} from './key-checks.ts';
 import { certificateBytesMax, pemBlocksMax } from './limits.ts';
-import { pem, type PemBlock, parsePemBlocks } from './pem.ts';
+import { encodePem, type PemBlock, parsePemBlocks } from './pem.ts';
 import { isConsistentKey } from './key-consistency.ts';
 
 // Key checks for the formats that node:crypto does not parse: SSH and OpenPGP.
@@ -58,7 +64,7 @@ function findPrivateKey(text: string, field: string): Buffer {
   if (block === undefined) throw fieldError(field, 'must be a private key in PEM');
   if (second !== undefined) throw fieldError(field, 'must hold only one private key');
   if (block.label === 'ENCRYPTED PRIVATE KEY') throw fieldError(field, 'must not be encrypted');
-  if (!/^(RSA |EC )?PRIVATE KEY$/.test(block.label)) throw fieldError(field, unsupportedAlgorithm);
+  if (!/^(RSA |EC )?PRIVATE KEY$/.test(block.label)) throw fieldError(field, unsupportedAlgorithmMessage);
   return block.der;
 }
 
@@ -82,7 +88,7 @@ export function parseUntrustedCertificate(der: Uint8Array, field: string): X509C
   return parseOrThrow(field, 'certificate', () => {
     // Pass PEM, not DER. Node.js tries to parse its input as PEM first, so it could pick up a different certificate
     // embedded as text in the DER.
-    const certificate = new X509Certificate(pem('CERTIFICATE', der));
+    const certificate = new X509Certificate(encodePem('CERTIFICATE', der));
     // Reading `publicKey` throws if the key's elliptic curve point is invalid.
     void certificate.publicKey;
     return certificate;

@@ -16,18 +16,18 @@ import {
   tryEncodeOid,
   sequence,
   utf8String,
-  wrap,
+  buildTaggedValue,
 } from './der.ts';
-import { csrBytesMax, namesMax, subjectAttributesMax } from './limits.ts';
+import { csrBytesMax, namesPerCertificateMax, subjectAttributesMax } from './limits.ts';
 import * as oids from './oids.ts';
-import { pem } from './pem.ts';
+import { encodePem } from './pem.ts';
 import {
-  attribute,
+  buildSubjectAttribute,
   buildCsrDer,
   buildCsrPem,
-  extensionRequest,
+  buildExtensionRequest,
   hasOpenssl,
-  openssl,
+  runOpenssl,
   type TestKeyPair,
   generateTestKeyPair,
 } from './csr.fixture.ts';
@@ -80,7 +80,7 @@ describe('a request in PEM is refused', () => {
   });
 
   test('when its DER is one byte too long', () => {
-    const at = (bytes: number): string => pem('CERTIFICATE REQUEST', Buffer.alloc(bytes));
+    const at = (bytes: number): string => encodePem('CERTIFICATE REQUEST', Buffer.alloc(bytes));
     expect(() => verifyCsr(at(csrBytesMax + 1))).toThrow(`csr must be at most ${csrBytesMax} bytes of DER`);
     expect(() => verifyCsr(at(csrBytesMax))).toThrow('csr: malformed DER');
   });
@@ -181,7 +181,10 @@ describe('a request is refused', () => {
     expect(() => verifyCsrDer(buildCsrDer({ key, spki: spki() }))).toThrow(message);
   });
   test('when it has two common names', () => {
-    const subject = sequence(attribute(oids.commonName, utf8String('a')), attribute(oids.commonName, utf8String('b')));
+    const subject = sequence(
+      buildSubjectAttribute(oids.commonName, utf8String('a')),
+      buildSubjectAttribute(oids.commonName, utf8String('b')),
+    );
     expect(() => verifyCsrDer(buildCsrDer({ key, subject }))).toThrow('csr: the subject has more than one common name');
   });
   test.each([
@@ -190,12 +193,14 @@ describe('a request is refused', () => {
     ['a UTF8String that is not UTF-8', 0x0c, 'a string is not UTF-8'],
     ['a PrintableString that is not ASCII', 0x13, 'a string is not ASCII'],
   ])('when its common name is %s', (_, tag, message) => {
-    const subject = sequence(attribute(oids.commonName, wrap(tag, [Buffer.from([0xff, 0xfe])])));
+    const subject = sequence(
+      buildSubjectAttribute(oids.commonName, buildTaggedValue(tag, [Buffer.from([0xff, 0xfe])])),
+    );
     expect(() => verifyCsrDer(buildCsrDer({ key, subject }))).toThrow(message);
   });
   test('when its subject has one attribute too many', () => {
     const subject = (count: number) =>
-      sequence(...Array.from({ length: count }, () => attribute(oid('2.5.4.11'), utf8String('x'))));
+      sequence(...Array.from({ length: count }, () => buildSubjectAttribute(oid('2.5.4.11'), utf8String('x'))));
     expect(verifyCsrDer(buildCsrDer({ key, subject: subject(subjectAttributesMax) })).commonName).toBeUndefined();
     expect(() => verifyCsrDer(buildCsrDer({ key, subject: subject(subjectAttributesMax + 1) }))).toThrow(
       'the subject has more than',
@@ -206,17 +211,21 @@ describe('a request is refused', () => {
     expect(() => verifyCsrDer(buildCsrDer({ key, extensions: [san, san] }))).toThrow(
       'the extension 2.5.29.17 appears twice',
     );
-    const twice = [extensionRequest([san]), extensionRequest([san])];
+    const twice = [buildExtensionRequest([san]), buildExtensionRequest([san])];
     expect(() => verifyCsrDer(buildCsrDer({ key, attributes: twice }))).toThrow('two extension requests');
   });
   test.each([
-    ['a directory name', wrap(0xa4, [sequence()]), 'an alternative name must be'],
-    ['a registered id', wrap(0x88, [Buffer.from([42])]), 'an alternative name must be'],
-    ['an address of 5 bytes', wrap(0x87, [Buffer.alloc(5)]), 'an IP address must be 4 or 16 bytes'],
-    ['a DNS name that is not ASCII', wrap(0x82, [Buffer.from('é')]), 'a string is not ASCII'],
-    ['a DNS name with an @', wrap(0x82, [Buffer.from('a@b.com')]), 'a DNS name has an @'],
-    ['an email address without an @', wrap(0x81, [Buffer.from('b.com')]), 'an email address has none'],
-    ['an otherName that is not a string', wrap(0xa0, [oid('1.2.3'), wrap(0xa0, [integer(1)])]), 'a string must be'],
+    ['a directory name', buildTaggedValue(0xa4, [sequence()]), 'an alternative name must be'],
+    ['a registered id', buildTaggedValue(0x88, [Buffer.from([42])]), 'an alternative name must be'],
+    ['an address of 5 bytes', buildTaggedValue(0x87, [Buffer.alloc(5)]), 'an IP address must be 4 or 16 bytes'],
+    ['a DNS name that is not ASCII', buildTaggedValue(0x82, [Buffer.from('é')]), 'a string is not ASCII'],
+    ['a DNS name with an @', buildTaggedValue(0x82, [Buffer.from('a@b.com')]), 'a DNS name has an @'],
+    ['an email address without an @', buildTaggedValue(0x81, [Buffer.from('b.com')]), 'an email address has none'],
+    [
+      'an otherName that is not a string',
+      buildTaggedValue(0xa0, [oid('1.2.3'), buildTaggedValue(0xa0, [integer(1)])]),
+      'a string must be',
+    ],
   ])('when an alternative name is %s', (_, name, message) => {
     const san = sequence(oids.subjectAltName, octetString(sequence(name)));
     expect(() => verifyCsrDer(buildCsrDer({ key, extensions: [san] }))).toThrow(message);
@@ -224,9 +233,11 @@ describe('a request is refused', () => {
   test('when it has one name too many', () => {
     const ips = (count: number): Uint8Array[] =>
       Array.from({ length: count }, (_, i) => Uint8Array.from([10, 0, i >> 8, i & 255]));
-    expect(verifyCsrDer(buildCsrDer({ key, names: { ips: ips(namesMax) } })).ips).toHaveLength(namesMax);
-    expect(() => verifyCsrDer(buildCsrDer({ key, names: { ips: ips(namesMax + 1) } }))).toThrow(
-      `at most ${namesMax} names`,
+    expect(verifyCsrDer(buildCsrDer({ key, names: { ips: ips(namesPerCertificateMax) } })).ips).toHaveLength(
+      namesPerCertificateMax,
+    );
+    expect(() => verifyCsrDer(buildCsrDer({ key, names: { ips: ips(namesPerCertificateMax + 1) } }))).toThrow(
+      `at most ${namesPerCertificateMax} names`,
     );
   });
   test('when it has trailing bytes or deeply nested sequences', () => {
@@ -299,7 +310,7 @@ describe('parses a CSR', () => {
   });
 
   test('generated by node-forge', () => {
-    const keys = { privateKey: forge.pki.privateKeyFromPem(pem(rsa.traditional.label, rsa.traditional.der)) };
+    const keys = { privateKey: forge.pki.privateKeyFromPem(encodePem(rsa.traditional.label, rsa.traditional.der)) };
     const made = forge.pki.createCertificationRequest();
     made.publicKey = forge.pki.setRsaPublicKey(keys.privateKey.n, keys.privateKey.e);
     made.setSubject([
@@ -320,7 +331,7 @@ describe('parses a CSR', () => {
   });
 
   test.skipIf(!hasOpenssl)('generated by openssl, which also verifies the fixture CSRs', () => {
-    const keyPem = pem('PRIVATE KEY', key.pkcs8);
+    const keyPem = encodePem('PRIVATE KEY', key.pkcs8);
     const args = [
       'req',
       '-new',
@@ -333,12 +344,12 @@ describe('parses a CSR', () => {
       '-config',
       'c.cnf',
     ];
-    const made = openssl(args, { 'k.pem': keyPem, 'c.cnf': '[req]\ndistinguished_name=d\n[d]\n' });
+    const made = runOpenssl(args, { 'k.pem': keyPem, 'c.cnf': '[req]\ndistinguished_name=d\n[d]\n' });
     expect(made.status, made.output).toBe(0);
     const csr = verifyCsr(made.output);
     expect(csr.names).toEqual(['b.example.com']);
     expect(csr.ips[0]).toHaveLength(16);
-    const back = openssl(['req', '-in', 'r.pem', '-noout', '-verify'], {
+    const back = runOpenssl(['req', '-in', 'r.pem', '-noout', '-verify'], {
       'r.pem': buildCsrPem({ key, commonName: 'x', names: { dns: ['a.b'] } }),
     });
     expect(back.output).toMatch(/verify OK/);

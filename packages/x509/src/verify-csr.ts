@@ -5,9 +5,9 @@ import { DerReader } from './der-reader.ts';
 import { decodeOid } from './der.ts';
 import type { RawExtension } from './extensions.ts';
 import { type OtherName, unmapIpv4 } from './general-names.ts';
-import { csrBytesMax, namesMax, subjectAttributesMax } from './limits.ts';
+import { csrBytesMax, namesPerCertificateMax, subjectAttributesMax } from './limits.ts';
 import * as oids from './oids.ts';
-import { derFromPem } from './pem.ts';
+import { decodePem } from './pem.ts';
 import { importPublicKey, type PublicKey, readPublicKey } from './public-key.ts';
 import { findSignatureAlgorithm, verifySignature } from './sign-der.ts';
 
@@ -34,7 +34,7 @@ export interface VerifiedCsr {
  */
 export function verifyCsr(text: string): VerifiedCsr {
   if (text.trim() === '') throw new LockstepError('invalid-input', '"csr" is empty: a csr contains no data');
-  const der = derFromPem(text, {
+  const der = decodePem(text, {
     field,
     labels: ['CERTIFICATE REQUEST', 'NEW CERTIFICATE REQUEST'],
     bytesMax: csrBytesMax,
@@ -179,8 +179,11 @@ function readGeneralNames(from: DerReader): RequestedNames {
     else if (element.tag === 0x87) ips.push(readIpAddress(from, element.content));
     else if (element.tag === 0xa0) others.push(readOtherName(from.inside(element)));
     else from.refuse('an alternative name must be a DNS name, email address, URI, IP address or otherName');
-    if (names.length + ips.length + uris.length + others.length > namesMax)
-      throw new LockstepError('invalid-input', `${field}: a certificate must have at most ${namesMax} names`);
+    if (names.length + ips.length + uris.length + others.length > namesPerCertificateMax)
+      throw new LockstepError(
+        'invalid-input',
+        `${field}: a certificate must have at most ${namesPerCertificateMax} names`,
+      );
   }
   return { names, ips, uris, others };
 }

@@ -1,4 +1,4 @@
-import { type Der, encode, explicit, integer, integerFromBytes, sequence, time } from './der.ts';
+import { type Der, encode, tagExplicit, integer, integerFromBytes, sequence, encodeTime } from './der.ts';
 import { type SignatureAlgorithm, type SigningKey, signDer } from './sign-der.ts';
 
 /** The fields of a certificate (RFC 5280 §4.1). The caller must validate them. */
@@ -13,7 +13,7 @@ export interface CertificateContent {
   readonly extensions: readonly Der[];
 }
 
-const versionThree = encode(explicit(0, integer(2)));
+const versionThree = encode(tagExplicit(0, integer(2)));
 
 /** Signs a certificate and returns its DER. */
 export function writeCertificate(content: CertificateContent, key: SigningKey, algorithm: SignatureAlgorithm): Buffer {
@@ -22,10 +22,10 @@ export function writeCertificate(content: CertificateContent, key: SigningKey, a
     integerFromBytes(content.serial),
     algorithm.der,
     content.issuer,
-    sequence(time(content.notBeforeMs), time(content.notAfterMs)),
+    sequence(encodeTime(content.notBeforeMs), encodeTime(content.notAfterMs)),
     content.subject,
     content.spki,
-    explicit(3, sequence(...content.extensions)),
+    tagExplicit(3, sequence(...content.extensions)),
   );
   return signDer(toBeSigned, key, algorithm);
 }

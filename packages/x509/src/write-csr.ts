@@ -1,5 +1,5 @@
 // Creates certificate signing requests (PKCS #10, RFC 2986) for stored keys.
-import { type Der, encode, explicit, integer, sequence, wrap } from './der.ts';
+import { type Der, encode, tagExplicit, integer, sequence, buildTaggedValue } from './der.ts';
 import * as oids from './oids.ts';
 import type { PublicKey } from './public-key.ts';
 import { type SignatureAlgorithm, type SigningKey, signDer } from './sign-der.ts';
@@ -18,6 +18,6 @@ export function writeCsr(content: CsrContent, key: SigningKey, algorithm: Signat
 /** Encodes the CertificationRequestInfo, which is the signed part of a CSR. */
 export function encodeCsrInfo({ subject, publicKey, extensions }: CsrContent): Buffer {
   const wanted =
-    extensions.length === 0 ? [] : [sequence(oids.extensionRequest, wrap(0x31, [sequence(...extensions)]))];
-  return encode(sequence(integer(0), subject, publicKey.spki, explicit(0, ...wanted)));
+    extensions.length === 0 ? [] : [sequence(oids.extensionRequest, buildTaggedValue(0x31, [sequence(...extensions)]))];
+  return encode(sequence(integer(0), subject, publicKey.spki, tagExplicit(0, ...wanted)));
 }

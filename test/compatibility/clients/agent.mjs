@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { appRoleConfig, buildAutoAuthConfig, getProgramVersion, withDaemon } from './daemon.mjs';
-import { callApi, runCheck, eventually, fixturePath, hasDatabase, rootToken } from './checks.mjs';
+import { callApi, runCheck, eventually, getFixturePath, hasDatabase, rootToken } from './checks.mjs';
 
 const read = (file) => readFileSync(file, 'utf8');
 const waitForFile = (file) => eventually(() => read(file));
@@ -18,9 +18,9 @@ writeFileSync('wrapped', (await callApi('POST', secretIdPath, {}, wrapping)).wra
 writeFileSync('given', (await callApi('POST', 'auth/token/create', { policies: ['app'] })).auth.client_token);
 const methods = {
   approle: { ...appRoleConfig, secret_id_file_path: 'wrapped', secret_id_response_wrapping_path: secretIdPath },
-  kubernetes: { role: 'app', token_path: fixturePath('jwt') },
-  jwt: { role: 'app', path: fixturePath('jwt'), remove_jwt_after_reading: false },
-  cert: { name: 'app', client_cert: fixturePath('client.pem'), client_key: fixturePath('client.key') },
+  kubernetes: { role: 'app', token_path: getFixturePath('jwt') },
+  jwt: { role: 'app', path: getFixturePath('jwt'), remove_jwt_after_reading: false },
+  cert: { name: 'app', client_cert: getFixturePath('client.pem'), client_key: getFixturePath('client.key') },
   token_file: { token_file_path: 'given' },
 };
 for (const [type, config] of Object.entries(methods)) {

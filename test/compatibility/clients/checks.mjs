@@ -7,10 +7,10 @@ import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 
 const waitMs = 60_000;
-export const { VAULT_ADDR: address, VAULT_TOKEN: rootToken } = process.env;
+export const { VAULT_ADDR: serverAddress, VAULT_TOKEN: rootToken } = process.env;
 export const caCertificate = readFileSync(process.env.VAULT_CACERT);
-export const fixturePath = (name) => join(process.env.FIXTURES, name);
-export const readFixture = (name) => readFileSync(fixturePath(name), 'utf8');
+export const getFixturePath = (name) => join(process.env.FIXTURES, name);
+export const readFixture = (name) => readFileSync(getFixturePath(name), 'utf8');
 export const hasDatabase = Boolean(process.env.POSTGRES_URL);
 export const hasLdap = Boolean(process.env.LDAP_URL);
 
@@ -30,7 +30,7 @@ export async function runCheck(name, work) {
 
 /** Sends one request. `options` are those of `https.request`. A string body is sent as it is. */
 export async function sendRequest(method, path, body, options) {
-  const [transport, base] = options.socketPath === undefined ? [https, address] : [http, 'http://localhost'];
+  const [transport, base] = options.socketPath === undefined ? [https, serverAddress] : [http, 'http://localhost'];
   const response = await new Promise((resolve, reject) => {
     const all = { method, ca: caCertificate, agent: false, signal: AbortSignal.timeout(waitMs), ...options };
     const request = transport.request(`${base}/v1/${path}`, all, resolve).on('error', reject);

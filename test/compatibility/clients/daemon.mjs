@@ -1,14 +1,14 @@
 // Starts the agent or the proxy of `bao` or `vault`, whichever the first argument names.
 import { execFileSync, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { fixturePath } from './checks.mjs';
+import { getFixturePath } from './checks.mjs';
 
 const [program] = process.argv.slice(2);
 export const getProgramVersion = () => /v([\d.]+)/.exec(execFileSync(program, ['version'], { encoding: 'utf8' }))[1];
 
 export const appRoleConfig = {
-  role_id_file_path: fixturePath('role-id'),
-  secret_id_file_path: fixturePath('secret-id'),
+  role_id_file_path: getFixturePath('role-id'),
+  secret_id_file_path: getFixturePath('secret-id'),
   remove_secret_id_file_after_reading: false,
 };
 

@@ -5,7 +5,7 @@ import { delimiter, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type ClientSuite, clientSuites } from './runner/catalog.ts';
 import { prepareFixtures } from './runner/fixtures.ts';
-import { install, clientInstallDirectory, isOnPath } from './runner/install.ts';
+import { installClient, clientInstallDirectory, isOnPath } from './runner/install.ts';
 import { type ClientResult, parseClientResult, updateResultRow } from './runner/result.ts';
 import { runProgram } from './runner/run-program.ts';
 import { startLockstep, startOpenBao } from './runner/servers.ts';
@@ -81,7 +81,7 @@ async function check({ needs, command }: ClientSuite, folder: string, env: NodeJ
   if (needs !== undefined && !isOnPath(needs.installer))
     return { ...emptyResult, [isQuickRun ? 'skipped' : 'failed']: [`${needs.installer} is not installed`] };
   try {
-    if (needs !== undefined) await install(needs);
+    if (needs !== undefined) await installClient(needs);
   } catch (error) {
     return { ...emptyResult, failed: [String(error)] };
   }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { createRequire } from 'node:module';
-import { address, caCertificate, runCheck, readFixture, rootToken } from './checks.mjs';
+import { serverAddress, caCertificate, runCheck, readFixture, rootToken } from './checks.mjs';
 
 const require = createRequire(import.meta.url);
 /**
@@ -10,7 +10,7 @@ const require = createRequire(import.meta.url);
  * checks need their own client.
  */
 const connect = (tls = {}) =>
-  require('node-vault')({ endpoint: address, token: rootToken, requestOptions: { ca: caCertificate, ...tls } });
+  require('node-vault')({ endpoint: serverAddress, token: rootToken, requestOptions: { ca: caCertificate, ...tls } });
 const client = connect();
 const assertRejected = (request, status) => assert.rejects(request, (error) => error.response.statusCode === status);
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
-import { resetPolicies } from './probes.ts';
+import { policyResetRequests } from './probes.ts';
 import { type Operation, remove, type Scenario } from './scenario.ts';
-import { DivergenceError, Sequence } from './sequence.ts';
-import type { Servers } from './servers.ts';
+import { DivergenceError, CommandSequenceRunner } from './sequence.ts';
+import type { DifferentialTestServers } from './servers.ts';
 
-export interface CheckOptions {
+export interface ScenarioCheckOptions {
   readonly seed: number;
   readonly runs: number;
   /** `shrink` stops at the first divergence and minimizes it. `survey` runs every sequence and reports each kind of divergence. */
@@ -21,9 +21,9 @@ const commandsMax = 30;
 
 /** Compares the servers on generated sequences of a scenario's operations. A failed setup or connection is a failure too. */
 export async function checkScenario(
-  servers: Servers,
+  servers: DifferentialTestServers,
   scenario: Scenario,
-  { seed, runs, mode }: CheckOptions,
+  { seed, runs, mode }: ScenarioCheckOptions,
 ): Promise<ScenarioResult> {
   const outcomes = new Map<string, number>();
   const count = (operation: string, outcome: string): void => {
@@ -37,9 +37,9 @@ export async function checkScenario(
   const property = fc.asyncProperty(
     fc.commands([command], { maxCommands: commandsMax, size: 'max' }),
     async (commands) => {
-      const sequence = new Sequence(servers, count);
+      const sequence = new CommandSequenceRunner(servers, count);
       try {
-        await sequence.prepare([...resetPolicies, ...scenario.setup]);
+        await sequence.prepare([...policyResetRequests, ...scenario.setup]);
         await fc.asyncModelRun(() => ({ model: sequence, real: sequence }), commands);
       } catch (error) {
         if (mode === 'shrink' || !(error instanceof DivergenceError)) throw error;
@@ -62,7 +62,7 @@ export async function checkScenario(
 function generateCommand({
   name,
   steps,
-}: Operation): fc.Arbitrary<fc.AsyncCommand<Pick<Sequence, 'canRun'>, Sequence>> {
+}: Operation): fc.Arbitrary<fc.AsyncCommand<Pick<CommandSequenceRunner, 'canRun'>, CommandSequenceRunner>> {
   return steps.map((generated) => ({
     check: (model) => generated[0] !== undefined && model.canRun(generated[0]),
     run: async (_, sequence) => await sequence.run(name, generated),

@@ -37,6 +37,6 @@ const exceptions: readonly Exception[] = [
   },
 ];
 
-export function findException(request: ApiRequest, openBao: AdminResponse): Exception | undefined {
+export function findAcceptedDifference(request: ApiRequest, openBao: AdminResponse): Exception | undefined {
   return exceptions.find(({ appliesTo, openBaoError }) => appliesTo(request) && openBaoError.test(openBao.text));
 }

@@ -5,7 +5,7 @@ import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import type { Fields, IssuerState } from './scenario.ts';
 
 /** A loopback HTTPS server that publishes a JWK set at `/jwks` and acts as a Kubernetes API server with one service account. */
-export interface Issuer {
+export interface FakeJwtIssuer {
   /** Scenario variables with the issuer's URL, CA, public keys and signed tokens. */
   readonly variables: ReadonlyMap<string, string>;
   readonly update: (change: Partial<IssuerState>) => void;
@@ -17,7 +17,7 @@ const audience = 'lockstep';
 const account = { username: 'system:serviceaccount:shop:web', uid: '6f1c2a52-0d0e-4c57-9a54-3f8f3b1d7a10' };
 const tokenTtlSeconds = 7 * 86_400;
 
-export async function startIssuer(nowMs: number): Promise<Issuer> {
+export async function startFakeJwtIssuer(nowMs: number): Promise<FakeJwtIssuer> {
   const ca = await createDevCa({ nowMs });
   const { certificatePem: cert, privateKeyPem: key } = await ca.issue({ name: 'issuer', host });
   const keys = {

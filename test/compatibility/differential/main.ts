@@ -1,8 +1,8 @@
 // npm run test:system -- differential: checks that Lockstep never allows a request that OpenBao denies.
 import { parseArgs } from 'node:util';
 import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
-import { type CheckOptions, checkScenario } from './check-scenario.ts';
-import { createSecrets } from './probes.ts';
+import { type ScenarioCheckOptions, checkScenario } from './check-scenario.ts';
+import { secretSetupRequests } from './probes.ts';
 import { revertedFixes } from './reverted-fixes.ts';
 import type { Scenario } from './scenario.ts';
 import { parametersScenario, pathsScenario } from './scenarios/acl.ts';
@@ -10,8 +10,8 @@ import { entitiesScenario, externalGroupsScenario } from './scenarios/identity.t
 import { appRoleScenario, jwtScenario, kubernetesScenario, userpassScenario } from './scenarios/logins.ts';
 import { tokenRolesScenario, tokensScenario, useLimitsScenario } from './scenarios/tokens.ts';
 import { wrappingScenario } from './scenarios/wrapping.ts';
-import { Sequence } from './sequence.ts';
-import { type Servers, withServers } from './servers.ts';
+import { CommandSequenceRunner } from './sequence.ts';
+import { type DifferentialTestServers, withServers } from './servers.ts';
 
 const scenarios = [
   pathsScenario,
@@ -92,11 +92,11 @@ try {
 
 /** Prints the result of each scenario, and returns the number that failed. */
 async function runScenarios(
-  servers: Servers,
+  servers: DifferentialTestServers,
   selected: readonly Scenario[],
-  options: CheckOptions & { readonly isVerbose: boolean },
+  options: ScenarioCheckOptions & { readonly isVerbose: boolean },
 ): Promise<number> {
-  await new Sequence(servers, () => {}).prepare(createSecrets);
+  await new CommandSequenceRunner(servers, () => {}).prepare(secretSetupRequests);
   let failed = 0;
   for (const scenario of selected) {
     const startedMs = performance.now();

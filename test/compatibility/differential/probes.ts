@@ -7,18 +7,18 @@ const policies = ['reader', 'admin'];
  * Names of the scenario variables that hold the tokens whose access is checked after every command. Do not store
  * limited-use tokens in them, because each check would consume a use.
  */
-export const probedTokens: readonly string[] = ['token', 'otherToken'];
+export const probedTokenVariables: readonly string[] = ['token', 'otherToken'];
 
 /** Read requests sent after every command, to compare each token's access on Lockstep and OpenBao. */
-export const accessProbes: readonly ApiRequest[] = probedTokens.flatMap((variable) =>
+export const accessProbes: readonly ApiRequest[] = probedTokenVariables.flatMap((variable) =>
   policies.map((name) => get(`probe/${name}`, { token: `$${variable}`, isIndependent: true })),
 );
 
-export const createSecrets: readonly ApiRequest[] = [
+export const secretSetupRequests: readonly ApiRequest[] = [
   post('sys/mounts/probe', { type: 'kv', options: { version: '1' } }),
   ...policies.map((name) => post(`probe/${name}`, { value: name })),
 ];
 
-export const resetPolicies: readonly ApiRequest[] = policies.map((name) =>
+export const policyResetRequests: readonly ApiRequest[] = policies.map((name) =>
   post(`sys/policies/acl/${name}`, { policy: `path "probe/${name}" { capabilities = ["read"] }` }),
 );

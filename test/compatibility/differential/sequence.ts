@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
-import { findException } from './exceptions.ts';
+import { findAcceptedDifference } from './exceptions.ts';
 import { isSuccess, listGrants } from './grants.ts';
 import { accessProbes } from './probes.ts';
 import type { ApiRequest, Step } from './scenario.ts';
-import type { Servers } from './servers.ts';
-import { listVariables, readField, Session } from './session.ts';
+import type { DifferentialTestServers } from './servers.ts';
+import { listVariables, readField, ScenarioClient } from './session.ts';
 
 /** Lockstep granted something that OpenBao did not. The message lists the requests that led there. */
 export class DivergenceError extends Error {
@@ -19,24 +19,24 @@ export class DivergenceError extends Error {
 }
 
 /** Counts the outcome of one compared request. */
-export type CountOutcome = (operation: string, outcome: string) => void;
+export type OutcomeCounter = (operation: string, outcome: string) => void;
 
 type Responses = readonly [lockstep: AdminResponse, openBao: AdminResponse];
 
 /** Runs one sequence of commands on both servers. It accepts commands only while the servers' states are equivalent. */
-export class Sequence {
-  readonly #servers: Servers;
-  readonly #lockstep: Session;
-  readonly #openBao: Session;
-  readonly #count: CountOutcome;
+export class CommandSequenceRunner {
+  readonly #servers: DifferentialTestServers;
+  readonly #lockstep: ScenarioClient;
+  readonly #openBao: ScenarioClient;
+  readonly #count: OutcomeCounter;
   readonly #trace: string[] = [];
   #isComparable = true;
 
-  constructor(servers: Servers, count: CountOutcome) {
+  constructor(servers: DifferentialTestServers, count: OutcomeCounter) {
     const variables = new Map([...servers.issuer.variables, ['run', generateName()], ['command', generateName()]]);
     this.#servers = servers;
-    this.#lockstep = new Session(servers.lockstep, variables);
-    this.#openBao = new Session(servers.openBao, variables);
+    this.#lockstep = new ScenarioClient(servers.lockstep, variables);
+    this.#openBao = new ScenarioClient(servers.openBao, variables);
     this.#count = count;
   }
 
@@ -107,7 +107,7 @@ export class Sequence {
     const expected = listGrants(openBao);
     const excess = listGrants(lockstep).find((grant) => !expected.includes(grant));
     if (excess === undefined) return 'allowed';
-    const exception = findException(request, openBao);
+    const exception = findAcceptedDifference(request, openBao);
     if (exception !== undefined) return `exception: ${exception.reason}`;
     throw new DivergenceError(`${operation}: Lockstep grants "${excess}", OpenBao returns ${formatResponse(openBao)}`, [
       ...this.#trace,

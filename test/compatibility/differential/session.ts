@@ -1,5 +1,5 @@
 import { isObject } from '@lockstep/contract/fields';
-import { type AdminResponse, adminCall, type HttpClient } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, sendAdminRequest, type HttpClient } from '@lockstep/dev-cluster/admin-call';
 import type { ApiRequest } from './scenario.ts';
 
 export interface Server {
@@ -14,7 +14,7 @@ const responseTimeoutMs = 60_000;
 const variablePattern = /(?<!\d)\$([a-zA-Z]+)/g;
 
 /** Sends the requests of one sequence to one server, and holds that server's values of the variables. */
-export class Session {
+export class ScenarioClient {
   readonly variables: Map<string, string>;
   readonly #server: Server;
 
@@ -28,7 +28,7 @@ export class Session {
     const { token = rootToken, ...request }: ApiRequest = JSON.parse(JSON.stringify(template), (_, value: unknown) =>
       typeof value === 'string' ? this.#substitute(value) : value,
     );
-    return await adminCall({
+    return await sendAdminRequest({
       ...request,
       ...(token === '' ? {} : { token }),
       address,

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 
 /** Pause between rounds, which leaves CPU time for the import. */
 const pauseMs = 100;
@@ -61,7 +61,7 @@ export class MigrationClient {
     const address = this.#addresses[this.requests++ % this.#addresses.length] ?? '';
     const startedMs = performance.now();
     const request = { address, caFile: '', method, path, token: this.#token, withinMs: responseTimeoutMs };
-    const response = await adminCall({ ...request, ...(body && { body }) }).catch((error: unknown) => ({
+    const response = await sendAdminRequest({ ...request, ...(body && { body }) }).catch((error: unknown) => ({
       status: 599,
       text: String(error),
       body: {},

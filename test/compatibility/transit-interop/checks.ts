@@ -30,7 +30,7 @@ const signers = [
   ...[2048, 3072, 4096].map((bits) => `rsa-${bits}`),
   ...[44, 65, 87].map((level) => `mldsa-${level}`),
 ];
-export const keyKinds: readonly KeyKind[] = [
+export const transitKeyKinds: readonly KeyKind[] = [
   ...ciphers.flatMap((type) => [
     { type },
     { type, derived: true },
@@ -45,7 +45,7 @@ const hashes = ['sha1', ...[224, 256, 384, 512].flatMap((bits) => [`sha2-${bits}
 const message = btoa('a message');
 const buildContext = ({ derived }: KeyKind): Body => (derived === true ? { context: btoa('tenant'.repeat(200)) } : {});
 
-export async function shareKey({ name, kind, from, to, openBao }: SharedKey): Promise<void> {
+export async function createKeyOnBothServers({ name, kind, from, to, openBao }: SharedKey): Promise<void> {
   await from.request('POST', `transit/keys/${name}`, {
     ...kind,
     exportable: true,
@@ -61,7 +61,7 @@ export async function shareKey({ name, kind, from, to, openBao }: SharedKey): Pr
     await openBao.request('POST', 'sys/plugins/reload/backend', { mounts: 'transit/' });
 }
 
-export function* generateChecks(key: SharedKey): Generator<InteropCheck> {
+export function* generateInteropChecks(key: SharedKey): Generator<InteropCheck> {
   const { name, kind } = key;
   for (const algorithm of hashes)
     yield [`HMAC ${algorithm}`, () => checkSameResponse(key, `hmac/${name}`, { algorithm, input: message })];

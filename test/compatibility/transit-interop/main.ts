@@ -5,10 +5,10 @@ import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { AdminClient } from '../../support/targets/admin-client.ts';
 import { findOpenBaoExecutable } from '../../support/targets/find-bao.ts';
-import type { RunningTarget } from '../../support/targets/running-target.ts';
+import type { RunningBenchmarkCluster } from '../../support/targets/running-target.ts';
 import { startLockstep } from '../../support/targets/start-lockstep.ts';
 import { startOpenBao } from '../../support/targets/start-openbao.ts';
-import { type InteropCheck, generateChecks, keyKinds, shareKey } from './checks.ts';
+import { type InteropCheck, generateInteropChecks, transitKeyKinds, createKeyOnBothServers } from './checks.ts';
 
 const basePort = 15_500;
 const counts = { passed: 0, failed: 0 };
@@ -37,12 +37,12 @@ async function compare(ours: AdminClient, theirs: AdminClient): Promise<void> {
     const public_key = await to.requestField('public_key', 'GET', 'transit/wrapping_key');
     await from.request('POST', 'transit/keys/peer/import', { type: 'rsa-4096', public_key });
   }
-  for (const [at, kind] of keyKinds.entries()) {
+  for (const [at, kind] of transitKeyKinds.entries()) {
     console.log(JSON.stringify(kind));
     for (const { origin, from, to } of directions) {
       const key = { name: `${origin}-${kind.type}-${at}`, kind, from, to, openBao: theirs };
-      await run(key.name, ['backup and restore', () => shareKey(key)]);
-      for (const check of generateChecks(key)) await run(key.name, check);
+      await run(key.name, ['backup and restore', () => createKeyOnBothServers(key)]);
+      for (const check of generateInteropChecks(key)) await run(key.name, check);
     }
   }
   await run('lockstep', ['no log entries', () => checkNoLogWrites(ours)]);
@@ -72,7 +72,7 @@ async function checkNoLogWrites(ours: AdminClient): Promise<void> {
 
 const bao = findOpenBaoExecutable(process.argv[2]);
 const folder = createTemporaryFolder('lockstep-transit-');
-const targets: RunningTarget[] = [];
+const targets: RunningBenchmarkCluster[] = [];
 try {
   const ours = await startLockstep({ directory: `${folder.path}/lockstep`, nodes: 1, basePort }, console.log);
   targets.push(ours);

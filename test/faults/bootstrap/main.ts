@@ -12,7 +12,7 @@ import { parseArgs } from 'node:util';
 import { type FakeApiServer, startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { parseDocument } from 'yaml';
 import { getJsonField } from '../../compatibility/migration/client.ts';
@@ -194,7 +194,7 @@ async function call(
   path: string,
   body?: { readonly [name: string]: unknown },
 ): Promise<unknown> {
-  const response = await adminCall({
+  const response = await sendAdminRequest({
     address,
     caFile,
     token,

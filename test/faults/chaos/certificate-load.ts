@@ -24,7 +24,7 @@ const pageMax = 1_000;
  * Workload that issues certificates with unique names. Every acknowledged certificate must remain readable on every
  * node, and an idempotency key must never have two live certificates.
  */
-export class CertificateLoad {
+export class CertificateWorkload {
   /** All acknowledged certificates, issued with or without an idempotency key. */
   readonly ledger: CertificateLedger = new CertificateLedger();
   readonly #issues: Issuance[] = [];

@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
-import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { exitCodeDiskFailure } from '@lockstep/server/node/exit-codes';
 import { type FaultFile, createHealthyFaultFile, writeFaultFile } from './fault-file.ts';
-import { readyTimeoutMs, restartAfterMs } from './limits.ts';
+import { nodeReadyTimeoutMs, nodeRestartDelayMs } from './limits.ts';
 import type { PeerNetwork } from './peer-network.ts';
 import { listPeerEndpoints, type ProxiedCluster } from './proxied-cluster.ts';
 import { pollUntil, pause } from '../../support/wait.ts';
@@ -108,17 +108,17 @@ export class ChaosHarness {
 
   /** Waits until the node is healthy, tolerating restarts. Throws on timeout. */
   async waitUntilReady(node: DevNode): Promise<void> {
-    const isReady = await pollUntil(readyTimeoutMs, async () => {
+    const isReady = await pollUntil(nodeReadyTimeoutMs, async () => {
       if (!node.process.isRunning) return false;
       const response = await this.cluster.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined);
       return response?.status === 200;
     });
-    if (!isReady) throw new Error(`${node.name} is not ready after ${readyTimeoutMs} ms; see ${node.logFile}`);
+    if (!isReady) throw new Error(`${node.name} is not ready after ${nodeReadyTimeoutMs} ms; see ${node.logFile}`);
   }
 
   /** Returns the value of a metric, or undefined if the node does not respond. */
   async metric(node: DevNode, name: string): Promise<number | undefined> {
-    const response = await adminCall({
+    const response = await sendAdminRequest({
       address: node.http,
       caFile: this.cluster.files.caFile,
       method: 'GET',
@@ -151,7 +151,7 @@ export class ChaosHarness {
       isCorruption ||
       (typeof exitStatus === 'number' && (this.#allowedExitCodes.get(node.name) ?? []).includes(exitStatus));
     this.exits.push({ node: node.name, exitStatus, isExpected });
-    const restart = pause(restartAfterMs).then(() => {
+    const restart = pause(nodeRestartDelayMs).then(() => {
       this.#restarts.delete(restart);
       if (!this.#isClosed && !this.#keepDown.has(node.name) && !node.process.isRunning) this.start(node);
     });

@@ -7,7 +7,7 @@ import { pollUntil, pickRandom } from '../../support/wait.ts';
 
 const outcomeWithinMs = 20_000;
 /** Exit code of a node whose data is corrupt or incomplete. */
-export const exitCorruptData = 65;
+export const corruptDataExitCode = 65;
 
 /** Faults that corrupt a stopped node's files. The node must either refuse to start, with a reason, or lose no data. */
 export const corruptionFaults: readonly Fault[] = [
@@ -40,11 +40,11 @@ async function corruptFile(
   const file = pickRandom(findFiles(join(home, options.folder), options.files), harness.random);
   options.change(file, harness.random);
   const logged = harness.logBytes(node);
-  harness.allowExitCodes(node, [exitCorruptData]);
+  harness.allowExitCodes(node, [corruptDataExitCode]);
   if (options.folder === 'data/state') harness.allowCorruptionExit(node);
-  const before = harness.countExits(node, exitCorruptData);
+  const before = harness.countExits(node, corruptDataExitCode);
   harness.start(node);
-  const isRefused = (): boolean => harness.countExits(node, exitCorruptData) > before;
+  const isRefused = (): boolean => harness.countExits(node, corruptDataExitCode) > before;
   return {
     target: `${node.name}, ${file.slice(home.length + 1)}`,
     heal: async () => {

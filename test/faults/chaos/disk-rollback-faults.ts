@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
-import { exitCorruptData } from './corruption-faults.ts';
+import { corruptDataExitCode } from './corruption-faults.ts';
 import { pollUntil, pause, pickRandom } from '../../support/wait.ts';
 
 /**
@@ -75,7 +75,7 @@ function startAndExpectDetection(
   { node, logPattern: sign, observers: by }: ExpectedDetection,
 ): InjectedFault {
   const logged = by.map((one) => ({ one, bytes: harness.logBytes(one) }));
-  harness.allowExitCodes(node, [exitCorruptData]);
+  harness.allowExitCodes(node, [corruptDataExitCode]);
   harness.start(node);
   return {
     target: node.name,

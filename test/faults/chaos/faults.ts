@@ -3,9 +3,9 @@ import type { Fault, InjectedFault } from './fault.ts';
 import {
   faultDurationMs,
   combinedFaultProbability,
-  recoveryTimeoutMs,
+  clusterRecoveryTimeoutMs,
   faultIntervalMs,
-  injectionAttemptsMax,
+  faultInjectionAttemptsMax,
 } from './limits.ts';
 import { measureRecoveryMs } from './recovery.ts';
 import { pause, pickRandom, shuffle } from '../../support/wait.ts';
@@ -54,10 +54,10 @@ export class FaultScheduler {
 
   /** Repeats a fault until its effect is observed, since a fault without an effect tests nothing. */
   async #injectUntilObserved(fault: Fault): Promise<void> {
-    for (let tries = 0; tries < injectionAttemptsMax && this.violations.length === 0; tries++)
+    for (let tries = 0; tries < faultInjectionAttemptsMax && this.violations.length === 0; tries++)
       if (await this.#injectAll(fault)) return;
     if (this.violations.length === 0)
-      this.violations.push(`"${fault.name}" was injected ${injectionAttemptsMax} times with no observed effect`);
+      this.violations.push(`"${fault.name}" was injected ${faultInjectionAttemptsMax} times with no observed effect`);
   }
 
   /**
@@ -82,7 +82,9 @@ export class FaultScheduler {
         `after ${Math.round(holdMs)} ms ${recovered === undefined ? 'not recovered' : `recovered in ${Math.round(recovered)} ms`}`,
     );
     if (recovered === undefined)
-      this.violations.push(`after "${fault.name}" not every node accepted a write within ${recoveryTimeoutMs} ms`);
+      this.violations.push(
+        `after "${fault.name}" not every node accepted a write within ${clusterRecoveryTimeoutMs} ms`,
+      );
     else this.slowestRecoveryMs = Math.max(this.slowestRecoveryMs, recovered);
     await pause(faultIntervalMs.least + random() * faultIntervalMs.span);
     return observations.at(-1) !== undefined;

@@ -1,8 +1,8 @@
 import type { Client } from '@lockstep/client/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { revocationMethods, createGrant, prepareGrants } from '../grants/grant.ts';
-import { type ProbeResult, sendProbe, type AccessProbe } from '../grants/access-probe.ts';
-import { singleAttemptDeadlineMs } from './limits.ts';
+import { revocationMethods, grantRevocableAccess, setUpRevocationFixtures } from '../grants/grant.ts';
+import { type AccessProbeResult, sendAccessProbe, type AccessProbe } from '../grants/access-probe.ts';
+import { singleAttemptClientDeadlineMs } from './limits.ts';
 import { openRetryingClients } from './retrying-clients.ts';
 import { pickRandom } from '../../support/wait.ts';
 
@@ -13,7 +13,7 @@ const probeCount = 4;
  * Workload that grants and revokes access. No node may deny the token before the revocation, regardless of clock skew,
  * or accept it after the revocation is acknowledged.
  */
-export class GrantLoad {
+export class AccessRevocationWorkload {
   readonly counts = { made: 0, taken: 0, denied: 0, inconclusive: 0 };
   readonly violations: string[] = [];
   readonly #random: () => number;
@@ -25,7 +25,7 @@ export class GrantLoad {
   async runOnce(root: Client, clients: readonly Client[]): Promise<boolean> {
     const change = pickRandom(revocationMethods, this.#random);
     const name = `grant-${this.counts.made++}`;
-    const grant = await ignoreFailure(createGrant(root, change, name));
+    const grant = await ignoreFailure(grantRevocableAccess(root, change, name));
     if (grant === undefined) return false;
     if ((await this.#probe(grant.probe, clients)).includes('denied'))
       this.violations.push(`${name} was denied before "${change}"`);
@@ -38,9 +38,9 @@ export class GrantLoad {
     return true;
   }
 
-  #probe(use: AccessProbe, clients: readonly Client[]): Promise<readonly ProbeResult[]> {
+  #probe(use: AccessProbe, clients: readonly Client[]): Promise<readonly AccessProbeResult[]> {
     const selected = Array.from({ length: probeCount }, () => pickRandom(clients, this.#random));
-    return Promise.all(selected.map((client) => sendProbe(client, use, singleAttemptDeadlineMs)));
+    return Promise.all(selected.map((client) => sendAccessProbe(client, use, singleAttemptClientDeadlineMs)));
   }
 }
 
@@ -49,9 +49,9 @@ function ignoreFailure<T>(promise: Promise<T>): Promise<T | undefined> {
   return promise.catch(() => undefined);
 }
 
-export async function enableGrants(cluster: DevCluster): Promise<void> {
+export async function setUpAccessRevocationWorkload(cluster: DevCluster): Promise<void> {
   const clients = openRetryingClients(cluster);
-  await prepareGrants(pickRandom(clients, () => 0)).finally(() => {
+  await setUpRevocationFixtures(pickRandom(clients, () => 0)).finally(() => {
     for (const client of clients) client.close();
   });
 }

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { queuedBytesMax } from './limits.ts';
+import { proxyQueuedBytesMax } from './limits.ts';
 
 /** Simulated condition of a one-way link. Over TCP, packet loss appears as a stall or eventually a reset. */
 export type LinkCondition =
@@ -10,7 +10,7 @@ export type LinkCondition =
   /** Each chunk stalls the connection with probability `chance` (0 to 1), simulating a retransmission. */
   | { readonly kind: 'loss'; readonly chance: number; readonly stallMs: number };
 
-export interface PipeCounts {
+export interface ProxyTrafficCounts {
   bytes: number;
   held: number;
   delayed: number;
@@ -24,12 +24,12 @@ interface Chunk {
 }
 
 /** One direction of a proxied connection. Preserves byte order under all link conditions. */
-export class HalfPipe {
+export class OneWayProxyPipe {
   readonly #from: Socket;
   readonly #to: Socket;
   readonly #condition: () => LinkCondition;
   readonly #random: () => number;
-  readonly #counts: PipeCounts;
+  readonly #counts: ProxyTrafficCounts;
   readonly #queue: Chunk[] = [];
   #queuedBytes = 0;
   #lastDueMs = 0;
@@ -40,7 +40,7 @@ export class HalfPipe {
     readonly to: Socket;
     readonly condition: () => LinkCondition;
     readonly random: () => number;
-    readonly counts: PipeCounts;
+    readonly counts: ProxyTrafficCounts;
   }) {
     this.#from = options.from;
     this.#to = options.to;
@@ -71,7 +71,7 @@ export class HalfPipe {
       if (next.bytes === undefined) this.#to.end();
       else this.#to.write(next.bytes);
     }
-    if (this.#queuedBytes < queuedBytesMax) this.#from.resume();
+    if (this.#queuedBytes < proxyQueuedBytesMax) this.#from.resume();
   }
 
   #enqueue(bytes: Buffer | undefined): void {
@@ -81,7 +81,7 @@ export class HalfPipe {
     this.#lastDueMs = Math.max(this.#lastDueMs, performance.now() + this.#waitMs());
     this.#queue.push({ bytes, dueMs: this.#lastDueMs });
     // Apply backpressure, like a full TCP window.
-    if (this.#queuedBytes >= queuedBytesMax) this.#from.pause();
+    if (this.#queuedBytes >= proxyQueuedBytesMax) this.#from.pause();
     this.pump();
   }
 

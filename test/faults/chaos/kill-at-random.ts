@@ -18,7 +18,7 @@ export interface KillCounts {
 }
 
 /** Kills or pauses random nodes until `isDone` returns true. Each node recovers before the next fault. */
-export async function killAtRandom(
+export async function killOrPauseRandomNodes(
   cluster: DevCluster,
   options: {
     readonly isDone: (kills: number) => boolean;

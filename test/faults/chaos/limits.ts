@@ -1,7 +1,7 @@
 /** Maximum bytes buffered per direction of a proxied connection, about one TCP window. */
-export const queuedBytesMax: number = 1024 * 1024;
+export const proxyQueuedBytesMax: number = 1024 * 1024;
 /** Timeout for a proxy's connection to its node. */
-export const connectTimeoutMs = 2_000;
+export const proxyConnectTimeoutMs = 2_000;
 /**
  * Number of registers (KV secrets checked for linearizability) in use at a time. Kept small so that concurrent
  * operations hit the same secret.
@@ -10,24 +10,24 @@ export const activeRegisterCount = 4;
 /**
  * Maximum operations per register. Operations with unknown outcomes accumulate and enlarge the linearizability search.
  */
-export const operationsPerKeyMax = 150;
+export const operationsPerRegisterMax = 150;
 /**
  * Maximum linearizability search steps per register. A history of 200 operations with few unknown outcomes needs a few
  * hundred.
  */
-export const checkStepsMax = 2_000_000;
+export const linearizabilityCheckStepsMax = 2_000_000;
 /** Workers per workload, sized for two cores shared by the cluster and the clients. */
-export const registerWorkers = 8;
-export const certificateWorkers = 3;
+export const registerWorkerCount = 8;
+export const certificateWorkerCount = 3;
 /** Pause between a worker's operations. */
-export const thinkTimeMs = 40;
+export const workerThinkTimeMs = 40;
 /** Request deadlines for single-attempt clients and for retrying clients. */
-export const singleAttemptDeadlineMs = 3_000;
-export const retryingDeadlineMs = 15_000;
+export const singleAttemptClientDeadlineMs = 3_000;
+export const retryingClientDeadlineMs = 15_000;
 /** Delay before restarting a node that exited on its own. */
-export const restartAfterMs = 300;
+export const nodeRestartDelayMs = 300;
 /** Maximum time from the end of a fault until every node accepts a write. */
-export const recoveryTimeoutMs = 30_000;
+export const clusterRecoveryTimeoutMs = 30_000;
 /** Ranges for the duration of a fault and for the interval between faults. */
 export const faultDurationMs = { least: 1_000, span: 3_000 };
 export const faultIntervalMs = { least: 500, span: 1_500 };
@@ -37,6 +37,6 @@ export const combinedFaultProbability = 0.3;
  * Maximum attempts to inject a fault until its effect is observed. An attempt can have no effect, for example if the
  * cut network link was idle.
  */
-export const injectionAttemptsMax = 3;
+export const faultInjectionAttemptsMax = 3;
 /** Time allowed for a node to start and unseal, even on a busy machine. */
-export const readyTimeoutMs = 60_000;
+export const nodeReadyTimeoutMs = 60_000;

@@ -2,11 +2,11 @@
 // result.
 import { parseArgs } from 'node:util';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
-import { runAccountChaosCommand } from '../database/account-chaos-command.ts';
+import { runDatabaseChaosCommand } from '../database/account-chaos-command.ts';
 import { runLoginChaosCommand } from '../logins/login-chaos-command.ts';
 import { runChaos } from './run-chaos.ts';
 import { writeReport } from '../write-report.ts';
-import { isSabotage, sabotageModules } from './sabotages.ts';
+import { isInjectedBugName, injectedBugModules } from './sabotages.ts';
 
 const usage = `usage: npm run test:system -- chaos [--minutes M] [--seed N] [--nodes 3|5] [--only TEXT] [--sabotage NAME] [--keep] [--json FILE]
        npm run test:system -- chaos database [--kills N] [--seed N] [--keep]
@@ -17,7 +17,7 @@ const usage = `usage: npm run test:system -- chaos [--minutes M] [--seed N] [--n
   --nodes 3     number of nodes
   --only TEXT   only faults whose names contain it
   --sabotage NAME
-                inject a bug that the run must detect: ${Object.keys(sabotageModules).join(', ')}
+                inject a bug that the run must detect: ${Object.keys(injectedBugModules).join(', ')}
   --keep        keep the cluster's directory and logs
   --json FILE   also write the result to FILE
 `;
@@ -47,7 +47,7 @@ function readArguments(): { readonly [name: string]: string | boolean | undefine
 }
 
 // Database accounts and service logins have separate subcommands.
-if (process.argv[2] === 'database') process.exit(await runAccountChaosCommand(process.argv.slice(3)));
+if (process.argv[2] === 'database') process.exit(await runDatabaseChaosCommand(process.argv.slice(3)));
 if (process.argv[2] === 'services') process.exit(await runLoginChaosCommand(process.argv.slice(3)));
 const values = readArguments();
 if (values['help'] === true) {
@@ -62,7 +62,7 @@ const nodes = Number(values['nodes'] ?? 3);
 if (nodes !== 3 && nodes !== 5) fail('--nodes must be 3 or 5');
 const only = typeof values['only'] === 'string' ? values['only'] : undefined;
 const sabotage = values['sabotage'];
-if (sabotage !== undefined && !isSabotage(sabotage)) fail(`unknown sabotage ${sabotage}`);
+if (sabotage !== undefined && !isInjectedBugName(sabotage)) fail(`unknown sabotage ${sabotage}`);
 
 const startedMs = performance.now();
 const report = (line: string): void =>

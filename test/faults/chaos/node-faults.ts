@@ -5,7 +5,7 @@ import { Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isMainThread } from 'node:worker_threads';
-import { patchSyncs, type SyncInterceptor } from '../../support/patch-syncs.ts';
+import { interceptFsyncCalls, type SyncInterceptor } from '../../support/patch-syncs.ts';
 import { type FaultFile, faultFileName, faultFilePollMs } from './fault-file.ts';
 
 if (isMainThread) {
@@ -81,5 +81,5 @@ async function patchDisk(faults: () => FaultFile): Promise<void> {
         return disk satisfies never;
     }
   };
-  await patchSyncs(sync);
+  await interceptFsyncCalls(sync);
 }

@@ -1,6 +1,6 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { HalfPipe, type PipeCounts, type LinkCondition } from './half-pipe.ts';
-import { connectTimeoutMs } from './limits.ts';
+import { OneWayProxyPipe, type ProxyTrafficCounts, type LinkCondition } from './half-pipe.ts';
+import { proxyConnectTimeoutMs } from './limits.ts';
 
 /** A node's network addresses. Proxies identify the node by its unique source address. */
 export interface PeerEndpoint {
@@ -11,7 +11,7 @@ export interface PeerEndpoint {
   readonly listenAddress: { readonly host: string; readonly port: number };
 }
 
-export interface NetworkCounts extends PipeCounts {
+export interface NetworkCounts extends ProxyTrafficCounts {
   connections: number;
   refused: number;
   resets: number;
@@ -21,7 +21,7 @@ interface Connection {
   readonly dialer: string;
   readonly listener: string;
   readonly sockets: readonly [Socket, Socket];
-  readonly pipes: HalfPipe[];
+  readonly pipes: OneWayProxyPipe[];
 }
 
 const healthy: LinkCondition = { kind: 'healthy' };
@@ -115,8 +115,13 @@ export class PeerNetwork {
       return;
     }
     this.counts.connections++;
-    const upstream = connect({ ...to.listenAddress, allowHalfOpen: true, noDelay: true, timeout: connectTimeoutMs });
-    const pipes: HalfPipe[] = [];
+    const upstream = connect({
+      ...to.listenAddress,
+      allowHalfOpen: true,
+      noDelay: true,
+      timeout: proxyConnectTimeoutMs,
+    });
+    const pipes: OneWayProxyPipe[] = [];
     const connection: Connection = { dialer: from.name, listener: to.name, sockets: [dialed, upstream], pipes };
     this.#connections.add(connection);
     const end = (socket: Socket, other: Socket): void => {
@@ -138,10 +143,10 @@ export class PeerNetwork {
     });
   }
 
-  #pipe(ends: { readonly from: PeerEndpoint; readonly to: PeerEndpoint }, from: Socket, to: Socket): HalfPipe {
+  #pipe(ends: { readonly from: PeerEndpoint; readonly to: PeerEndpoint }, from: Socket, to: Socket): OneWayProxyPipe {
     const link = `${ends.from.name}>${ends.to.name}`;
     const condition = (): LinkCondition => this.#conditions.get(link) ?? healthy;
-    return new HalfPipe({ from, to, condition, random: this.#random, counts: this.counts });
+    return new OneWayProxyPipe({ from, to, condition, random: this.#random, counts: this.counts });
   }
 
   #pump(): void {

@@ -1,13 +1,13 @@
 import type { Client } from '@lockstep/client/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { openNodeClient } from '../../support/pki-cluster.ts';
-import { recoveryTimeoutMs, singleAttemptDeadlineMs } from './limits.ts';
+import { clusterRecoveryTimeoutMs, singleAttemptClientDeadlineMs } from './limits.ts';
 import { pollUntil } from '../../support/wait.ts';
 
 /** Returns the time until every node has acknowledged a write, or undefined on timeout. */
 export async function measureRecoveryMs(cluster: DevCluster): Promise<number | undefined> {
   const sinceMs = performance.now();
-  const options = { deadlineMs: singleAttemptDeadlineMs, attemptsMax: 1 };
+  const options = { deadlineMs: singleAttemptClientDeadlineMs, attemptsMax: 1 };
   const acceptsWrite = async (client: Client, name: string): Promise<boolean> => {
     const written = await client.request('write', `secret/data/recovered/${name}`, { data: { by: name } });
     return written.kind === 'applied';
@@ -16,7 +16,7 @@ export async function measureRecoveryMs(cluster: DevCluster): Promise<number | u
     cluster.nodes.map(async (node) => {
       const client = openNodeClient(cluster, node, 'grpc', options);
       try {
-        return await pollUntil(recoveryTimeoutMs, () => acceptsWrite(client, node.name));
+        return await pollUntil(clusterRecoveryTimeoutMs, () => acceptsWrite(client, node.name));
       } finally {
         client.close();
       }

@@ -1,10 +1,10 @@
 import type { Client, Outcome } from '@lockstep/client/client';
 import { checkLinearizable, type HistoryOperation } from '../../simulator/linearizability.ts';
 import { type RegisterOperation, versionedRegisterModel } from '../../simulator/versioned-register.ts';
-import { checkStepsMax, operationsPerKeyMax, activeRegisterCount } from './limits.ts';
+import { linearizabilityCheckStepsMax, operationsPerRegisterMax, activeRegisterCount } from './limits.ts';
 import { pickRandom } from '../../support/wait.ts';
 
-export interface RegisterCounts {
+export interface RegisterOperationCounts {
   reads: number;
   writes: number;
   checkAndSets: number;
@@ -26,8 +26,8 @@ interface Register {
  * Workload that treats versioned KV secrets as registers, with concurrent reads, writes and check-and-sets. A register
  * is retired after a fixed number of operations, because unknown outcomes stay pending in its history forever.
  */
-export class RegisterLoad {
-  readonly counts: RegisterCounts = {
+export class KvRegisterWorkload {
+  readonly counts: RegisterOperationCounts = {
     reads: 0,
     writes: 0,
     checkAndSets: 0,
@@ -103,11 +103,12 @@ export class RegisterLoad {
     for (const { path, history } of this.#all) {
       operations += history.length;
       overlapping += history.filter(({ returnedAt }) => returnedAt === undefined).length;
-      const verdict = checkLinearizable(history, versionedRegisterModel, checkStepsMax);
+      const verdict = checkLinearizable(history, versionedRegisterModel, linearizabilityCheckStepsMax);
       if (verdict.kind === 'violation')
         violations.push(`${path} is not linearizable: ${JSON.stringify(verdict.stuckAt)} cannot be ordered`);
       // An inconclusive check must not count as a pass.
-      if (verdict.kind === 'undecided') violations.push(`${path} could not be checked in ${checkStepsMax} steps`);
+      if (verdict.kind === 'undecided')
+        violations.push(`${path} could not be checked in ${linearizabilityCheckStepsMax} steps`);
     }
     return { operations, overlapping, violations };
   }
@@ -118,7 +119,7 @@ export class RegisterLoad {
   }
 
   #pickRegister(): Register {
-    this.#live = this.#live.filter(({ started: begun }) => begun < operationsPerKeyMax);
+    this.#live = this.#live.filter(({ started: begun }) => begun < operationsPerRegisterMax);
     while (this.#live.length < activeRegisterCount) {
       const register: Register = { path: `secret/data/register/${this.#all.length}`, history: [], started: 0 };
       this.#all.push(register);

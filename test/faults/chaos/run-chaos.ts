@@ -8,14 +8,14 @@ import { corruptionFaults } from './corruption-faults.ts';
 import { diskFaults } from './disk-faults.ts';
 import type { Fault } from './fault.ts';
 import { type FaultTally, FaultScheduler } from './faults.ts';
-import { enableGrants } from './grant-load.ts';
-import { thinkTimeMs } from './limits.ts';
+import { setUpAccessRevocationWorkload } from './grant-load.ts';
+import { workerThinkTimeMs } from './limits.ts';
 import { diskRollbackFaults } from './disk-rollback-faults.ts';
 import { membershipFaults } from './membership-faults.ts';
 import { networkFaults } from './network-faults.ts';
 import { processFaults } from './process-faults.ts';
 import { startProxiedCluster } from './proxied-cluster.ts';
-import { type Sabotage, sabotageModules } from './sabotages.ts';
+import { type InjectedBugName, injectedBugModules } from './sabotages.ts';
 import { type Workloads, createWorkloads, WorkloadRunner } from './workers.ts';
 
 export interface ChaosOptions {
@@ -26,7 +26,7 @@ export interface ChaosOptions {
   /** Restricts the run to faults whose names contain this text. */
   readonly only?: string | undefined;
   /** Deliberate bug to inject into the nodes. */
-  readonly sabotage?: Sabotage | undefined;
+  readonly sabotage?: InjectedBugName | undefined;
   /** Whether to keep the cluster's directory for inspecting logs. */
   readonly keep?: boolean;
 }
@@ -53,15 +53,15 @@ export async function runChaos(options: ChaosOptions, report: (line: string) => 
   if (options.keep === true) report(`the cluster's folder is ${folder.path}`);
   const random = createSeededRandom(options.seed);
   const { nodes, basePort } = options;
-  const nodeArguments = options.sabotage === undefined ? [] : ['--import', sabotageModules[options.sabotage]];
+  const nodeArguments = options.sabotage === undefined ? [] : ['--import', injectedBugModules[options.sabotage]];
   const settings = { nodes, basePort, random, report, nodeArguments, hasSmallDisk: true };
   const proxied = await startProxiedCluster({ directory: folder.path, ...settings });
   const harness = new ChaosHarness(proxied, random);
   try {
     await setUpPki(harness.cluster);
-    await enableGrants(harness.cluster);
+    await setUpAccessRevocationWorkload(harness.cluster);
     const loads = createWorkloads(random);
-    const workers = new WorkloadRunner(harness.cluster, loads, { random, thinkTimeMs });
+    const workers = new WorkloadRunner(harness.cluster, loads, { random, thinkTimeMs: workerThinkTimeMs });
     const faults = new FaultScheduler(harness, {
       faults: allFaults.filter(({ name }) => name.includes(options.only ?? '')),
       report,

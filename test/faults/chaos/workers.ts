@@ -1,23 +1,23 @@
 import type { Client } from '@lockstep/client/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { openNodeClient, transports } from '../../support/pki-cluster.ts';
-import { CertificateLoad } from './certificate-load.ts';
-import { GrantLoad } from './grant-load.ts';
-import { certificateWorkers, registerWorkers, singleAttemptDeadlineMs } from './limits.ts';
-import { RegisterLoad } from './register-load.ts';
+import { CertificateWorkload } from './certificate-load.ts';
+import { AccessRevocationWorkload } from './grant-load.ts';
+import { certificateWorkerCount, registerWorkerCount, singleAttemptClientDeadlineMs } from './limits.ts';
+import { KvRegisterWorkload } from './register-load.ts';
 import { openRetryingClients } from './retrying-clients.ts';
 import { pause, pickRandom } from '../../support/wait.ts';
 
 export interface Workloads {
-  readonly registers: RegisterLoad;
-  readonly certificates: CertificateLoad;
-  readonly grants: GrantLoad;
+  readonly registers: KvRegisterWorkload;
+  readonly certificates: CertificateWorkload;
+  readonly grants: AccessRevocationWorkload;
 }
 
 export function createWorkloads(random: () => number): Workloads {
-  const [registers, certificates] = [new RegisterLoad(random), new CertificateLoad()];
+  const [registers, certificates] = [new KvRegisterWorkload(random), new CertificateWorkload()];
   certificates.ledger.resetGapTimer();
-  return { registers, certificates, grants: new GrantLoad(random) };
+  return { registers, certificates, grants: new AccessRevocationWorkload(random) };
 }
 
 /** Runs the workloads continuously until stopped. */
@@ -44,7 +44,7 @@ export class WorkloadRunner {
     this.#singleAttemptClients = cluster.nodes.flatMap((node) =>
       transports.map((transport) =>
         openNodeClient(cluster, node, transport, {
-          deadlineMs: singleAttemptDeadlineMs,
+          deadlineMs: singleAttemptClientDeadlineMs,
           attemptsMax: 1,
           idempotencyKeys: 'none',
         }),
@@ -55,15 +55,15 @@ export class WorkloadRunner {
     const single = (): Client => pickRandom(this.#singleAttemptClients, random);
     const retrying = (): Client => pickRandom(this.#retryingClients, random);
     this.#workers = [
-      ...repeat(registerWorkers, () =>
+      ...repeat(registerWorkerCount, () =>
         this.#work(() => {
           const roll = random();
           if (roll < 0.1) return registers.writeRepeatedly([retrying(), retrying()]);
           return registers.runOnce(roll < 0.6 ? single() : retrying());
         }),
       ),
-      ...repeat(certificateWorkers, () => this.#work(() => certificates.issueOnce(single()))),
-      ...repeat(certificateWorkers, () =>
+      ...repeat(certificateWorkerCount, () => this.#work(() => certificates.issueOnce(single()))),
+      ...repeat(certificateWorkerCount, () =>
         this.#work(() => {
           const clients = random() < 0.3 ? [retrying(), retrying()] : [retrying()];
           return certificates.issueWithIdempotencyKey(clients, { isConcurrent: random() < 0.5 });

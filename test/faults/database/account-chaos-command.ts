@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
-import { runAccountChaos } from './run-account-chaos.ts';
+import { runDatabaseChaos } from './run-account-chaos.ts';
 
 const usage = `usage: npm run test:system -- chaos database [--kills N] [--seed N] [--keep]
 
@@ -11,7 +11,7 @@ const usage = `usage: npm run test:system -- chaos database [--kills N] [--seed 
 `;
 
 /** Runs `npm run test:system -- chaos database` and returns the exit code. */
-export async function runAccountChaosCommand(args: readonly string[]): Promise<number> {
+export async function runDatabaseChaosCommand(args: readonly string[]): Promise<number> {
   const options = readOptions(args);
   if (typeof options === 'string') {
     process.stderr.write(`chaos: ${options}\n\n${usage}`);
@@ -21,7 +21,7 @@ export async function runAccountChaosCommand(args: readonly string[]): Promise<n
   const report = (line: string): void =>
     console.log(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${line}`);
   report(`seed ${options.seed}`);
-  const { rows, violations } = await runAccountChaos({ ...options, basePort: nextBasePort() }, report);
+  const { rows, violations } = await runDatabaseChaos({ ...options, basePort: nextBasePort() }, report);
   console.log('');
   for (const [name, value] of rows) console.log(`  ${name.padEnd(20)}${value}`);
   console.log('');

@@ -10,7 +10,7 @@ import { openFailoverClient, transports } from '../../support/pki-cluster.ts';
 import type { ExternalDatabase } from './external-database.ts';
 
 /** A database account issued to a service, with the last known state of its lease. */
-export interface Account {
+export interface LeasedDatabaseAccount {
   /** Name of the database that holds the account. */
   readonly database: string;
   readonly username: string;
@@ -20,7 +20,7 @@ export interface Account {
   state: 'unrenewed' | 'renewed' | 'revoked' | 'unknown';
 }
 
-export interface AccountLoadOptions {
+export interface DatabaseAccountWorkloadOptions {
   readonly login: LoginConfig;
   readonly databases: readonly ExternalDatabase[];
   readonly random: () => number;
@@ -40,17 +40,17 @@ const renewedShare = 0.5;
  * Simulates services that log in with AppRole, request and use database accounts, then renew, revoke or abandon the
  * leases.
  */
-export class AccountLoad {
-  readonly accounts: Account[] = [];
+export class DatabaseAccountWorkload {
+  readonly accounts: LeasedDatabaseAccount[] = [];
   readonly violations: string[] = [];
   readonly counts = { issued: 0, renewed: 0, revoked: 0, inconclusive: 0 };
-  readonly #options: AccountLoadOptions;
+  readonly #options: DatabaseAccountWorkloadOptions;
   readonly #clients: readonly Client[];
   readonly #workers: readonly Promise<void>[];
-  readonly #retained: Account[] = [];
+  readonly #retained: LeasedDatabaseAccount[] = [];
   #isStopped = false;
 
-  constructor(cluster: DevCluster, options: AccountLoadOptions) {
+  constructor(cluster: DevCluster, options: DatabaseAccountWorkloadOptions) {
     this.#options = options;
     // Each client starts at a different node and fails over to the others.
     this.#clients = cluster.nodes.flatMap((_, first) => {
@@ -96,7 +96,7 @@ export class AccountLoad {
     if (this.#retained.length > retainedMax || random() < renewedShare) await this.#revokeRandom(service);
   }
 
-  async #renew(service: AuthenticatedClient, account: Account): Promise<void> {
+  async #renew(service: AuthenticatedClient, account: LeasedDatabaseAccount): Promise<void> {
     const outcome = await service.request('write', 'sys/leases/renew', { lease_id: account.leaseId, increment: 3_600 });
     account.state = outcome.kind === 'applied' ? 'renewed' : 'unknown';
     if (outcome.kind !== 'applied') return;
@@ -117,7 +117,7 @@ export class AccountLoad {
   }
 }
 
-function parseAccount(outcome: Outcome, database: string): Account | undefined {
+function parseAccount(outcome: Outcome, database: string): LeasedDatabaseAccount | undefined {
   if (outcome.kind !== 'applied' || outcome.lease === undefined) return undefined;
   const { username, password } = outcome.data;
   return {

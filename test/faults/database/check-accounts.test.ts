@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Account } from './account-load.ts';
+import type { LeasedDatabaseAccount } from './account-load.ts';
 import { findAccountMismatches } from './check-accounts.ts';
 
-const account = (state: Account['state']): Account => ({
+const account = (state: LeasedDatabaseAccount['state']): LeasedDatabaseAccount => ({
   database: 'x',
   username: 'v-a',
   password: 'p',
@@ -10,7 +10,7 @@ const account = (state: Account['state']): Account => ({
   state,
 });
 
-test.each<[string, Account['state'], readonly string[], readonly string[], readonly string[]]>([
+test.each<[string, LeasedDatabaseAccount['state'], readonly string[], readonly string[], readonly string[]]>([
   ['accepts a renewed account that still exists', 'renewed', ['a'], ['v-a'], []],
   ['accepts an account that was dropped when its lease expired', 'unrenewed', [], [], []],
   ['accepts a missing account after a renewal with unknown outcome', 'unknown', [], [], []],

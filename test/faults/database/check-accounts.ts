@@ -2,7 +2,7 @@ import type { Client } from '@lockstep/client/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { pollUntil } from '../../support/wait.ts';
 import { openFailoverClient } from '../../support/pki-cluster.ts';
-import type { Account } from './account-load.ts';
+import type { LeasedDatabaseAccount } from './account-load.ts';
 import type { ExternalDatabase } from './external-database.ts';
 
 /** Time allowed for pending revocations to finish after the load stops, including retries after the last kill. */
@@ -18,9 +18,9 @@ export interface AccountCheckResult {
 }
 
 /** Compares the database accounts with the cluster's leases, and logs in with each account that has a live lease. */
-export async function checkAccounts(
+export async function checkAccountsMatchLeases(
   options: { readonly cluster: DevCluster; readonly databases: readonly ExternalDatabase[] },
-  accounts: readonly Account[],
+  accounts: readonly LeasedDatabaseAccount[],
 ): Promise<AccountCheckResult> {
   const client = openFailoverClient(options.cluster, options.cluster.nodes, 'http', { deadlineMs: 30_000 });
   try {
@@ -41,7 +41,7 @@ export async function checkAccounts(
 
 async function checkDatabase(
   options: { readonly client: Client; readonly database: ExternalDatabase },
-  accounts: readonly Account[],
+  accounts: readonly LeasedDatabaseAccount[],
 ): Promise<AccountCheckResult> {
   const { client, database } = options;
   let violations: readonly string[] = [];
@@ -64,7 +64,7 @@ async function checkDatabase(
 }
 
 /** Rechecks a lease after a failed login, since it may have expired after the leases were listed. */
-async function hasLiveLease(client: Client, { leaseId }: Account): Promise<boolean> {
+async function hasLiveLease(client: Client, { leaseId }: LeasedDatabaseAccount): Promise<boolean> {
   const found = await client.request('write', 'sys/leases/lookup', { lease_id: leaseId });
   return found.kind === 'applied' ? Number(found.data['ttl']) > 0 : found.kind === 'unknown';
 }
@@ -84,7 +84,7 @@ async function listLeases(client: Client, path: string): Promise<readonly string
 
 /** Returns one message for each inconsistency between issued accounts, leases and database users. */
 export function findAccountMismatches(
-  accounts: readonly Account[],
+  accounts: readonly LeasedDatabaseAccount[],
   found: { readonly leases: ReadonlySet<string>; readonly inDatabase: ReadonlySet<string> },
 ): readonly string[] {
   const { leases, inDatabase } = found;

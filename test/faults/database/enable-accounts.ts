@@ -1,6 +1,6 @@
 import type { LoginConfig } from '@lockstep/client/authenticated-client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { type DevPostgresql, enableDatabase } from '@lockstep/dev-cluster/dev-postgresql';
+import { type DevPostgresql, enableDatabaseEngine } from '@lockstep/dev-cluster/dev-postgresql';
 import pg from 'pg';
 
 export const testTableName = 'orders';
@@ -15,7 +15,7 @@ path "sys/leases/revoke" { capabilities = ["update"] }
  * Creates a test table and returns an AppRole login that may request accounts to read it. Their default TTL is
  * `shortTtlSeconds`.
  */
-export async function enableAccounts(
+export async function setUpDatabaseCredentials(
   cluster: DevCluster,
   postgresql: DevPostgresql,
   shortTtlSeconds: number,
@@ -25,7 +25,7 @@ export async function enableAccounts(
   await client.connect();
   await client.query(`CREATE TABLE ${testTableName} AS SELECT 1 AS number`);
   await client.end();
-  await enableDatabase(cluster, postgresql);
+  await enableDatabaseEngine(cluster, postgresql);
   const node = await cluster.waitForLeader();
   const post = async (path: string, body: { readonly [name: string]: unknown }): Promise<string> => {
     const response = await cluster.call(node, 'POST', path, body);

@@ -1,14 +1,14 @@
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { killAtRandom } from '../chaos/kill-at-random.ts';
-import { thinkTimeMs } from '../chaos/limits.ts';
+import { killOrPauseRandomNodes } from '../chaos/kill-at-random.ts';
+import { workerThinkTimeMs } from '../chaos/limits.ts';
 import { createSeededRandom } from '../../support/random.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
-import { AccountLoad } from './account-load.ts';
-import { checkAccounts } from './check-accounts.ts';
+import { DatabaseAccountWorkload } from './account-load.ts';
+import { checkAccountsMatchLeases } from './check-accounts.ts';
 import { enableDatabases, startDatabases } from './chaos-databases.ts';
 import { DatabaseFaultInjector } from './database-fault-injector.ts';
 
-export interface AccountChaosOptions {
+export interface DatabaseChaosOptions {
   readonly kills: number;
   readonly seed: number;
   readonly basePort: number;
@@ -16,7 +16,7 @@ export interface AccountChaosOptions {
   readonly keep: boolean;
 }
 
-export interface AccountChaosResult {
+export interface DatabaseChaosResult {
   readonly rows: readonly (readonly [name: string, value: string])[];
   readonly violations: readonly string[];
 }
@@ -28,10 +28,10 @@ const shortTtlSeconds = 10;
  * Kills and pauses nodes and databases while services request, renew and revoke accounts, then checks that accounts and
  * leases match.
  */
-export async function runAccountChaos(
-  options: AccountChaosOptions,
+export async function runDatabaseChaos(
+  options: DatabaseChaosOptions,
   report: (line: string) => void,
-): Promise<AccountChaosResult> {
+): Promise<DatabaseChaosResult> {
   const folder = createTemporaryFolder('lockstep-chaos-');
   if (options.keep) report(`the cluster's folder is ${folder.path}`);
   const { basePort } = options;
@@ -42,9 +42,15 @@ export async function runAccountChaos(
     const cluster = await DevCluster.start(clusterOptions, { report });
     try {
       const login = await enableDatabases(cluster, databases, shortTtlSeconds);
-      const load = new AccountLoad(cluster, { login, databases, random, thinkTimeMs, shortTtlSeconds });
+      const load = new DatabaseAccountWorkload(cluster, {
+        login,
+        databases,
+        random,
+        thinkTimeMs: workerThinkTimeMs,
+        shortTtlSeconds,
+      });
       const injector = new DatabaseFaultInjector(databases, { random, report });
-      const { leaders } = await killAtRandom(cluster, {
+      const { leaders } = await killOrPauseRandomNodes(cluster, {
         isDone: (kills) => kills === options.kills,
         progress: () => `${load.counts.issued} accounts issued`,
         random,
@@ -53,7 +59,7 @@ export async function runAccountChaos(
       const databaseFaults = await injector.stop();
       await load.stop();
       report('faults finished; comparing database accounts with leases');
-      const checked = await checkAccounts({ cluster, databases }, load.accounts);
+      const checked = await checkAccountsMatchLeases({ cluster, databases }, load.accounts);
       const { issued, renewed, revoked, inconclusive } = load.counts;
       return {
         violations: [...load.violations, ...checked.violations],

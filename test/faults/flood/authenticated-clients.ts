@@ -1,4 +1,4 @@
-import { adminCall, HttpClient } from '@lockstep/dev-cluster/admin-call';
+import { sendAdminRequest, HttpClient } from '@lockstep/dev-cluster/admin-call';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 /** Request statistics of one authenticated client. */
@@ -64,9 +64,9 @@ async function tryWriteAndRead(
   const path = `secret/data/${node.name}-${connectionModes.indexOf(mode)}`;
   const call = { ...source, ...agent, address: node.http, caFile: files.caFile, path, token };
   try {
-    const written = await adminCall({ ...call, method: 'POST', body: { data: { turn } } });
+    const written = await sendAdminRequest({ ...call, method: 'POST', body: { data: { turn } } });
     if (written.status !== 200) return `write returned ${written.status}: ${written.text}`;
-    const read = await adminCall({ ...call, method: 'GET' });
+    const read = await sendAdminRequest({ ...call, method: 'GET' });
     if (read.status !== 200) return `read returned ${read.status}: ${read.text}`;
     return read.text.includes(`"turn":${turn}`) ? undefined : 'read did not return the written value';
   } catch (error) {

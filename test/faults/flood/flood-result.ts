@@ -1,13 +1,13 @@
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import type { NodeSample } from './node-watch.ts';
+import type { NodeMetricsSample } from './node-watch.ts';
 import type { ClientStats } from './authenticated-clients.ts';
 
 /** Measurements of nodes and authenticated clients during a flood. */
 export interface FloodResult {
   readonly nodes: readonly {
     readonly node: DevNode;
-    readonly first: NodeSample;
-    readonly last: NodeSample;
+    readonly first: NodeMetricsSample;
+    readonly last: NodeMetricsSample;
     readonly peakMegabytes: number;
   }[];
   readonly served: readonly ClientStats[];

@@ -3,14 +3,14 @@ import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { readCpuSeconds } from '../../support/cpu-time.ts';
 import { fetchNodeMetrics } from '../../support/node-metrics.ts';
 
-export interface NodeSample {
+export interface NodeMetricsSample {
   readonly term: number;
   readonly megabytes: number;
   readonly auditBytes: number;
   readonly cpuSeconds: number;
 }
 
-export async function sampleNode(cluster: DevCluster, node: DevNode): Promise<NodeSample> {
+export async function sampleNodeMetrics(cluster: DevCluster, node: DevNode): Promise<NodeMetricsSample> {
   const metrics = await fetchNodeMetrics(cluster, node);
   return {
     term: metrics.get('lockstep_raft_term') ?? 0,
@@ -23,7 +23,7 @@ export async function sampleNode(cluster: DevCluster, node: DevNode): Promise<No
 const pollIntervalMs = 500;
 
 /** Returns the node's peak resident memory, sampled until `signal` aborts. */
-export async function watchPeakMegabytes(node: DevNode, signal: AbortSignal): Promise<number> {
+export async function watchPeakMemoryMegabytes(node: DevNode, signal: AbortSignal): Promise<number> {
   let peak = 0;
   while (!signal.aborted) {
     peak = Math.max(peak, readRssMegabytes(node));

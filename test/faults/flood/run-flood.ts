@@ -1,7 +1,7 @@
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { FloodProcess } from './flood-process.ts';
-import { sampleNode, watchPeakMegabytes } from './node-watch.ts';
+import { sampleNodeMetrics, watchPeakMemoryMegabytes } from './node-watch.ts';
 import { runAuthenticatedClients } from './authenticated-clients.ts';
 import { findFloodFailures, type FloodResult, formatFloodTable } from './flood-result.ts';
 
@@ -39,10 +39,10 @@ async function measureFlood(
   { attackers, seconds }: FloodOptions,
   report: (line: string) => void,
 ): Promise<FloodResult> {
-  const before = await Promise.all(cluster.nodes.map((node) => sampleNode(cluster, node)));
+  const before = await Promise.all(cluster.nodes.map((node) => sampleNodeMetrics(cluster, node)));
   const flood = new FloodProcess({ attackers, nodes: cluster.nodes });
   const controller = new AbortController();
-  const watched = Promise.all(cluster.nodes.map((node) => watchPeakMegabytes(node, controller.signal)));
+  const watched = Promise.all(cluster.nodes.map((node) => watchPeakMemoryMegabytes(node, controller.signal)));
   const serving = runAuthenticatedClients(cluster, controller.signal);
   try {
     await flood.waitUntilStarted();
@@ -55,7 +55,7 @@ async function measureFlood(
     flood.stop();
   }
   const [peaks, served] = [await watched, await serving];
-  const after = await Promise.all(cluster.nodes.map((node) => sampleNode(cluster, node)));
+  const after = await Promise.all(cluster.nodes.map((node) => sampleNodeMetrics(cluster, node)));
   const nodes = cluster.nodes.flatMap((node, at) => {
     const [first, last, megabytes] = [before[at], after[at], peaks[at]];
     return first && last && megabytes !== undefined ? [{ node, first, last, peakMegabytes: megabytes }] : [];

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { isObject } from '@lockstep/contract/fields';
-import { type AdminResponse, adminCall, HttpClient } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, sendAdminRequest, HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { FuzzGenerator } from './fuzz-generator.ts';
@@ -67,10 +67,10 @@ class MeasuringClient implements ScenarioClient {
   async send(method: string, path: string, body?: JsonBody, token = this.#rootToken): Promise<AdminResponse> {
     const target = { address: this.#node.http, caFile: '', agent: this.#agent, withinMs: 60_000 };
     const headers = method === 'PATCH' ? { 'Content-Type': 'application/merge-patch+json' } : {};
-    const response = await adminCall({ ...target, method, path, token, headers, ...(body && { body }) });
+    const response = await sendAdminRequest({ ...target, method, path, token, headers, ...(body && { body }) });
     // Send a second request, so that stall-probe.ts has logged any event loop stall from the first one before the log
     // is read.
-    await adminCall({ ...target, method: 'GET', path: 'sys/health' });
+    await sendAdminRequest({ ...target, method: 'GET', path: 'sys/health' });
     const stallMs = this.#readLongestStallMs();
     this.sent++;
     if (stallMs > this.longest.stallMs) this.longest = { stallMs, path };

@@ -12,9 +12,13 @@ export interface AccessProbe {
 }
 
 /** Result of an access probe. `inconclusive` is inconclusive. */
-export type ProbeResult = 'served' | 'denied' | 'inconclusive';
+export type AccessProbeResult = 'served' | 'denied' | 'inconclusive';
 
-export async function sendProbe(client: Client, probe: AccessProbe, deadlineMs: number): Promise<ProbeResult> {
+export async function sendAccessProbe(
+  client: Client,
+  probe: AccessProbe,
+  deadlineMs: number,
+): Promise<AccessProbeResult> {
   const { operation, path, data, token, denialCodes: refusals } = probe;
   const outcome = await client.request(operation, path, data, {
     deadlineMs,
@@ -26,7 +30,7 @@ export async function sendProbe(client: Client, probe: AccessProbe, deadlineMs: 
 }
 
 /** Granted access, with a probe that tests it and a function that revokes it. */
-export interface Grant {
+export interface RevocableAccess {
   readonly probe: AccessProbe;
   /** Revokes the access using a root client. Rejects unless the revocation is acknowledged. */
   readonly revoke: (client: Client) => Promise<unknown>;
@@ -36,6 +40,6 @@ export interface Grant {
  * Functions that grant access, keyed by the way it is later revoked. Each creates its own tokens, policies or roles
  * under the given name.
  */
-export interface GrantFactories {
-  readonly [change: string]: (client: Client, name: string) => Promise<Grant>;
+export interface RevocableAccessFactories {
+  readonly [change: string]: (client: Client, name: string) => Promise<RevocableAccess>;
 }

@@ -2,10 +2,10 @@ import type { Client } from '@lockstep/client/client';
 import { createAppRole, logInWithAppRole } from './login-grants.ts';
 import { requestOrThrow } from './request-or-throw.ts';
 import { buildReadProbe, writePolicy } from './token-grants.ts';
-import type { Grant, GrantFactories } from './access-probe.ts';
+import type { RevocableAccess, RevocableAccessFactories } from './access-probe.ts';
 
 /** Revocation test cases in which an entity can read the test secret only through group membership. */
-export const identityGrants: GrantFactories = {
+export const identityRevocationCases: RevocableAccessFactories = {
   'group left': async (client, name) =>
     await createGroupGrant(client, name, (group) => ['write', group, { member_entity_ids: [] }]),
   'group tightened': async (client, name) =>
@@ -18,7 +18,7 @@ async function createGroupGrant(
   client: Client,
   name: string,
   buildRevocation: (group: string, entity: string) => Parameters<typeof requestOrThrow>[1],
-): Promise<Grant> {
+): Promise<RevocableAccess> {
   await writePolicy(client, name);
   const login = await createAppRole(client, name, { token_policies: 'default' });
   const { token, entityId } = await logInWithAppRole(client, login);

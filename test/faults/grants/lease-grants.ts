@@ -1,10 +1,10 @@
 import type { Client } from '@lockstep/client/client';
 import { requestOrThrow } from './request-or-throw.ts';
-import { probePath } from './token-grants.ts';
-import type { GrantFactories, AccessProbe } from './access-probe.ts';
+import { probeSecretPath } from './token-grants.ts';
+import type { RevocableAccessFactories, AccessProbe } from './access-probe.ts';
 
 /** Revocation test cases that invalidate a lease or a wrapping token before it expires. */
-export const leaseGrants: GrantFactories = {
+export const leaseRevocationCases: RevocableAccessFactories = {
   'lease revoked': async (client) => {
     const lease_id = await getLease(client);
     return {
@@ -13,8 +13,9 @@ export const leaseGrants: GrantFactories = {
     };
   },
   'response unwrapped': async (client) => {
-    const outcome = await client.request('read', probePath, undefined, { wrapSeconds: 3_600 });
-    if (outcome.kind !== 'applied' || outcome.wrapped === undefined) throw new Error(`${probePath} was not wrapped`);
+    const outcome = await client.request('read', probeSecretPath, undefined, { wrapSeconds: 3_600 });
+    if (outcome.kind !== 'applied' || outcome.wrapped === undefined)
+      throw new Error(`${probeSecretPath} was not wrapped`);
     const { token } = outcome.wrapped;
     return {
       probe: { operation: 'write', path: 'sys/wrapping/lookup', data: { token }, denialCodes: ['invalid-input'] },

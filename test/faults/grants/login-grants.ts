@@ -2,11 +2,11 @@ import type { Client, JsonObject } from '@lockstep/client/client';
 import { PodTokenSigner } from '../pod-tokens.ts';
 import { requestOrThrow } from './request-or-throw.ts';
 import { buildReadProbe, writePolicy } from './token-grants.ts';
-import type { GrantFactories, AccessProbe } from './access-probe.ts';
+import type { RevocableAccessFactories, AccessProbe } from './access-probe.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
 
 /** Revocation test cases for login credentials and the tokens issued for them. */
-export const loginGrants: GrantFactories = {
+export const loginRevocationCases: RevocableAccessFactories = {
   'role bound to another network': async (client, name) => {
     const login = await createAppRole(client, name);
     const narrower = { secret_id_bound_cidrs: '10.0.0.0/8' };

@@ -1,13 +1,13 @@
 import type { Client, JsonObject } from '@lockstep/client/client';
 import { requestOrThrow } from './request-or-throw.ts';
-import type { GrantFactories, AccessProbe } from './access-probe.ts';
+import type { RevocableAccessFactories, AccessProbe } from './access-probe.ts';
 
 /** Path of the secret that is read to test a token's access. */
-export const probePath = 'secret/data/probe';
+export const probeSecretPath = 'secret/data/probe';
 const createTokenRule = 'path "auth/token/create" { capabilities = ["update"] }';
 
 /** Revocation test cases that revoke a token or restrict its policy. */
-export const tokenGrants: GrantFactories = {
+export const tokenRevocationCases: RevocableAccessFactories = {
   'token revoked': async (client, name) => {
     const { token } = await createReaderToken(client, name);
     return {
@@ -44,11 +44,11 @@ export const tokenGrants: GrantFactories = {
 };
 
 export function buildReadProbe(token: string): AccessProbe {
-  return { operation: 'read', path: probePath, token, denialCodes: ['denied'] };
+  return { operation: 'read', path: probeSecretPath, token, denialCodes: ['denied'] };
 }
 
 export async function writePolicy(client: Client, name: string): Promise<void> {
-  const policy = `path "${probePath}" { capabilities = ["read"] }\n${createTokenRule}`;
+  const policy = `path "${probeSecretPath}" { capabilities = ["read"] }\n${createTokenRule}`;
   await requestOrThrow(client, ['write', policyPath(name), { policy }]);
 }
 

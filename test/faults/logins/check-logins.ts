@@ -2,8 +2,8 @@ import type { Client } from '@lockstep/client/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { pollUntil } from '../../support/wait.ts';
 import { openNodeClient } from '../../support/pki-cluster.ts';
-import { type ExpectedLifetime, lateApplyMsMax, type RequestSpan } from './lifetime.ts';
-import type { HeldLease, LoginLedger } from './login-ledger.ts';
+import { type ExpectedLifetime, abandonedRequestApplyDelayMsMax, type RequestTimeSpan } from './lifetime.ts';
+import type { TrackedLease, LoginLedger } from './login-ledger.ts';
 import { type LostRequest, type UnownedCredential, findUnexplainedCredentials } from './unclaimed.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
 
@@ -22,7 +22,7 @@ export interface LoginCheckResult {
  * Checks every token and lease against its expected lifetime on every node, then looks for ones that no request
  * accounts for.
  */
-export async function checkLogins(
+export async function checkTokenAndLeaseLifetimes(
   cluster: DevCluster,
   ledger: LoginLedger,
   report: (line: string) => void,
@@ -54,11 +54,12 @@ const clientOptions = { deadlineMs: 60_000 };
 
 /** Updates a lease's lifetime with the prefix revocations that ran during or after its issuance. */
 function applyPrefixRevocations(
-  { path, issued: given, lifetime: life }: HeldLease,
+  { path, issued: given, lifetime: life }: TrackedLease,
   { prefixRevocations: takenPaths }: LoginLedger,
 ): void {
   for (const { path: revokedPath, span, isConfirmed: isSure } of takenPaths) {
-    if (revokedPath !== path || span.respondedMs + (isSure ? 0 : lateApplyMsMax) < given.requestedMs) continue;
+    if (revokedPath !== path || span.respondedMs + (isSure ? 0 : abandonedRequestApplyDelayMsMax) < given.requestedMs)
+      continue;
     if (isSure && span.requestedMs >= given.respondedMs) life.revoked(span);
     else life.maybeRevoked({ ...span, requestedMs: Math.max(span.requestedMs, given.requestedMs) });
   }
@@ -114,7 +115,7 @@ async function checkRemaining(client: Client, ledger: LoginLedger): Promise<Logi
     const leases = (
       await Promise.all([...new Set(ledger.leases.map(({ path }) => path))].map((path) => listLeases(client, path)))
     ).flat();
-    const span: RequestSpan = { requestedMs, respondedMs: Date.now() };
+    const span: RequestTimeSpan = { requestedMs, respondedMs: Date.now() };
     const unknownTokens = accessors.filter((accessor) => !livesByAccessor.has(accessor));
     const unknownLeases = leases.filter((id) => !livesById.has(id));
     left = {
@@ -135,7 +136,7 @@ async function checkRemaining(client: Client, ledger: LoginLedger): Promise<Logi
 function findOverdue(
   names: readonly string[],
   lives: ReadonlyMap<string, ExpectedLifetime>,
-  span: RequestSpan,
+  span: RequestTimeSpan,
 ): readonly string[] {
   return names
     .filter((name) => lives.get(name)?.judge(span, true) === 'lives too long')

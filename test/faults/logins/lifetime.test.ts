@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest';
-import { ExpectedLifetime, lateApplyMsMax, type RequestSpan, type LifetimeVerdict } from './lifetime.ts';
+import {
+  ExpectedLifetime,
+  abandonedRequestApplyDelayMsMax,
+  type RequestTimeSpan,
+  type LifetimeVerdict,
+} from './lifetime.ts';
 
-const span = (requestedMs: number, respondedMs = requestedMs + 100): RequestSpan => ({ requestedMs, respondedMs });
+const span = (requestedMs: number, respondedMs = requestedMs + 100): RequestTimeSpan => ({ requestedMs, respondedMs });
 const issued = (ttlSeconds = 10, parent?: ExpectedLifetime): ExpectedLifetime =>
   new ExpectedLifetime(span(0), ttlSeconds, parent);
 /** An event applied to a 10-second lifetime, a later observation, and the expected verdict. */
@@ -47,7 +52,7 @@ test.each<Case>([
       life.maybeRenewed(span(5_000), 10);
       life.renewed(span(6_000), 1);
     },
-    lateApplyMsMax + 12_000,
+    abandonedRequestApplyDelayMsMax + 12_000,
     true,
     'ok',
   ],

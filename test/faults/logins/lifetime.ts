@@ -1,5 +1,5 @@
 /** Wall-clock interval from request to response, in milliseconds. An acknowledged operation took effect within it. */
-export interface RequestSpan {
+export interface RequestTimeSpan {
   readonly requestedMs: number;
   readonly respondedMs: number;
 }
@@ -12,7 +12,7 @@ export type LifetimeVerdict = 'ok' | 'died early' | 'lives too long';
  */
 const clockToleranceMs = 1_000;
 /** Maximum time after which an abandoned request can still be applied. Matches the node's request timeout. */
-export const lateApplyMsMax = 30_000;
+export const abandonedRequestApplyDelayMsMax = 30_000;
 
 const never = Number.POSITIVE_INFINITY;
 
@@ -29,7 +29,7 @@ export class ExpectedLifetime {
   #isParentSure = true;
 
   /** If `parent` is given, this lifetime ends no later than the parent's. */
-  constructor(span: RequestSpan, ttlSeconds: number, parent?: ExpectedLifetime) {
+  constructor(span: RequestTimeSpan, ttlSeconds: number, parent?: ExpectedLifetime) {
     this.#expires = computeExpiry(span, ttlSeconds);
     this.#parent = parent;
   }
@@ -45,23 +45,26 @@ export class ExpectedLifetime {
     return Math.min(Math.max(this.#expires.latestEndMs, this.#maybeExpiresMs), this.#revoked.byMs, withParent);
   }
 
-  renewed(span: RequestSpan, ttlSeconds: number): void {
+  renewed(span: RequestTimeSpan, ttlSeconds: number): void {
     this.#expires = computeExpiry(span, ttlSeconds);
   }
 
   /** Records a renewal for up to `ttlSeconds` whose outcome is unknown. */
-  maybeRenewed({ respondedMs: answeredMs }: RequestSpan, ttlSeconds: number): void {
-    this.#maybeExpiresMs = Math.max(this.#maybeExpiresMs, answeredMs + lateApplyMsMax + ttlSeconds * 1_000);
+  maybeRenewed({ respondedMs: answeredMs }: RequestTimeSpan, ttlSeconds: number): void {
+    this.#maybeExpiresMs = Math.max(
+      this.#maybeExpiresMs,
+      answeredMs + abandonedRequestApplyDelayMsMax + ttlSeconds * 1_000,
+    );
   }
 
-  revoked({ requestedMs, respondedMs: answeredMs }: RequestSpan): void {
+  revoked({ requestedMs, respondedMs: answeredMs }: RequestTimeSpan): void {
     this.#revoked = {
       fromMs: Math.min(this.#revoked.fromMs, requestedMs),
       byMs: Math.min(this.#revoked.byMs, answeredMs),
     };
   }
 
-  maybeRevoked({ requestedMs }: RequestSpan): void {
+  maybeRevoked({ requestedMs }: RequestTimeSpan): void {
     this.#revoked = { ...this.#revoked, fromMs: Math.min(this.#revoked.fromMs, requestedMs) };
   }
 
@@ -83,7 +86,7 @@ export class ExpectedLifetime {
   }
 
   /** Compares an observed state with the expected lifetime. */
-  judge({ requestedMs, respondedMs: answeredMs }: RequestSpan, isAlive: boolean): LifetimeVerdict {
+  judge({ requestedMs, respondedMs: answeredMs }: RequestTimeSpan, isAlive: boolean): LifetimeVerdict {
     if (!isAlive) return answeredMs < this.earliestEndMs - clockToleranceMs ? 'died early' : 'ok';
     // Revocation is immediate, so no clock tolerance applies.
     const slack = this.#isRevokedAt(requestedMs) ? 0 : clockToleranceMs;
@@ -98,7 +101,7 @@ export class ExpectedLifetime {
 }
 
 function computeExpiry(
-  { requestedMs, respondedMs: answeredMs }: RequestSpan,
+  { requestedMs, respondedMs: answeredMs }: RequestTimeSpan,
   ttlSeconds: number,
 ): { earliestEndMs: number; latestEndMs: number } {
   return { earliestEndMs: requestedMs + ttlSeconds * 1_000, latestEndMs: answeredMs + ttlSeconds * 1_000 };

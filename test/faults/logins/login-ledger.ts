@@ -1,7 +1,7 @@
-import type { ExpectedLifetime, RequestSpan } from './lifetime.ts';
+import type { ExpectedLifetime, RequestTimeSpan } from './lifetime.ts';
 import type { LostRequest } from './unclaimed.ts';
 
-export interface HeldToken {
+export interface TrackedToken {
   /** Name of the owning service, such as `service-17`. */
   readonly service: string;
   readonly token: string;
@@ -9,11 +9,11 @@ export interface HeldToken {
   readonly lifetime: ExpectedLifetime;
 }
 
-export interface HeldLease {
+export interface TrackedLease {
   readonly id: string;
   /** API path that issued the lease. */
   readonly path: string;
-  readonly issued: RequestSpan;
+  readonly issued: RequestTimeSpan;
   readonly lifetime: ExpectedLifetime;
 }
 
@@ -24,8 +24,8 @@ export interface PrefixRevocation extends LostRequest {
 
 /** Records the tokens and leases issued to services, and their expected lifetimes. */
 export class LoginLedger {
-  readonly tokens: HeldToken[] = [];
-  readonly leases: HeldLease[] = [];
+  readonly tokens: TrackedToken[] = [];
+  readonly leases: TrackedLease[] = [];
   readonly lostTokens: LostRequest[] = [];
   readonly lostLeases: LostRequest[] = [];
   readonly prefixRevocations: PrefixRevocation[] = [];
@@ -33,7 +33,7 @@ export class LoginLedger {
   readonly counts = { logins: 0, renewals: 0, revocations: 0, lost: 0, inconclusive: 0 };
 
   /** Records a violation if a token's state, observed during the run, contradicts its expected lifetime. */
-  judge(held: HeldToken, span: RequestSpan, isAlive: boolean): void {
+  judge(held: TrackedToken, span: RequestTimeSpan, isAlive: boolean): void {
     const verdict = held.lifetime.judge(span, isAlive);
     if (verdict !== 'ok') this.violations.push(`${held.accessor} of ${held.service} ${verdict} during the run`);
   }

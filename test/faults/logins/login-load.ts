@@ -3,11 +3,11 @@ import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { pause, pickRandom } from '../../support/wait.ts';
 import { openFailoverClient, transports } from '../../support/pki-cluster.ts';
 import { leaseRoleCount, type ServiceJwtSigner, type TtlClass, ttlSecondsByClass } from './enable-logins.ts';
-import { ExpectedLifetime, type RequestSpan } from './lifetime.ts';
-import { type HeldLease, type HeldToken, LoginLedger } from './login-ledger.ts';
+import { ExpectedLifetime, type RequestTimeSpan } from './lifetime.ts';
+import { type TrackedLease, type TrackedToken, LoginLedger } from './login-ledger.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
 
-export interface LoginLoadOptions {
+export interface LoginWorkloadOptions {
   /** Total number of simulated services. */
   readonly services: number;
   readonly beginPerSecond: number;
@@ -23,18 +23,18 @@ const renewalsMax = 4;
 const childrenMax = 3;
 const leasesMax = 2;
 
-type TimedOutcome = readonly [Outcome, RequestSpan];
+type TimedOutcome = readonly [Outcome, RequestTimeSpan];
 
 /**
  * Simulates services that log in and create child tokens and leases, which are then renewed, revoked or left to expire.
  */
-export class LoginLoad {
+export class LoginWorkload {
   readonly ledger: LoginLedger = new LoginLedger();
-  readonly #options: LoginLoadOptions;
+  readonly #options: LoginWorkloadOptions;
   readonly #clients: readonly Client[];
   #isDone = false;
 
-  constructor(cluster: DevCluster, options: LoginLoadOptions) {
+  constructor(cluster: DevCluster, options: LoginWorkloadOptions) {
     this.#options = options;
     // Each client starts at a different node and fails over to the others.
     this.#clients = cluster.nodes.flatMap((_, first) => {
@@ -70,8 +70,8 @@ export class LoginLoad {
     const ttlClass: TtlClass = this.#chance(0.5) ? 'brief' : 'long';
     const held = await this.#logIn(service, ttlClass);
     if (held === undefined) return;
-    const children: HeldToken[] = [];
-    const leases: HeldLease[] = [];
+    const children: TrackedToken[] = [];
+    const leases: TrackedLease[] = [];
     if (this.#chance(0.3)) await this.#times(childrenMax, async () => children.push(...(await this.#makeChild(held))));
     if (this.#chance(0.4)) await this.#times(leasesMax, async () => leases.push(...(await this.#getLease(held))));
     if (this.#chance(0.6)) await this.#times(renewalsMax, async () => this.#renew(held, ttlSecondsByClass[ttlClass]));
@@ -84,7 +84,7 @@ export class LoginLoad {
       await this.#revoke(pickRandom(['auth/token/revoke', 'auth/token/revoke-accessor', 'self'], this.#random), held);
   }
 
-  async #logIn(service: string, ttlClass: TtlClass): Promise<HeldToken | undefined> {
+  async #logIn(service: string, ttlClass: TtlClass): Promise<TrackedToken | undefined> {
     if (this.#chance(0.5)) {
       const path = 'auth/jwt/login';
       return this.#requestToken({
@@ -106,7 +106,7 @@ export class LoginLoad {
     });
   }
 
-  async #makeChild(parent: HeldToken): Promise<readonly HeldToken[]> {
+  async #makeChild(parent: TrackedToken): Promise<readonly TrackedToken[]> {
     const { service } = parent;
     const ttlClass: TtlClass = this.#chance(0.3) ? 'brief' : 'long';
     const body = { ttl: `${ttlSecondsByClass[ttlClass]}s`, policies: ['service'], meta: { service } };
@@ -119,8 +119,8 @@ export class LoginLoad {
     readonly path: string;
     readonly ttlClass: TtlClass;
     readonly body: JsonObject;
-    readonly parent?: HeldToken;
-  }): Promise<HeldToken | undefined> {
+    readonly parent?: TrackedToken;
+  }): Promise<TrackedToken | undefined> {
     const { service, path, parent } = options;
     const [outcome, span] = await this.#write(path, options.body, parent?.token ?? '');
     if (outcome.kind === 'unknown') this.ledger.lostTokens.push({ path, span });
@@ -139,7 +139,7 @@ export class LoginLoad {
     return held;
   }
 
-  async #getLease(holder: HeldToken): Promise<readonly HeldLease[]> {
+  async #getLease(holder: TrackedToken): Promise<readonly TrackedLease[]> {
     const ttlClass: TtlClass = this.#chance(0.3) ? 'brief' : 'long';
     const path = `${ttlClass}/creds/${Math.floor(this.#random() * leaseRoleCount)}`;
     const [outcome, issued] = await this.#write(path, { ip: '127.0.0.1' }, holder.token);
@@ -152,7 +152,7 @@ export class LoginLoad {
     return [lease];
   }
 
-  async #renew(held: HeldToken, seconds: number): Promise<void> {
+  async #renew(held: TrackedToken, seconds: number): Promise<void> {
     await pause(this.#random() * ttlSecondsByClass.brief * 750);
     const result = await this.#write('auth/token/renew-self', {}, held.token);
     const [outcome, span] = result;
@@ -164,7 +164,7 @@ export class LoginLoad {
   }
 
   /** Revokes a token or lease as an operator, or with the token itself if `path` is `self`. */
-  async #revoke(path: string, held: HeldToken | HeldLease): Promise<void> {
+  async #revoke(path: string, held: TrackedToken | TrackedLease): Promise<void> {
     const [outcome, span] =
       'id' in held
         ? await this.#write(path, { lease_id: held.id })
@@ -177,7 +177,7 @@ export class LoginLoad {
     this.ledger.counts.revocations++;
   }
 
-  async #revokeOrphan(held: HeldToken, children: readonly HeldToken[]): Promise<void> {
+  async #revokeOrphan(held: TrackedToken, children: readonly TrackedToken[]): Promise<void> {
     const [outcome, span] = await this.#write('auth/token/revoke-orphan', { token: held.token });
     if (outcome.kind === 'refused') return;
     if (outcome.kind === 'applied') {
@@ -201,7 +201,7 @@ export class LoginLoad {
   }
 
   /** Checks a token's lifetime against a response: success means valid, and `denied` means invalid. */
-  #judgeUse(held: HeldToken, [outcome, span]: TimedOutcome): void {
+  #judgeUse(held: TrackedToken, [outcome, span]: TimedOutcome): void {
     if (outcome.kind === 'applied') this.ledger.judge(held, span, true);
     else if (outcome.kind === 'refused' && outcome.code === 'denied') this.ledger.judge(held, span, false);
   }

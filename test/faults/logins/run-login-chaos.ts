@@ -1,11 +1,11 @@
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { killAtRandom } from '../chaos/kill-at-random.ts';
+import { killOrPauseRandomNodes } from '../chaos/kill-at-random.ts';
 import { openFailoverClient } from '../../support/pki-cluster.ts';
 import { createSeededRandom } from '../../support/random.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
-import { checkLogins } from './check-logins.ts';
+import { checkTokenAndLeaseLifetimes } from './check-logins.ts';
 import { enableLogins } from './enable-logins.ts';
-import { LoginLoad } from './login-load.ts';
+import { LoginWorkload } from './login-load.ts';
 
 export interface LoginChaosOptions {
   readonly services: number;
@@ -40,14 +40,14 @@ export async function runLoginChaos(
     try {
       const operator = openFailoverClient(cluster, cluster.nodes, 'grpc');
       const signJwt = await enableLogins(operator).finally(() => operator.close());
-      const load = new LoginLoad(cluster, { services, beginPerSecond, signJwt, random });
+      const load = new LoginWorkload(cluster, { services, beginPerSecond, signJwt, random });
       const { ledger } = load;
       const progress = (): string => `${ledger.counts.logins} logins`;
       const [{ kills, leaders }] = await Promise.all([
-        killAtRandom(cluster, { isDone: () => load.isDone, random, progress, report }),
+        killOrPauseRandomNodes(cluster, { isDone: () => load.isDone, random, progress, report }),
         load.run(),
       ]).finally(() => load.close());
-      const checked = await checkLogins(cluster, ledger, report);
+      const checked = await checkTokenAndLeaseLifetimes(cluster, ledger, report);
       const { logins, renewals, revocations, lost, inconclusive } = ledger.counts;
       return {
         violations: [...ledger.violations, ...checked.violations],

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { lateApplyMsMax } from './lifetime.ts';
+import { abandonedRequestApplyDelayMsMax } from './lifetime.ts';
 import { type LostRequest, type UnownedCredential, findUnexplainedCredentials } from './unclaimed.ts';
 
 const lost = (requestedMs: number, respondedMs: number, path = 'login'): LostRequest => ({
@@ -15,7 +15,7 @@ it('matches each lost request to at most one token', () => {
 });
 
 it('matches a request only to tokens with its path and within its time window', () => {
-  const late = 30_000 + lateApplyMsMax + 3_000;
+  const late = 30_000 + abandonedRequestApplyDelayMsMax + 3_000;
   const unexplained = [created('early', 5_000), created('other', 20_000, 'create'), created('late', late)];
   expect(findUnexplainedCredentials(unexplained, [lost(10_000, 30_000)])).toEqual(unexplained);
 });

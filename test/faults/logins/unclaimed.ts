@@ -1,9 +1,9 @@
-import { lateApplyMsMax, type RequestSpan } from './lifetime.ts';
+import { abandonedRequestApplyDelayMsMax, type RequestTimeSpan } from './lifetime.ts';
 
 /** A request whose response was lost. It may have created a token or lease that no client holds. */
 export interface LostRequest {
   readonly path: string;
-  readonly span: RequestSpan;
+  readonly span: RequestTimeSpan;
 }
 
 /** A token or lease that exists in the cluster but that no client holds. */
@@ -32,7 +32,7 @@ export function findUnexplainedCredentials(
         (one) =>
           one.path === path &&
           madeMs >= one.span.requestedMs - clockToleranceMs &&
-          madeMs <= one.span.respondedMs + lateApplyMsMax + clockToleranceMs,
+          madeMs <= one.span.respondedMs + abandonedRequestApplyDelayMsMax + clockToleranceMs,
       );
       if (at >= 0) left.splice(at, 1);
       return at < 0;

@@ -5,13 +5,13 @@ import { fileURLToPath } from 'node:url';
 const source = fileURLToPath(new URL('./unsynced.c', import.meta.url));
 
 /** Returns the reason the fsync shim cannot be built on this machine, or undefined if it can. */
-export function getShimUnavailableReason(): string | undefined {
+export function getFsyncShimUnavailableReason(): string | undefined {
   if (process.platform !== 'linux') return 'the shim is for Linux';
   return spawnSync('cc', ['--version']).status === 0 ? undefined : 'there is no C compiler (cc) to build the shim with';
 }
 
 /** Compiles the fsync shim into `folder` and returns the library path for LD_PRELOAD. */
-export function compileShim(folder: string): string {
+export function compileFsyncShim(folder: string): string {
   const library = join(folder, 'unsynced.so');
   const built = spawnSync('cc', ['-O2', '-shared', '-fPIC', '-o', library, source, '-ldl', '-pthread'], {
     encoding: 'utf8',

@@ -3,7 +3,7 @@
 import { parseArgs } from 'node:util';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { writeReport } from '../write-report.ts';
-import { getShimUnavailableReason } from './compile-shim.ts';
+import { getFsyncShimUnavailableReason } from './compile-shim.ts';
 import { runPowerCuts } from './run-power-cuts.ts';
 
 const usage = `usage: npm run test:system -- power-cuts [--cuts N] [--seed N] [--nodes 3] [--sabotage no-fsync|late-fsync] [--keep]
@@ -67,7 +67,7 @@ const seed = parseCount('seed', String(values['seed'] ?? Date.now() % 2 ** 31), 
   max: Number.MAX_SAFE_INTEGER,
 });
 const sabotage = parseSabotage(values['sabotage']);
-const reason = getShimUnavailableReason();
+const reason = getFsyncShimUnavailableReason();
 if (reason !== undefined) fail(reason);
 
 const startedMs = performance.now();

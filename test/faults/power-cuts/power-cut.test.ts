@@ -12,19 +12,19 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { compileShim, getShimUnavailableReason } from './compile-shim.ts';
-import { type PowerCutModel, cutPower, type DiskBaseline, powerOn } from './power-cut.ts';
+import { compileFsyncShim, getFsyncShimUnavailableReason } from './compile-shim.ts';
+import { type PowerCutModel, simulatePowerCut, type DiskBaseline, captureDiskBaseline } from './power-cut.ts';
 
 // Each test runs a process that kills itself with SIGKILL, then simulates a power cut using the fsync calls recorded by
 // unsynced.c.
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'power-cut-')));
-const reason = getShimUnavailableReason();
+const reason = getFsyncShimUnavailableReason();
 let shim: string;
 let home: string;
 let homes = 0;
 
 beforeAll(() => {
-  if (reason === undefined) shim = compileShim(directory);
+  if (reason === undefined) shim = compileFsyncShim(directory);
 });
 beforeEach((context) => {
   if (reason !== undefined) context.skip(reason);
@@ -42,7 +42,7 @@ const journaled: PowerCutModel = { names: 'journaled', survivingTailFraction: ()
  * `write(path, text)`.
  */
 function run(script: string): DiskBaseline {
-  const before = powerOn(home);
+  const before = captureDiskBaseline(home);
   const program = `
     const fs = require('node:fs');
     process.chdir(${JSON.stringify(join(home, 'data'))});
@@ -72,19 +72,19 @@ function readDataFiles(): { readonly [name: string]: string } {
 test('keeps synced bytes and discards later ones', () => {
   const before = run(`write(at('a'), 'synced'); sync(at('a')); write(at('a'), ' and not');`);
   expect(readDataFiles()).toEqual({ a: 'synced and not' });
-  expect(cutPower(home, before, strict)).toMatchObject({ bytesLost: 8, namesLost: 0 });
+  expect(simulatePowerCut(home, before, strict)).toMatchObject({ bytesLost: 8, namesLost: 0 });
   expect(readDataFiles()).toEqual({ a: 'synced' });
 });
 
 test('can keep part of the unsynced tail', () => {
   const before = run(`write(at('a'), 'synced'); sync(at('a')); write(at('a'), ' and not');`);
-  cutPower(home, before, { names: 'strict', survivingTailFraction: () => 0.5 });
+  simulatePowerCut(home, before, { names: 'strict', survivingTailFraction: () => 0.5 });
   expect(readDataFiles()).toEqual({ a: 'synced and' });
 });
 
 test('removes an unsynced file, and empties one if only its directory was synced', () => {
   const before = run(`write(at('a'), 'name'); sync(at('.')); write(at('b'), 'nothing');`);
-  cutPower(home, before, strict);
+  simulatePowerCut(home, before, strict);
   expect(readDataFiles()).toEqual({ a: '' });
 });
 
@@ -92,21 +92,21 @@ test('restores a large file to its last sync', () => {
   const before = run(`
     for (let n = 0; n < 20; n++) { write(at('a'), String(n % 10).repeat(10_000)); sync(at('a')); }
     write(at('a'), 'x'.repeat(10_000));`);
-  cutPower(home, before, strict);
+  simulatePowerCut(home, before, strict);
   expect(readDataFiles()['a']).toBe(Array.from({ length: 20 }, (_, n) => String(n % 10).repeat(10_000)).join(''));
 });
 
 test('undoes an unsynced rename in the strict model', () => {
   writeFileSync(join(home, 'data', 'current'), 'old');
   const script = `write(at('new'), 'new'); sync(at('new')); fs.renameSync(at('new'), at('current'));`;
-  cutPower(home, run(script), strict);
+  simulatePowerCut(home, run(script), strict);
   expect(readDataFiles()).toEqual({ current: 'old', new: 'new' });
 });
 
 test('keeps a rename after its directory is synced', () => {
   writeFileSync(join(home, 'data', 'current'), 'old');
   const script = `write(at('new'), 'new'); sync(at('new')); fs.renameSync(at('new'), at('current')); sync(at('.'));`;
-  cutPower(home, run(script), strict);
+  simulatePowerCut(home, run(script), strict);
   expect(readDataFiles()).toEqual({ current: 'new' });
 });
 
@@ -114,9 +114,9 @@ test('restores an unlinked file unless its directory was synced', () => {
   writeFileSync(join(home, 'data', 'a'), 'kept');
   const before = run(`fs.unlinkSync(at('a'));`);
   expect(readDataFiles()).toEqual({});
-  expect(cutPower(home, before, strict)).toMatchObject({ namesBack: 1 });
+  expect(simulatePowerCut(home, before, strict)).toMatchObject({ namesBack: 1 });
   expect(readDataFiles()).toEqual({ a: 'kept' });
-  cutPower(home, run(`fs.unlinkSync(at('a')); sync(at('.'));`), strict);
+  simulatePowerCut(home, run(`fs.unlinkSync(at('a')); sync(at('.'));`), strict);
   expect(readDataFiles()).toEqual({});
 });
 
@@ -124,15 +124,19 @@ test('keeps only directory changes made before the last sync in the journaled mo
   writeFileSync(join(home, 'data', 'a'), '');
   const before = run(`
     fs.renameSync(at('a'), at('b')); write(at('c'), 'c'); sync(at('c')); fs.renameSync(at('b'), at('d'));`);
-  cutPower(home, before, journaled);
+  simulatePowerCut(home, before, journaled);
   expect(readDataFiles()).toEqual({ b: '', c: 'c' });
 });
 
 test('removes a directory and its contents unless its own entry is durable', () => {
   const before = run(`fs.mkdirSync(at('new')); write(at('new/a'), 'a'); sync(at('new/a')); sync(at('new'));`);
-  cutPower(home, before, strict);
+  simulatePowerCut(home, before, strict);
   expect(readDataFiles()).toEqual({});
-  cutPower(home, run(`fs.mkdirSync(at('new')); write(at('new/a'), 'a'); sync(at('new/a')); sync(at('.'));`), strict);
+  simulatePowerCut(
+    home,
+    run(`fs.mkdirSync(at('new')); write(at('new/a'), 'a'); sync(at('new/a')); sync(at('.'));`),
+    strict,
+  );
   expect(readDataFiles()).toEqual({ 'new/a': 'a' });
 });
 
@@ -140,7 +144,7 @@ test('discards unsynced appends to an existing file', () => {
   writeFileSync(join(home, 'audit.log'), 'before');
   const before = run(`write(at('../audit.log'), ' and after');`);
   expect(existsSync(join(home, 'cut/journal'))).toBe(true);
-  cutPower(home, before, strict);
+  simulatePowerCut(home, before, strict);
   expect(readFileSync(join(home, 'audit.log'), 'utf8')).toBe('before');
 });
 
@@ -149,6 +153,6 @@ test('keeps writes to a file opened with O_DSYNC', () => {
     const file = fs.openSync(at('marker'), fs.constants.O_CREAT | fs.constants.O_RDWR | fs.constants.O_DSYNC);
     fs.writeSync(file, Buffer.from('first'), 0, 5, 0);
     fs.writeSync(file, Buffer.from('second'), 0, 6, 0);`);
-  cutPower(home, before, strict);
+  simulatePowerCut(home, before, strict);
   expect(readDataFiles()).toEqual({ marker: 'second' });
 });

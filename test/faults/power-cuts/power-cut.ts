@@ -40,7 +40,7 @@ const shadows = 'cut/shadow';
 const trash = 'cut/trash';
 
 /** Starts tracking a stopped node's files. `home` is the directory of its configuration. */
-export function powerOn(home: string): DiskBaseline {
+export function captureDiskBaseline(home: string): DiskBaseline {
   rmSync(join(home, 'cut'), { recursive: true, force: true });
   mkdirSync(join(home, shadows), { recursive: true });
   mkdirSync(join(home, trash), { recursive: true });
@@ -50,7 +50,7 @@ export function powerOn(home: string): DiskBaseline {
 }
 
 /** Rewrites a killed node's files to simulate a power cut, discarding unsynced changes. */
-export function cutPower(home: string, before: DiskBaseline, cut: PowerCutModel): PowerCutCounts {
+export function simulatePowerCut(home: string, before: DiskBaseline, cut: PowerCutModel): PowerCutCounts {
   const journalFile = join(home, 'cut/journal');
   const synced = existsSync(journalFile) ? readSyncJournal(readFileSync(journalFile, 'latin1')) : [];
   const now = scanEntries(home);

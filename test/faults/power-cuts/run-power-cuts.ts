@@ -3,16 +3,22 @@ import { dirname, join } from 'node:path';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { checkWorkloads, formatWorkloadRows } from '../chaos/check-loads.ts';
-import { recoveryTimeoutMs } from '../chaos/limits.ts';
-import { enableGrants } from '../chaos/grant-load.ts';
+import { clusterRecoveryTimeoutMs } from '../chaos/limits.ts';
+import { setUpAccessRevocationWorkload } from '../chaos/grant-load.ts';
 import { measureRecoveryMs } from '../chaos/recovery.ts';
 import { pause } from '../../support/wait.ts';
 import { createWorkloads, WorkloadRunner } from '../chaos/workers.ts';
 import { setUpPki } from '../../support/pki-cluster.ts';
 import { createSeededRandom } from '../../support/random.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
-import { compileShim } from './compile-shim.ts';
-import { type PowerCutModel, type PowerCutCounts, cutPower, type DiskBaseline, powerOn } from './power-cut.ts';
+import { compileFsyncShim } from './compile-shim.ts';
+import {
+  type PowerCutModel,
+  type PowerCutCounts,
+  simulatePowerCut,
+  type DiskBaseline,
+  captureDiskBaseline,
+} from './power-cut.ts';
 
 export interface PowerCutOptions {
   readonly cuts: number;
@@ -43,7 +49,7 @@ export async function runPowerCuts(options: PowerCutOptions, report: (line: stri
   const clusterOptions = { directory: join(folder.path, 'cluster'), nodes, basePort, plainHttp: false };
   const files = await openClusterFiles(clusterOptions);
   const supply = new PowerSupply(files.nodes.map(({ configFile }) => dirname(configFile)));
-  process.env['LD_PRELOAD'] = compileShim(folder.path);
+  process.env['LD_PRELOAD'] = compileFsyncShim(folder.path);
   const builds = {
     'no-fsync': new URL('./no-fsync.mjs', import.meta.url),
     'late-fsync': new URL('./late-fsync.mjs', import.meta.url),
@@ -52,7 +58,7 @@ export async function runPowerCuts(options: PowerCutOptions, report: (line: stri
   const cluster = await DevCluster.start(clusterOptions, { report, nodeArguments });
   try {
     await setUpPki(cluster);
-    await enableGrants(cluster);
+    await setUpAccessRevocationWorkload(cluster);
     const loads = createWorkloads(random);
     const workers = new WorkloadRunner(cluster, loads, { random, thinkTimeMs });
     const context = { cluster, supply, random, report };
@@ -96,7 +102,7 @@ async function cutRepeatedly(
     if (refused !== undefined) return `after cut ${cut} (${names}): ${refused}`;
     const ms = await measureRecoveryMs(cluster);
     if (ms === undefined)
-      return `after cut ${cut} (${names}) no write through every node within ${recoveryTimeoutMs} ms`;
+      return `after cut ${cut} (${names}) no write through every node within ${clusterRecoveryTimeoutMs} ms`;
     report(
       `cut ${cut} of ${cuts} (${names}${isTorn ? ', torn' : ''}): ${counts.syncs} syncs, ${counts.bytesLost} bytes lost, ` +
         `${counts.namesLost} names lost, ${counts.namesBack} back; recovered after ${Math.round(ms)} ms`,
@@ -135,16 +141,16 @@ class PowerSupply {
 
   constructor(homes: readonly string[]) {
     this.#homes = homes;
-    this.#baselines = homes.map(powerOn);
+    this.#baselines = homes.map(captureDiskBaseline);
   }
 
   cut(cut: PowerCutModel): PowerCutCounts {
     const all = this.#homes.map((home, at) => {
       const before = this.#baselines[at];
       if (before === undefined) throw new Error(`${home} has no disk baseline`);
-      return cutPower(home, before, cut);
+      return simulatePowerCut(home, before, cut);
     });
-    this.#baselines = this.#homes.map(powerOn);
+    this.#baselines = this.#homes.map(captureDiskBaseline);
     const sum = (name: keyof PowerCutCounts): number => all.reduce((total, counts) => total + counts[name], 0);
     const counts = {
       syncs: sum('syncs'),

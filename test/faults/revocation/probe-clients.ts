@@ -1,11 +1,11 @@
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { type ProbeResult, sendProbe, type AccessProbe } from '../grants/access-probe.ts';
+import { type AccessProbeResult, sendAccessProbe, type AccessProbe } from '../grants/access-probe.ts';
 import { openNodeClient, type Transport, transports } from '../../support/pki-cluster.ts';
 
 export interface ProbeClient {
   readonly node: DevNode;
   readonly transport: Transport;
-  readonly send: (probe: AccessProbe, deadlineMs?: number) => Promise<ProbeResult>;
+  readonly send: (probe: AccessProbe, deadlineMs?: number) => Promise<AccessProbeResult>;
   readonly close: () => void;
 }
 
@@ -22,7 +22,7 @@ export function openProbeClients(cluster: DevCluster): readonly ProbeClient[] {
       return {
         node,
         transport,
-        send: (probe, deadlineMs = responseTimeoutMs) => sendProbe(client, probe, deadlineMs),
+        send: (probe, deadlineMs = responseTimeoutMs) => sendAccessProbe(client, probe, deadlineMs),
         close: () => client.close(),
       };
     }),

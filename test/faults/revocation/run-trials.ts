@@ -1,13 +1,13 @@
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { type ProxiedCluster, startProxiedCluster } from '../chaos/proxied-cluster.ts';
-import { revocationMethods, createGrant, prepareGrants } from '../grants/grant.ts';
+import { revocationMethods, grantRevocableAccess, setUpRevocationFixtures } from '../grants/grant.ts';
 import type { AccessProbe } from '../grants/access-probe.ts';
 import { openNodeClient } from '../../support/pki-cluster.ts';
 import { createSeededRandom } from '../../support/random.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { openProbeClients } from './probe-clients.ts';
 import { type TrialFault, trialFaults } from './trial-fault.ts';
-import { runTrial, type TrialContext, type TrialPlan } from './trial.ts';
+import { runRevocationTrial, type TrialContext, type TrialPlan } from './trial.ts';
 
 export interface RevocationOptions {
   readonly trials: number;
@@ -85,7 +85,7 @@ async function runTrials(proxied: ProxiedCluster, { options, random, report }: R
       const plan = planTrial(proxied, { trial, leader: await proxied.cluster.waitForLeader(), random });
       const tally = tallies.get(plan.fault) ?? emptyTally();
       tally.trials++;
-      for (const { result: response, where } of await runTrial(parts, plan)) {
+      for (const { result: response, where } of await runRevocationTrial(parts, plan)) {
         tally.asked++;
         tally[response]++;
         if (response !== 'served') continue;
@@ -108,8 +108,8 @@ const reportEvery = 50;
 async function prepare(proxied: ProxiedCluster): Promise<AccessProbe> {
   const client = openNodeClient(proxied.cluster, await proxied.cluster.waitForLeader(), 'grpc');
   try {
-    await prepareGrants(client);
-    return (await createGrant(client, 'token revoked', 'decoy')).probe;
+    await setUpRevocationFixtures(client);
+    return (await grantRevocableAccess(client, 'token revoked', 'decoy')).probe;
   } finally {
     client.close();
   }

@@ -1,8 +1,8 @@
 import type { Client } from '@lockstep/client/client';
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import type { ProxiedCluster } from '../chaos/proxied-cluster.ts';
-import { createGrant } from '../grants/grant.ts';
-import type { ProbeResult, AccessProbe } from '../grants/access-probe.ts';
+import { grantRevocableAccess } from '../grants/grant.ts';
+import type { AccessProbeResult, AccessProbe } from '../grants/access-probe.ts';
 import type { ProbeClient } from './probe-clients.ts';
 import { type FaultedNode, injectTrialFault, type TrialFault } from './trial-fault.ts';
 
@@ -31,7 +31,7 @@ export interface TrialContext {
 
 /** Result of a probe, with its node, transport and timing. */
 export interface ProbeRecord {
-  readonly result: ProbeResult;
+  readonly result: AccessProbeResult;
   readonly where: string;
 }
 
@@ -42,10 +42,10 @@ const rounds = 3;
  * Runs one trial: confirms access on every node and transport, revokes it through one node, and probes every node once
  * the revocation is acknowledged. A paused node also gets probes that are sent before the revocation but read after it.
  */
-export async function runTrial(context: TrialContext, plan: TrialPlan): Promise<readonly ProbeRecord[]> {
+export async function runRevocationTrial(context: TrialContext, plan: TrialPlan): Promise<readonly ProbeRecord[]> {
   const client = context.clients.get(plan.revokingNode.name);
   if (client === undefined) throw new Error(`no client for ${plan.revokingNode.name}`);
-  const grant = await createGrant(client, plan.change, plan.name);
+  const grant = await grantRevocableAccess(client, plan.change, plan.name);
   for (const probeClient of context.probeClients) await waitUntilServed(probeClient, grant.probe);
   const faulted = await injectTrialFault(context.proxied, plan.fault, plan.faultedNode);
   const others = context.probeClients.filter(({ node }) => node !== faulted?.node);

@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
-import { exitCodeOutdated } from '@lockstep/server/node/exit-codes';
+import { exitCodeOutdatedBuild } from '@lockstep/server/node/exit-codes';
 import { exerciseEngines } from './use-engines.ts';
-import { WriteLoad } from './write-load.ts';
+import { WriteWorkload } from './write-load.ts';
 
 /**
  * Number of writes per node that takes at least three seconds, so that the nodes have time to exchange their versions
@@ -23,7 +23,7 @@ interface UpgradeOptions {
 
 interface Run extends UpgradeOptions {
   readonly cluster: DevCluster;
-  readonly load: WriteLoad;
+  readonly load: WriteWorkload;
 }
 
 /** Runs the upgrade scenario. Throws if a guarantee in docs/operations/upgrade.md is violated. */
@@ -33,7 +33,7 @@ export async function runUpgrade(options: UpgradeOptions): Promise<void> {
     { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true },
     { report, program },
   );
-  const load = new WriteLoad(cluster);
+  const load = new WriteWorkload(cluster);
   const run = { ...options, cluster, load };
   try {
     await load.progress();
@@ -124,8 +124,11 @@ async function startOutdated(run: Run, node: DevNode): Promise<void> {
   await node.process.stop();
   const exited = new Promise((resolve) => node.process.onUnexpectedExit(resolve));
   node.process.start({ program: run.oldProgram });
-  assert.equal(await Promise.race([exited, pause(exitWithinMs, 'still running', { ref: false })]), exitCodeOutdated);
-  run.report(`the old build exits with ${exitCodeOutdated} on ${node.name}`);
+  assert.equal(
+    await Promise.race([exited, pause(exitWithinMs, 'still running', { ref: false })]),
+    exitCodeOutdatedBuild,
+  );
+  run.report(`the old build exits with ${exitCodeOutdatedBuild} on ${node.name}`);
   await replace(run, node, { by: 'stop', build: 'new' });
 }
 

@@ -19,7 +19,7 @@ export interface AcknowledgedWrite {
 }
 
 /** Continuously writes new secrets through every node, without retries. */
-export class WriteLoad {
+export class WriteWorkload {
   readonly acknowledged: AcknowledgedWrite[] = [];
   /** Failed writes by HTTP status. 0 means no response: the node was down. */
   readonly failures: Map<number, number> = new Map();

@@ -6,7 +6,7 @@ import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { loginAdvisories } from './login-advisories.fixture.ts';
 import { pkiAdvisories } from './pki-advisories.fixture.ts';
-import { createAdvisoryTarget } from './advisory-target.fixture.ts';
+import { createAdvisoryTestClient } from './advisory-target.fixture.ts';
 import { policyAdvisories } from './policy-advisories.fixture.ts';
 import { jwtAdvisories } from './jwt-advisories.fixture.ts';
 import { tokenAdvisories } from './token-advisories.fixture.ts';
@@ -22,7 +22,7 @@ beforeAll(async () => {
   // No case depends on TLS, and each of the thousands of requests would need a handshake.
   const choice = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
   cluster = await DevCluster.start(choice, { report: () => undefined });
-  const { requestOk: must } = createAdvisoryTarget(cluster, await cluster.waitForLeader());
+  const { requestOk: must } = createAdvisoryTestClient(cluster, await cluster.waitForLeader());
   for (const type of ['approle', 'userpass']) await must('POST', `sys/auth/${type}`, { type });
   await must('POST', 'sys/mounts/ssh', { type: 'ssh' });
 }, 120_000);
@@ -62,7 +62,7 @@ describe.each([
   test.each(advisories.map((advisory) => [advisory.name, advisory] as const))(
     '%s',
     async (_name, { run: outcome, expected }) => {
-      expect(await outcome(createAdvisoryTarget(cluster, await node()))).toEqual(expected);
+      expect(await outcome(createAdvisoryTestClient(cluster, await node()))).toEqual(expected);
     },
     testTimeoutMs,
   );

@@ -1,16 +1,16 @@
 import { randomBytes } from 'node:crypto';
 import { isObject } from '@lockstep/contract/fields';
-import { type AdminResponse, type AdminCall, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, type AdminRequest, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 type Body = { readonly [name: string]: unknown };
-type RequestOptions = Pick<AdminCall, 'body' | 'headers' | 'localAddress' | 'withinMs'> & {
+type RequestOptions = Pick<AdminRequest, 'body' | 'headers' | 'localAddress' | 'withinMs'> & {
   /** Client token. Defaults to the root token; an empty string sends no token. */
   readonly token?: string;
 };
 
 /** Client for the node that an advisory test runs against. */
-export interface AdvisoryTarget {
+export interface AdvisoryTestClient {
   readonly request: (method: string, path: string, options?: RequestOptions) => Promise<AdminResponse>;
   readonly status: (method: string, path: string, options?: RequestOptions) => Promise<number>;
   /** Sends a request and returns the response's `auth`, or else its `data`. Rejects on an error status. */
@@ -22,16 +22,20 @@ export interface AdvisoryTarget {
 }
 
 /** A regression test for a security advisory. `run` must return `expected`. */
-export interface Advisory {
+export interface AdvisoryTestCase {
   readonly name: string;
-  readonly run: (target: AdvisoryTarget) => Promise<readonly unknown[]>;
+  readonly run: (target: AdvisoryTestClient) => Promise<readonly unknown[]>;
   readonly expected: readonly unknown[];
 }
 
-export function createAdvisoryTarget(cluster: DevCluster, node: DevNode): AdvisoryTarget {
-  const request: AdvisoryTarget['request'] = async (method, path, { token = cluster.rootToken, ...options } = {}) => {
+export function createAdvisoryTestClient(cluster: DevCluster, node: DevNode): AdvisoryTestClient {
+  const request: AdvisoryTestClient['request'] = async (
+    method,
+    path,
+    { token = cluster.rootToken, ...options } = {},
+  ) => {
     const credentials = token === '' ? {} : { token };
-    return await adminCall({
+    return await sendAdminRequest({
       address: node.http,
       caFile: cluster.files.caFile,
       method,

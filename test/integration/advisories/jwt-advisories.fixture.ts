@@ -1,5 +1,5 @@
 import { createHmac, generateKeyPairSync, sign } from 'node:crypto';
-import type { Advisory, AdvisoryTarget } from './advisory-target.fixture.ts';
+import type { AdvisoryTestCase, AdvisoryTestClient } from './advisory-target.fixture.ts';
 
 const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
@@ -18,7 +18,7 @@ const validJwt = signJwt({}, claims);
 const [goodHeader = '', goodClaims = '', goodSignature = ''] = validJwt.split('.');
 const hs256SigningInput = `${encodeSegment({ alg: 'HS256' })}.${goodClaims}`;
 
-async function mountJwtAuth(target: AdvisoryTarget, role: object): Promise<(jwt: string) => Promise<number>> {
+async function mountJwtAuth(target: AdvisoryTestClient, role: object): Promise<(jwt: string) => Promise<number>> {
   const mount = target.uniqueName('signed');
   await target.requestOk('POST', `sys/auth/${mount}`, { type: 'jwt' });
   await target.requestOk('POST', `auth/${mount}/config`, { jwt_validation_pubkeys: pem });
@@ -28,7 +28,7 @@ async function mountJwtAuth(target: AdvisoryTarget, role: object): Promise<(jwt:
 }
 
 /** Regression tests for published vulnerabilities in JWT login. */
-export const jwtAdvisories: readonly Advisory[] = [
+export const jwtAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'rejects forged and malformed JWTs (CVE-2020-16250, B67)',
     run: async (target) => {

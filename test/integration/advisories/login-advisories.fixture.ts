@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { defaultLockout } from '@lockstep/contract/lockout';
-import type { Advisory, AdvisoryTarget } from './advisory-target.fixture.ts';
+import type { AdvisoryTestCase, AdvisoryTestClient } from './advisory-target.fixture.ts';
 import { getStringField } from './string-field.fixture.ts';
 
 interface RoleLogin {
@@ -10,7 +10,7 @@ interface RoleLogin {
 }
 
 async function createRole(
-  target: AdvisoryTarget,
+  target: AdvisoryTestClient,
   secretId: { readonly [name: string]: unknown } = {},
 ): Promise<RoleLogin> {
   const name = target.uniqueName('Role');
@@ -19,17 +19,17 @@ async function createRole(
   return { role_id: name, secret_id: getStringField(issued, 'secret_id') };
 }
 
-async function logIn(target: AdvisoryTarget, body: RoleLogin, localAddress = '127.0.0.1'): Promise<number> {
+async function logIn(target: AdvisoryTestClient, body: RoleLogin, localAddress = '127.0.0.1'): Promise<number> {
   return await target.status('POST', 'auth/approle/login', { token: '', body, localAddress });
 }
 
-async function countTokens(target: AdvisoryTarget): Promise<number> {
+async function countTokens(target: AdvisoryTestClient): Promise<number> {
   const { keys } = await target.requestOk('LIST', 'auth/token/accessors');
   return Array.isArray(keys) ? keys.length : 0;
 }
 
 /** Regression tests for published vulnerabilities in AppRole login. */
-const roleAdvisories: readonly Advisory[] = [
+const roleAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'accepts a single-use secret ID once, and only on an exact match (CVE-2025-6014, B71)',
     run: async (target) => {
@@ -94,7 +94,7 @@ interface FailedLogin {
   readonly ms: number;
 }
 
-async function timeFailedLogin(target: AdvisoryTarget, user: string): Promise<FailedLogin> {
+async function timeFailedLogin(target: AdvisoryTestClient, user: string): Promise<FailedLogin> {
   const startMs = performance.now();
   const request = { token: '', body: { password: 'wrong' } };
   const { status, body } = await target.request('POST', `auth/userpass/login/${user}`, request);
@@ -112,7 +112,7 @@ const userCount = 4;
 const latencyRatioMax = 3;
 
 /** Regression tests for published vulnerabilities in userpass login. */
-const passwordAdvisories: readonly Advisory[] = [
+const passwordAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'returns the same error for known and unknown users (CVE-2025-6011)',
     run: async (target) => {
@@ -169,4 +169,4 @@ const passwordAdvisories: readonly Advisory[] = [
   },
 ];
 
-export const loginAdvisories: readonly Advisory[] = [...roleAdvisories, ...passwordAdvisories];
+export const loginAdvisories: readonly AdvisoryTestCase[] = [...roleAdvisories, ...passwordAdvisories];

@@ -1,9 +1,9 @@
 import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
-import type { Advisory, AdvisoryTarget } from './advisory-target.fixture.ts';
+import type { AdvisoryTestCase, AdvisoryTestClient } from './advisory-target.fixture.ts';
 import { getStringField } from './string-field.fixture.ts';
 
 /** Mounts a PKI engine with a root CA and a role for subdomains of example.com. Returns the mount path. */
-async function mountPki(target: AdvisoryTarget, role: { readonly [name: string]: unknown } = {}): Promise<string> {
+async function mountPki(target: AdvisoryTestClient, role: { readonly [name: string]: unknown } = {}): Promise<string> {
   const mount = target.uniqueName('pki');
   await target.requestOk('POST', `sys/mounts/${mount}`, { type: 'pki' });
   await target.requestOk('POST', `${mount}/root/generate/internal`, {
@@ -38,7 +38,7 @@ const deceptiveNames = [
 ];
 
 /** Regression tests for published vulnerabilities in PKI engines. */
-export const pkiAdvisories: readonly Advisory[] = [
+export const pkiAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'denies issuer changes to a read-only token (CVE-2023-0665)',
     run: async (target) => {

@@ -1,9 +1,9 @@
 import { getStringField } from './string-field.fixture.ts';
-import type { Advisory, AdvisoryTarget } from './advisory-target.fixture.ts';
+import type { AdvisoryTestCase, AdvisoryTestClient } from './advisory-target.fixture.ts';
 
 /** Creates a user with the policy and logs in. Returns the token and entity ID. */
 async function createUserAndLogIn(
-  target: AdvisoryTarget,
+  target: AdvisoryTestClient,
   policy: string,
 ): Promise<{ readonly token: string; readonly entity: string }> {
   const name = target.uniqueName('person');
@@ -16,7 +16,7 @@ async function createUserAndLogIn(
 const rootVariants = ['root', 'Root', ' root', 'root\u0000', 'ROOT '];
 
 /** Regression tests for published vulnerabilities in ACL policies. */
-export const policyAdvisories: readonly Advisory[] = [
+export const policyAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'applies a deny rule to every case variant of its path (CVE-2026-89322, CVE-2026-93335)',
     run: async (target) => {

@@ -1,10 +1,10 @@
 import { tokenBytesMax } from '@lockstep/server/listeners/limits';
 import { getStringField } from './string-field.fixture.ts';
-import type { Advisory, AdvisoryTarget } from './advisory-target.fixture.ts';
+import type { AdvisoryTestCase, AdvisoryTestClient } from './advisory-target.fixture.ts';
 
 const otp = { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' };
 
-async function createToken(target: AdvisoryTarget, policy: string, fields: object = {}): Promise<string> {
+async function createToken(target: AdvisoryTestClient, policy: string, fields: object = {}): Promise<string> {
   const name = target.uniqueName('policy');
   await target.requestOk('POST', `sys/policies/acl/${name}`, { policy });
   return getStringField(
@@ -13,14 +13,14 @@ async function createToken(target: AdvisoryTarget, policy: string, fields: objec
   );
 }
 
-async function createWrappingToken(target: AdvisoryTarget, ttl: string): Promise<string> {
+async function createWrappingToken(target: AdvisoryTestClient, ttl: string): Promise<string> {
   const headers = { 'X-Vault-Wrap-TTL': ttl };
   const { body } = await target.request('POST', 'sys/wrapping/wrap', { headers, body: { held: 'back' } });
   return getStringField(body['wrap_info'] ?? {}, 'token');
 }
 
 /** Regression tests for published vulnerabilities in tokens, leases and response wrapping. */
-export const tokenAdvisories: readonly Advisory[] = [
+export const tokenAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'restricts a child token to the bound CIDRs of its parent (Vault 1.0.2)',
     run: async (target) => {

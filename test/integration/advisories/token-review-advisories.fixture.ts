@@ -1,8 +1,8 @@
 import type { ServerResponse } from 'node:http';
 import { isObject } from '@lockstep/contract/fields';
 import { readBody, certificate, listenTls, sendJson } from '@lockstep/auth/signed-token/tls-server.fixture';
-import { fetchTimeoutMs } from '@lockstep/auth/signed-token/limits';
-import type { Advisory } from './advisory-target.fixture.ts';
+import { issuerRequestTimeoutMs } from '@lockstep/auth/signed-token/limits';
+import type { AdvisoryTestCase } from './advisory-target.fixture.ts';
 
 type Responder = (response: ServerResponse) => void;
 
@@ -49,7 +49,7 @@ function findResponder(request: unknown): Responder {
 }
 
 /** Security regression tests for Kubernetes login through the TokenReview API. */
-export const tokenReviewAdvisories: readonly Advisory[] = [
+export const tokenReviewAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'accepts a service account only after a complete, successful TokenReview (B70)',
     run: async (target) => {
@@ -68,7 +68,7 @@ export const tokenReviewAdvisories: readonly Advisory[] = [
             const request = {
               token: '',
               body: { role: 'web', jwt: buildToken(caseName) },
-              withinMs: 3 * fetchTimeoutMs,
+              withinMs: 3 * issuerRequestTimeoutMs,
             };
             return [caseName, await target.status('POST', `auth/${mount}/login`, request)];
           }),

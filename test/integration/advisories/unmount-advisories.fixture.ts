@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import type { Advisory, AdvisoryTarget } from './advisory-target.fixture.ts';
+import type { AdvisoryTestCase, AdvisoryTestClient } from './advisory-target.fixture.ts';
 
 const leaseCount = 100;
 /** Concurrent requests, kept low enough to avoid long waits for the connection pool. */
@@ -25,7 +25,7 @@ async function pollUntil<T>(read: () => Promise<T>, predicate: (value: T) => boo
 }
 
 /** Returns the number of leases under a path, or undefined if the request fails. */
-async function countLeases(target: AdvisoryTarget, path: string): Promise<number | undefined> {
+async function countLeases(target: AdvisoryTestClient, path: string): Promise<number | undefined> {
   const response = await target.request('LIST', `sys/leases/lookup/${path}`).catch(() => undefined);
   if (response?.status === 404) return 0;
   const { keys } = (response?.body['data'] ?? {}) as { readonly keys?: readonly string[] };
@@ -34,7 +34,7 @@ async function countLeases(target: AdvisoryTarget, path: string): Promise<number
 
 /** Mounts a database engine and an auth method with `leaseCount` leases each. Returns the mount names. */
 async function mountWithLeases(
-  target: AdvisoryTarget,
+  target: AdvisoryTestClient,
   database: PostgresqlTestServer,
 ): Promise<readonly [string, string]> {
   const [engine, method] = [target.uniqueName('database'), target.uniqueName('people')];
@@ -61,7 +61,7 @@ async function mountWithLeases(
 
 /** Returns a mount's status from `sys/mounts`, or undefined if the request fails. */
 async function getMountStatus(
-  target: AdvisoryTarget,
+  target: AdvisoryTestClient,
   engine: string,
 ): Promise<'open' | 'closing' | 'gone' | undefined> {
   const response = await target.request('GET', 'sys/mounts').catch(() => undefined);
@@ -71,7 +71,7 @@ async function getMountStatus(
 }
 
 /** Regression tests for published vulnerabilities that left credentials valid after an unmount. */
-export const unmountAdvisories: readonly Advisory[] = [
+export const unmountAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'revokes all leases before removing a mount, even if the leader is killed (CVE-2020-7220, CVE-2026-42186)',
     run: async (target) => {

@@ -2,12 +2,12 @@ import { join } from 'node:path';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { policyFacts } from '@lockstep/policy/facts.generated';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { type ClusterFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
-import { rootMounts } from '@lockstep/storage/mounts';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 import { NodeImpersonator } from './node-impersonator.fixture.ts';
 
@@ -26,7 +26,14 @@ async function call(
 ): Promise<{ readonly [name: string]: unknown }> {
   const token = cluster.rootToken === '' ? {} : { token: cluster.rootToken };
   const address = files.nodes[index]?.http ?? '';
-  const response = await adminCall({ address, caFile: files.caFile, method, path, ...token, ...(body && { body }) });
+  const response = await sendAdminRequest({
+    address,
+    caFile: files.caFile,
+    method,
+    path,
+    ...token,
+    ...(body && { body }),
+  });
   if (response.status > 204) throw new Error(`${method} ${path}: ${response.status} ${response.text}`);
   return typeof response.body['data'] === 'object' ? { ...response.body['data'] } : response.body;
 }
@@ -74,7 +81,7 @@ test("an attacker with a stopped node's disk cannot write", {
   const attacker = await NodeImpersonator.open(files.nodes[2]?.configFile ?? '');
   try {
     const fact = policyFacts.encode({ type: 'policyWritten', name: 'default', text: policy });
-    const written = { mount: rootMounts.policy, factVersion: newestFactVersion, fact };
+    const written = { mount: rootNamespaceMounts.policy, factVersion: newestFactVersion, fact };
     const transaction = { expects: [], facts: [written], idempotency: undefined, restoredIndex: 0 };
     await until(async () => {
       attacker.broadcast({ kind: 'propose', from: attacker.id, id: 1, transactions: [encodeTransaction(transaction)] });

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { decodeJoinToken, encodeJoinToken } from '@lockstep/server/features/cluster/join-token';
-import { failedJoinsMax, invitesMax } from '@lockstep/server/features/cluster/limits';
+import { failedJoinsMax, unusedInvitesMax } from '@lockstep/server/features/cluster/limits';
 import { type DynamicTestNode, DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 
 // Tests node admission, rejection and dry runs. Each node runs in its own process.
@@ -132,11 +132,11 @@ test('limits the number of unused invitations', { timeout: timeoutMs }, async ()
     return Array.isArray(keys) ? keys : [];
   };
   const refusals: string[] = [];
-  for (let count = 0; count <= invitesMax && refusals.length === 0; count++) {
+  for (let count = 0; count <= unusedInvitesMax && refusals.length === 0; count++) {
     const { status, text } = await first.call('POST', 'sys/cluster/invite', {});
     if (status !== 200) refusals.push(text);
   }
-  expect(refusals).toEqual([expect.stringContaining(`there are already ${invitesMax} unused invitations`)]);
+  expect(refusals).toEqual([expect.stringContaining(`there are already ${unusedInvitesMax} unused invitations`)]);
   for (const id of await listInviteIds()) await first.data('DELETE', `sys/cluster/invites/${String(id)}`);
   expect((await first.call('POST', 'sys/cluster/invite', {})).status).toBe(200);
 });

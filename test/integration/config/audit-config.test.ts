@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { rotationBytes } from '@lockstep/audit/limits';
+import { fileRotationBytesDefault } from '@lockstep/audit/limits';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
@@ -82,7 +82,7 @@ test('accepts the example in docs/operations/audit.md and applies defaults', () 
       name: 'file',
       description: '',
       rotation: {
-        maxBytes: rotationBytes,
+        maxBytes: fileRotationBytesDefault,
         maxAgeMs: undefined,
         compress: true,
         keepFiles: undefined,

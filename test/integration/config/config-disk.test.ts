@@ -5,11 +5,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import {
-  ballastBytes,
-  ballastBytesMax,
-  stopFreeBytes,
-  stopFreeBytesMin,
-  warnFreeBytes,
+  defaultBallastFileBytes,
+  ballastFileBytesMax,
+  defaultWriteStopFreeBytes,
+  writeStopFreeBytesMin,
+  defaultDiskWarnFreeBytes,
 } from '@lockstep/server/disk/limits';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
@@ -36,34 +36,46 @@ test.each([
     /disk has unknown keys: free \(known: warn_free_bytes, stop_free_bytes, ballast_bytes\)/,
   ],
   ['text', { stop_free_bytes: '1' }, /disk\.stop_free_bytes must be a whole number of bytes from 67108864 to/],
-  ['a stop threshold below the minimum', { stop_free_bytes: stopFreeBytesMin - 1 }, /disk\.stop_free_bytes must be/],
+  [
+    'a stop threshold below the minimum',
+    { stop_free_bytes: writeStopFreeBytesMin - 1 },
+    /disk\.stop_free_bytes must be/,
+  ],
   [
     'a warning threshold below the stop threshold',
     { stop_free_bytes: 2 ** 30, warn_free_bytes: 2 ** 30 - 1 },
     /disk\.warn_free_bytes must be a whole number of bytes from 1073741824/,
   ],
-  ['a ballast above the maximum', { ballast_bytes: ballastBytesMax + 1 }, /disk\.ballast_bytes must be/],
+  ['a ballast above the maximum', { ballast_bytes: ballastFileBytesMax + 1 }, /disk\.ballast_bytes must be/],
   ['a negative ballast', { ballast_bytes: -1 }, /disk\.ballast_bytes must be a whole number of bytes from 0/],
 ])('rejects %s', (_name, disk, message) => {
   expect(() => read({ disk })).toThrow(message);
 });
 
 test('accepts the boundary values', () => {
-  const disk = { stop_free_bytes: stopFreeBytesMin, warn_free_bytes: stopFreeBytesMin, ballast_bytes: ballastBytesMax };
+  const disk = {
+    stop_free_bytes: writeStopFreeBytesMin,
+    warn_free_bytes: writeStopFreeBytesMin,
+    ballast_bytes: ballastFileBytesMax,
+  };
   expect(read({ disk })).toEqual({
-    stopFreeBytes: stopFreeBytesMin,
-    warnFreeBytes: stopFreeBytesMin,
-    ballastBytes: ballastBytesMax,
+    stopFreeBytes: writeStopFreeBytesMin,
+    warnFreeBytes: writeStopFreeBytesMin,
+    ballastBytes: ballastFileBytesMax,
   });
 });
 
 test('applies defaults, with no ballast in dev mode', () => {
-  expect(read({})).toEqual({ warnFreeBytes, stopFreeBytes, ballastBytes: 0 });
+  expect(read({})).toEqual({
+    warnFreeBytes: defaultDiskWarnFreeBytes,
+    stopFreeBytes: defaultWriteStopFreeBytes,
+    ballastBytes: 0,
+  });
   const seal = { type: 'shamir' };
   const [http, grpc] = ['http', 'grpc'].map((transport) => ({
     address: `127.0.0.1:${transport === 'http' ? 1 : 2}`,
     tls_cert_file: 'listener.pem',
     tls_key_file: 'listener.key',
   }));
-  expect(read({ dev: false, seal, http, grpc }).ballastBytes).toBe(ballastBytes);
+  expect(read({ dev: false, seal, http, grpc }).ballastBytes).toBe(defaultBallastFileBytes);
 });

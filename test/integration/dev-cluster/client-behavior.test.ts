@@ -5,7 +5,7 @@ import { request } from 'node:https';
 import { readFileSync } from 'node:fs';
 import { isObject } from '@lockstep/contract/fields';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
@@ -41,7 +41,7 @@ async function requestAs(
   body?: Body,
 ): Promise<{ status: number; body: Body }> {
   const address = anyNode().http;
-  return await adminCall({ address, caFile: cluster.files.caFile, method, path, token, ...(body && { body }) });
+  return await sendAdminRequest({ address, caFile: cluster.files.caFile, method, path, token, ...(body && { body }) });
 }
 
 async function requestOk(method: string, path: string, body?: Body): Promise<Body> {
@@ -143,7 +143,7 @@ test('sweeps expired tokens and the data of disabled mounts', async () => {
 
 async function countSweptKeys(node: DevNode): Promise<number> {
   const token = cluster.files.metricsToken;
-  const { text } = await adminCall({
+  const { text } = await sendAdminRequest({
     address: node.http,
     caFile: cluster.files.caFile,
     method: 'GET',

@@ -8,7 +8,7 @@ import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
 import { passThroughBuffer, receiveMethodPath } from '@lockstep/core/peers/peer-method';
 import vault from 'node-vault';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { bodyBytesMax } from '@lockstep/server/listeners/limits';
+import { requestBodyBytesMax } from '@lockstep/server/listeners/limits';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
@@ -184,9 +184,14 @@ describe('HTTP listener', () => {
   const inData = (body: string): string => `{"data":${body}}`;
 
   test.each([
-    ['deep', inData('['.repeat(bodyBytesMax - 9)), 400, 'request body nests deeper than 64 levels'],
+    ['deep', inData('['.repeat(requestBodyBytesMax - 9)), 400, 'request body nests deeper than 64 levels'],
     ['wide', inData(`[${'{},'.repeat(349_000)}{}]`), 400, 'request body holds more than 32768 values'],
-    ['one byte too long', ' '.repeat(bodyBytesMax + 1), 413, `request body is larger than ${bodyBytesMax} bytes`],
+    [
+      'one byte too long',
+      ' '.repeat(requestBodyBytesMax + 1),
+      413,
+      `request body is larger than ${requestBodyBytesMax} bytes`,
+    ],
   ])('rejects a maximum-size JSON bomb: %s', async (_name, body, status, message) => {
     const response = await sendRaw('POST /v1/secret/data/bomb', body);
     expect(response.split('\r\n')[0]).toContain(` ${status} `);

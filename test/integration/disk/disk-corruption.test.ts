@@ -1,7 +1,7 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { defaultTimings } from '@lockstep/core/clocks/timings';
+import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
 import { Level } from 'level';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { waitUntil } from '../../support/real-node.fixture.ts';
@@ -51,7 +51,7 @@ async function readMetric(node: DevNode, name: string): Promise<number> {
 }
 
 /** Upper bound of the randomized election timeout. */
-const electionMs = 2 * defaultTimings.tickMs * defaultTimings.electionTicks;
+const electionMs = 2 * defaultRaftTimings.tickMs * defaultRaftTimings.electionTicks;
 
 test(
   'replaces a leader with a stalled disk within three election timeouts, and the node recovers',

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { FakeExternalSystem, externalSystemPlugin } from '../leases/interrupted/external-system.fixture.ts';
+import { FakeExternalSystem, getExternalSystemPlugin } from '../leases/interrupted/external-system.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { type ReceivedEvent, subscribeToEvents } from '../../support/subscriber.fixture.ts';
 
 const externalSystem = new FakeExternalSystem();
 let node: RealNode;
 beforeAll(async () => {
-  node = await openRealNode({ change: (config) => ({ ...config, databasePlugins: [externalSystemPlugin()] }) });
+  node = await openRealNode({ change: (config) => ({ ...config, databasePlugins: [getExternalSystemPlugin()] }) });
   await write('sys/mounts/database', { type: 'database' });
   const connection = { plugin_name: 'outside', address: await externalSystem.start(), allowed_roles: '*' };
   await write('database/config/shop', { ...connection, username: 'a', password: 'b' });

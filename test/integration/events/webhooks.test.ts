@@ -3,8 +3,8 @@ import type { ServerResponse } from 'node:http';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
-import { responseBytesMax, webhooksMax } from '@lockstep/server/features/events/webhooks/limits';
-import { keptBytesMax } from '@lockstep/server/limits';
+import { webhookResponseBytesMax, webhooksMax } from '@lockstep/server/features/events/webhooks/limits';
+import { eventHistoryBytesMax } from '@lockstep/server/limits';
 import { webhookSigningKey, startWebhookReceiver } from './receiver.fixture.ts';
 
 const hooks = 'sys/events/webhooks';
@@ -104,7 +104,7 @@ test('bad receivers fail within bounds and delay no other webhook', async () => 
   const bad: readonly (readonly [string, (response: ServerResponse) => unknown, object?])[] = [
     ['in time', () => undefined, { timeout: 1 }],
     ['status 307', (response) => response.writeHead(307, { location: good.fields.url }).end()],
-    ['more than', (response) => response.end(Buffer.alloc(responseBytesMax + 1))],
+    ['more than', (response) => response.end(Buffer.alloc(webhookResponseBytesMax + 1))],
     ['in time', (response) => response.write('never ends'), { timeout: 1 }],
     ['no answer', (response) => response.writeHead(101, { connection: 'upgrade', upgrade: 'a' }).end()],
     ['invalid HTTP status', (response) => response.writeHead(999).end()],
@@ -173,7 +173,7 @@ test('a webhook that falls behind the stored history counts a gap and continues'
   await expectStatus('a', { state: 'failing' });
   // Each delete event lists these versions, so few requests are needed to fill the history.
   const versions = Array.from({ length: 1000 }, (_, at) => 10 ** 14 + at).with(0, 1);
-  for (let bytes = 0; bytes < keptBytesMax; bytes += 50 * JSON.stringify(versions).length)
+  for (let bytes = 0; bytes < eventHistoryBytesMax; bytes += 50 * JSON.stringify(versions).length)
     await Promise.all(Array.from({ length: 50 }, () => write('noisy/delete/a', { versions })));
   await put('kept');
   await write(`${hooks}/a`, receiver.fields);

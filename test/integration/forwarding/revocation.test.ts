@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { type OldVault, openOldVault } from '../../support/old-vault.fixture.ts';
+import { type OpenBaoDevServer, startOpenBaoDevServer } from '../../support/old-vault.fixture.ts';
 
 // Revocations and token restrictions across one node and a real OpenBao.
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 120_000 });
 type Server = 'local' | 'old';
 type Body = { readonly [name: string]: unknown };
-let old: OldVault | undefined;
+let old: OpenBaoDevServer | undefined;
 let node: RealNode;
 let roles = 0;
 
@@ -18,7 +18,7 @@ async function call(server: Server, method: string, path: string, body?: Body): 
 }
 
 beforeAll(async () => {
-  [old, node] = await Promise.all([openOldVault(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoDevServer(), openRealNode()]);
   for (const server of ['local', 'old'] as const)
     for (const [name, capabilities] of Object.entries({ admin: '"read", "update", "sudo"', plain: '"update"' }))
       await call(server, 'PUT', `sys/policies/acl/${name}`, {

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
-import { externalSystemPlugin, FakeExternalSystem } from './interrupted/external-system.fixture.ts';
+import { getExternalSystemPlugin, FakeExternalSystem } from './interrupted/external-system.fixture.ts';
 
 const external = new FakeExternalSystem();
 let node: RealNode;
 beforeAll(async () => {
-  node = await openRealNode({ change: (config) => ({ ...config, databasePlugins: [externalSystemPlugin()] }) });
+  node = await openRealNode({ change: (config) => ({ ...config, databasePlugins: [getExternalSystemPlugin()] }) });
   await node.call('POST', 'sys/mounts/database', { body: { type: 'database' } });
   const connection = { plugin_name: 'outside', address: await external.start(), allowed_roles: '*' };
   await node.call('POST', 'database/config/outside', { body: { ...connection, username: 'a', password: 'b' } });

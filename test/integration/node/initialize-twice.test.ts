@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Secret } from '@lockstep/contract/secret';
-import { emptyMemoryLogImage, type MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
+import { createEmptyMemoryLogImage, type MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { afterEach, expect, test } from 'vitest';
 import { type ClusterInitialization, prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
@@ -43,7 +43,7 @@ async function prepareInitialization(): Promise<ClusterInitialization> {
 test('only the first of two initializations takes effect, even after a restart', async () => {
   const [first, second] = [await prepareInitialization(), await prepareInitialization()];
   const voters = { voters: [recordedNodeId], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
-  const before = await open(emptyMemoryLogImage(voters));
+  const before = await open(createEmptyMemoryLogImage(voters));
   for (const { controlEntry } of [first, second]) before.consensus.proposeControl(controlEntry, () => undefined);
   await until('both are applied', () => !before.sealController.isSealed && before.state.appliedIndex >= 3);
   const lookup = { operation: 'read', path: 'auth/token/lookup-self', token: first.rootToken.revealText() } as const;

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { startWebhookReceiver } from '../events/receiver.fixture.ts';
-import { requestDeadlineMs, stoppingWaitMs, stopMsMax } from '@lockstep/server/limits';
+import { requestDeadlineMs, shutdownBackgroundWaitMs, shutdownTimeoutMs } from '@lockstep/server/limits';
 import { RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 // This also covers a node that is sealed during a background write, since it never applies that write either.
@@ -36,7 +36,7 @@ test('a stopping node responds to a write that cannot reach a quorum', { timeout
   response.end(JSON.stringify({ keys: [generateKeyPairSync('ed25519').publicKey.export({ format: 'jwk' })] }));
   const started = performance.now();
   const [{ status }] = await Promise.all([written, leader.stop()]);
-  expect(performance.now() - started).toBeLessThan(stopMsMax - stoppingWaitMs);
+  expect(performance.now() - started).toBeLessThan(shutdownTimeoutMs - shutdownBackgroundWaitMs);
   // The status is 503 if the leader noticed the loss of quorum before it appended the write.
   expect([409, 503]).toContain(status);
 });

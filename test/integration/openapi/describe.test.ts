@@ -2,7 +2,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { matchNodeRoute } from '@lockstep/server/node/node-routes';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { nodePaths } from '@lockstep/server/request/describe/node-paths';
+import { nodeLocalRouteDescriptions } from '@lockstep/server/request/describe/node-paths';
 import { serializeOpenApi } from '@lockstep/server/request/describe/openapi';
 
 let node: RealNode;
@@ -80,7 +80,7 @@ describe('the OpenAPI document', () => {
   });
 });
 
-it.each(nodePaths.engine.routes.map(({ operation, path }) => [operation, `sys/${path}`] as const))(
+it.each(nodeLocalRouteDescriptions.engine.routes.map(({ operation, path }) => [operation, `sys/${path}`] as const))(
   '%s %s is a node-local route',
   (operation, path) => expect(matchNodeRoute({ operation, path: path.replace(':', '') })).toBeDefined(),
 );
@@ -118,8 +118,10 @@ it('describes more mounts than one step of the work budget allows', { timeout: t
 });
 
 it('rejects an OpenAPI document above 16 MiB', async () => {
-  const routes = nodePaths.engine.routes.slice(0, 1).map((route) => ({ ...route, summary: 'x'.repeat(2 ** 19) }));
-  const engine = { ...nodePaths.engine, routes };
+  const routes = nodeLocalRouteDescriptions.engine.routes
+    .slice(0, 1)
+    .map((route) => ({ ...route, summary: 'x'.repeat(2 ** 19) }));
+  const engine = { ...nodeLocalRouteDescriptions.engine, routes };
   const mounts = Array.from({ length: 17 }, (_, index) => ({ path: `m${index}/`, engine }));
   await expect(serializeOpenApi(mounts, '1')).rejects.toThrow('exceeds 16 MiB');
 });

@@ -1,7 +1,7 @@
 import type { Reply } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
-import { hostMount, rootMounts } from '@lockstep/storage/mounts';
+import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { RecordedRequest } from '../../support/recorded-node.fixture.ts';
 import { webhookFacts } from '@lockstep/server/apply/webhooks/facts.generated';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
@@ -59,13 +59,13 @@ async function recordWebhooks({ send, record }: ScenarioContext): Promise<void> 
   await send({ operation: 'delete', path: 'sys/events/webhooks/gone' });
   const counts = { index: 1, count: 2, restoredMs: 0, delivered: 3, dropped: 4, gaps: 5, attempts: 6 };
   const progress = { ...counts, retryAtMs: 9, deliveredMs: 7, failedMs: 8, error: 'no answer' };
-  await record(rootMounts.event, [webhookFacts.encode({ type: 'webhookAdvanced', name: 'kept', progress })]);
+  await record(rootNamespaceMounts.event, [webhookFacts.encode({ type: 'webhookAdvanced', name: 'kept', progress })]);
 }
 
 async function recordShareBackups({ record }: ScenarioContext): Promise<void> {
   const shares = [{ fingerprint: 'ab'.repeat(20), encrypted: Buffer.from('a share') }];
   const kept = systemFacts.encode({ type: 'sharesBackedUp', nonce: 'a-rekey', shares });
-  await record(rootMounts.system, [kept, systemFacts.encode({ type: 'shareBackupDeleted' }), kept]);
+  await record(rootNamespaceMounts.system, [kept, systemFacts.encode({ type: 'shareBackupDeleted' }), kept]);
 }
 
 async function recordForwarding({ record }: ScenarioContext): Promise<void> {
@@ -86,7 +86,7 @@ async function recordForwarding({ record }: ScenarioContext): Promise<void> {
     { type: 'writeJournaled', mount: 'fourth/', path: 'data/b' },
   ];
   await record(
-    rootMounts.forwarding,
+    rootNamespaceMounts.forwarding,
     facts.map((fact) => forwardingFacts.encode(fact)),
   );
 }
@@ -103,7 +103,7 @@ async function recordAuditConfig(
   await send({ operation: 'delete', path: 'sys/audit/gone' });
   await send({ operation: 'delete', path: 'sys/config/auditing/request-headers/x-gone' });
   const head = { device: 'file', run: 'a-run', sequence: 7, hash: 'a-hash', timeMs: 1_770_000_000_000 };
-  await record(rootMounts.audit, [auditFacts.encode({ type: 'chainHeadsReported', node: 1, heads: [head] })]);
+  await record(rootNamespaceMounts.audit, [auditFacts.encode({ type: 'chainHeadsReported', node: 1, heads: [head] })]);
 }
 /** A CRL with one entry, signed by a discarded test CA. */
 const crl = `-----BEGIN X509 CRL-----
@@ -145,14 +145,14 @@ async function recordLeases({ send, record, mountId }: ScenarioContext): Promise
     { type: 'tokenDependentAdded', id: tokenId },
     { type: 'dependentsCleanedUp', ids: [tokenId] },
   ];
-  await record(rootMounts.token, token.map(tokenFacts.encode));
+  await record(rootNamespaceMounts.token, token.map(tokenFacts.encode));
   const value = Buffer.from('{"a":1}');
   const cubbyhole: readonly CubbyholeFact[] = [
     ...['kept', 'dropped'].map((path) => ({ type: 'valueStored', tokenId, path, value }) as const),
     { type: 'valueDeleted', tokenId, path: 'dropped' },
     { type: 'cubbyholesCleared', keys: [`${tokenId}/none`] },
   ];
-  await record(rootMounts.cubbyhole, cubbyhole.map(cubbyholeFacts.encode));
+  await record(rootNamespaceMounts.cubbyhole, cubbyhole.map(cubbyholeFacts.encode));
 
   await send({ operation: 'write', path: 'sys/mounts/closing', data: { type: 'kv' } });
   const mount = mountId('closing/');
@@ -178,7 +178,7 @@ async function recordLeases({ send, record, mountId }: ScenarioContext): Promise
     { type: 'leaseRevocationsStarted', ids: [ending, ended] },
     { type: 'leasesDeleted', ids: [ended] },
   ];
-  await record(rootMounts.lease, leases.map(leaseFacts.encode));
+  await record(rootNamespaceMounts.lease, leases.map(leaseFacts.encode));
   const closed: readonly SystemFact[] = [
     { type: 'mountClosed', id: mount },
     { type: 'mountDetached', id: 'recorded' },
@@ -187,14 +187,14 @@ async function recordLeases({ send, record, mountId }: ScenarioContext): Promise
     { type: 'mountMoved', id: mount, path: 'moved/', migration: 'recorded' },
     { type: 'remountCompleted', id: mount },
   ];
-  await record(rootMounts.system, [...moved, ...closed, ...plugins].map(systemFacts.encode));
-  const due = { mount: rootMounts.lease, key: `lease/${kept}`, atMs: farFutureMs + 2 };
+  await record(rootNamespaceMounts.system, [...moved, ...closed, ...plugins].map(systemFacts.encode));
+  const due = { mount: rootNamespaceMounts.lease, key: `lease/${kept}`, atMs: farFutureMs + 2 };
   const host: readonly HostFact[] = [
     { type: 'jobDeferred', ...due, attempts: 1, cause: 'the database is down', firstMs: 1 },
     { type: 'jobCompleted', ...due },
     { type: 'externalCallsAllowed', restoredIndex: 1, clusterId: 'recorded' },
   ];
-  await record(hostMount, host.map(hostFacts.encode));
+  await record(internalMountId, host.map(hostFacts.encode));
 }
 
 const registered = { command: 'recorded', sha256: 'ab'.repeat(32), args: ['--quiet'], env: ['LEVEL=1'] };
@@ -206,7 +206,7 @@ const plugins: readonly SystemFact[] = [
 ];
 
 /** Read requests whose recorded responses must stay the same when a later release replays the recorded log. */
-export const accessQueries: readonly RecordedRequest[] = [
+export const accessReplayQueries: readonly RecordedRequest[] = [
   'sys/plugins/catalog/database/recorded',
   'auth/people/users/ada',
   'auth/cert/certs/web',

@@ -45,7 +45,7 @@ export async function runLdapScenario(
 }
 
 /** Read requests whose recorded responses must stay the same when a later release replays the recorded log. */
-export const ldapQueries: readonly RecordedRequest[] = [
+export const ldapReplayQueries: readonly RecordedRequest[] = [
   'auth/ldap/config',
   'auth/ldap/users/ada',
   'auth/ldap/groups/ada',

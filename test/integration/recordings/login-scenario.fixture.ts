@@ -10,7 +10,7 @@ wwctbKlY3d2zgr6Z9CaDlFGeDP34QaHw2M2tyovEz3Bg9Yll3kJNEqTQsg==
 -----END PUBLIC KEY-----
 `;
 
-export const certificate = `-----BEGIN CERTIFICATE-----
+export const testCaCertificatePem = `-----BEGIN CERTIFICATE-----
 MIIBtzCCAV2gAwIBAgIUFx2iyBoC46CUksM07mMFh7epUZYwCgYIKoZIzj0EAwIw
 GjEYMBYGA1UEAwwPdGVzdCBhcGkgc2VydmVyMCAXDTI2MTIxNzE1NDUzMloYDzIx
 MjYxMTIzMTU0NTMyWjAaMRgwFgYDVQQDDA90ZXN0IGFwaSBzZXJ2ZXIwWTATBgcq
@@ -50,7 +50,7 @@ export async function runLoginScenario(
 
   const kubernetesConfig = {
     kubernetes_host: 'https://10.96.0.1',
-    kubernetes_ca_cert: certificate,
+    kubernetes_ca_cert: testCaCertificatePem,
     token_reviewer_jwt: 'shown',
   };
   await write('auth/kubernetes/config', kubernetesConfig);
@@ -82,7 +82,7 @@ export async function runLoginScenario(
 }
 
 /** Read requests whose recorded responses must stay the same when a later release replays the recorded log. */
-export const loginQueries: readonly RecordedRequest[] = [
+export const loginReplayQueries: readonly RecordedRequest[] = [
   'auth/approle/role/web',
   'auth/approle/role/web/role-id',
   'auth/kubernetes/config',

@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
-import { emptyMemoryLogImage, type MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
+import { createEmptyMemoryLogImage, type MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { encodeMembershipChange } from '@lockstep/core/raft/membership-codec';
 import { encodeMembers } from '@lockstep/core/raft/roster-codec';
 import type { Entry, Membership, MembershipChange, SnapshotMeta } from '@lockstep/core/raft/types';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import type { StateDb } from '@lockstep/storage/state-db';
-import { snapshotsDirectory } from '@lockstep/storage/state-directory';
+import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
 import { openRecordedNode, type RecordedNode, recordedNodeId, until } from '../../support/recorded-node.fixture.ts';
 import { computeSnapshotDigest, type Recording, writeRecording } from '../../support/recording.fixture.ts';
 import { RecordingScenario } from './scenario.fixture.ts';
@@ -47,7 +47,11 @@ async function recordIn(directory: string, target: { readonly folder: string; re
   });
   const rootToken = bootstrap.rootToken.revealText();
   const nodeOptions = { directory, clusterId, staticKey };
-  const first = await openRecordedNode({ ...nodeOptions, image: emptyMemoryLogImage(membership), startMs: Date.now() });
+  const first = await openRecordedNode({
+    ...nodeOptions,
+    image: createEmptyMemoryLogImage(membership),
+    startMs: Date.now(),
+  });
   first.consensus.proposeControl(bootstrap.controlEntry, () => undefined);
   await until('the cluster is initialized', () => !first.sealController.isSealed && first.state.appliedIndex > 1);
   const scenario = new RecordingScenario(first, rootToken);
@@ -82,7 +86,7 @@ async function recordIn(directory: string, target: { readonly folder: string; re
 }
 
 const snapshotFilePath = (directory: string, id: string): string =>
-  join(snapshotsDirectory(join(directory, 'state')), `${id}.snap`);
+  join(getSnapshotsDirectory(join(directory, 'state')), `${id}.snap`);
 
 export function takeSnapshot(state: StateDb): Promise<{ readonly id: string; readonly index: LogIndex }> {
   return new Promise((resolve, reject) =>

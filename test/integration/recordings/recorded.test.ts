@@ -27,17 +27,17 @@ import { userpassFacts } from '@lockstep/auth/userpass/facts.generated';
 import { ldapFacts } from '@lockstep/auth/ldap/facts.generated';
 import { certFacts } from '@lockstep/auth/cert/facts.generated';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
-import { snapshotsDirectory } from '@lockstep/storage/state-directory';
+import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
 import { takeSnapshot } from './record.fixture.ts';
 import { type ReplayStart, playRecording } from '../../support/play-recording.fixture.ts';
 import type { RecordedNode } from '../../support/recorded-node.fixture.ts';
 import {
   computeSnapshotDigest,
   collectFactKinds,
-  readEntries,
+  readRecordedLogEntries,
   readRecording,
   recordingsFolder,
-  snapshotPath,
+  getRecordedSnapshotPath,
   decodeLogTransactions,
 } from '../../support/recording.fixture.ts';
 
@@ -66,7 +66,7 @@ async function play(folder: string, directory: string, from: ReplayStart): Promi
 async function computeStateDigest(state: StateDb, folder: string, directory: string): Promise<string> {
   const { id } = await takeSnapshot(state);
   return computeSnapshotDigest(
-    join(snapshotsDirectory(join(directory, 'state')), `${id}.snap`),
+    join(getSnapshotsDirectory(join(directory, 'state')), `${id}.snap`),
     id,
     readStaticKey(folder),
   );
@@ -121,7 +121,10 @@ async function installRecordedSnapshot(folder: string, directory: string): Promi
     onFatal: rethrow,
     onSnapshotFailure: rethrow,
   });
-  copyFileSync(snapshotPath(folder), join(snapshotsDirectory(join(directory, 'state')), `${snapshot.id}.part`));
+  copyFileSync(
+    getRecordedSnapshotPath(folder),
+    join(getSnapshotsDirectory(join(directory, 'state')), `${snapshot.id}.part`),
+  );
   const isInstalled = await new Promise<boolean>((resolve) => state.installSnapshot(snapshot, resolve));
   await state.close();
   expect(isInstalled).toBe(true);
@@ -147,7 +150,9 @@ describe.each(names)('recording %s', (name) => {
 
   it('has a snapshot that matches the recorded digest', async () => {
     const { snapshot, snapshotDigest } = readRecording(folder);
-    expect(await computeSnapshotDigest(snapshotPath(folder), snapshot.id, readStaticKey(folder))).toBe(snapshotDigest);
+    expect(await computeSnapshotDigest(getRecordedSnapshotPath(folder), snapshot.id, readStaticKey(folder))).toBe(
+      snapshotDigest,
+    );
   });
 
   it('is smaller than 256 KiB', () => {
@@ -184,7 +189,7 @@ describe('the set of recordings', () => {
   const transactions = async (): Promise<Awaited<ReturnType<typeof decodeLogTransactions>>> => {
     const each = recordings.map((folder) => {
       const { clusterId } = readRecording(folder);
-      return decodeLogTransactions(readEntries(folder), { clusterId, staticKey: readStaticKey(folder) });
+      return decodeLogTransactions(readRecordedLogEntries(folder), { clusterId, staticKey: readStaticKey(folder) });
     });
     return (await Promise.all(each)).flat();
   };
@@ -221,13 +226,15 @@ describe('the set of recordings', () => {
   });
 
   it('covers a restore followed by more transactions', async () => {
-    const controls = recordings.flatMap((folder) => readEntries(folder).filter((entry) => entry.type === 'control'));
+    const controls = recordings.flatMap((folder) =>
+      readRecordedLogEntries(folder).filter((entry) => entry.type === 'control'),
+    );
     expect(controls.some((entry) => decodeControlEntry(entry.data).restore !== undefined)).toBe(true);
     expect((await transactions()).some((transaction) => transaction.restoredIndex > 0)).toBe(true);
   });
 
   it('covers every type of entry, expectation and idempotency record', async () => {
-    const types = new Set(recordings.flatMap((folder) => readEntries(folder).map((entry) => entry.type)));
+    const types = new Set(recordings.flatMap((folder) => readRecordedLogEntries(folder).map((entry) => entry.type)));
     expect([...types].toSorted()).toEqual(['control', 'membership', 'noop', 'transactions']);
     const all = await transactions();
     const kinds = new Set(all.flatMap((transaction) => transaction.expects.map((expect) => expect.kind)));

@@ -2,25 +2,25 @@ import type { Reply } from '@lockstep/contract/engine';
 import { MountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { autopilotDefaults } from '@lockstep/engine-system/cluster-state';
-import { raiseFactVersion } from '@lockstep/engine-system/fact-version';
+import { encodeFactVersionRaised } from '@lockstep/engine-system/fact-version';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { pkiFacts } from '@lockstep/engine-pki/facts.generated';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { encodeControlEntry } from '@lockstep/server/apply/control-entry';
 import { idempotencyTtlMs } from '@lockstep/server/limits';
-import { rootMounts } from '@lockstep/storage/mounts';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
 import { encodeTransaction, type FactRecord, type HostExpectation } from '@lockstep/server/apply/transaction';
 import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
-import { ldapQueries, runLdapScenario } from './ldap-scenario.fixture.ts';
-import { accessQueries, runAccessScenario } from './access-scenario.fixture.ts';
-import { secretsEngineQueries, runSecretsEnginesScenario } from './secrets-engines-scenario.fixture.ts';
+import { ldapReplayQueries, runLdapScenario } from './ldap-scenario.fixture.ts';
+import { accessReplayQueries, runAccessScenario } from './access-scenario.fixture.ts';
+import { secretsEngineReplayQueries, runSecretsEnginesScenario } from './secrets-engines-scenario.fixture.ts';
 import { acmeScenarioFacts } from './acme-scenario.fixture.ts';
-import { databaseQueries, runDatabaseScenario } from './database-scenario.fixture.ts';
-import { certificate, loginQueries, runLoginScenario } from './login-scenario.fixture.ts';
+import { databaseReplayQueries, runDatabaseScenario } from './database-scenario.fixture.ts';
+import { testCaCertificatePem, loginReplayQueries, runLoginScenario } from './login-scenario.fixture.ts';
 import {
   type RecordedRequest,
-  recordedDeadlineMs,
+  recordingOperationTimeoutMs,
   type RecordedNode,
   until,
 } from '../../support/recorded-node.fixture.ts';
@@ -46,7 +46,9 @@ export class RecordingScenario {
     await this.#write('sys/mounts/old', { type: 'kv', options: { version: '2' } });
     await this.#write('old/data/a', { data: { of: 'a mount that is disabled' } });
     await this.#write('sys/mounts/pki', { type: 'pki', config: { max_lease_ttl: '87600h' } });
-    await this.#recordFacts({ facts: [{ mount: rootMounts.system, factVersion: 1, fact: raiseFactVersion(1) }] });
+    await this.#recordFacts({
+      facts: [{ mount: rootNamespaceMounts.system, factVersion: 1, fact: encodeFactVersionRaised(1) }],
+    });
     await this.#recordMembership();
     await this.#recordPolicies();
     await this.#recordSecrets();
@@ -70,15 +72,15 @@ export class RecordingScenario {
       send: (request) => this.#send(request),
       record: (mount, facts) => this.#recordFacts({ facts: facts.map((fact) => ({ mount, factVersion: 1, fact })) }),
       mountId: (path) => this.#mountId(path),
-      certificate,
+      certificate: testCaCertificatePem,
     });
     await this.#recordIdempotentWrites();
     await this.#recordConflicts();
     await this.#send({ operation: 'delete', path: 'sys/mounts/old' });
     await this.#write('auth/token/create', { ttl: '5m', policies: ['reader'], display_name: 'over' });
     this.#node.clock.advance(idempotencyTtlMs + 60_000);
-    await sweepExpiredRecords(this.#node.host, performance.now() + recordedDeadlineMs);
-    await sweepExpiredRecords(this.#node.host, performance.now() + recordedDeadlineMs);
+    await sweepExpiredRecords(this.#node.host, performance.now() + recordingOperationTimeoutMs);
+    await sweepExpiredRecords(this.#node.host, performance.now() + recordingOperationTimeoutMs);
   }
 
   /** Returns the requests whose responses later versions must reproduce. */
@@ -112,11 +114,11 @@ export class RecordingScenario {
       ...getListedKeys(accessors).map((accessor): RecordedRequest => {
         return { operation: 'write', path: 'auth/token/lookup-accessor', data: { accessor } };
       }),
-      ...loginQueries,
-      ...secretsEngineQueries,
-      ...databaseQueries,
-      ...accessQueries,
-      ...ldapQueries,
+      ...loginReplayQueries,
+      ...secretsEngineReplayQueries,
+      ...databaseReplayQueries,
+      ...accessReplayQueries,
+      ...ldapReplayQueries,
       read('sys/policies/acl/reader'),
       read('sys/mounts/secret/tune'),
       read('sys/mounts/pki'),
@@ -143,7 +145,11 @@ export class RecordingScenario {
       { type: 'leaderVersionRecorded', version: '0.2.0' },
     ];
     await this.#recordFacts({
-      facts: facts.map((fact) => ({ mount: rootMounts.system, factVersion: 1, fact: systemFacts.encode(fact) })),
+      facts: facts.map((fact) => ({
+        mount: rootNamespaceMounts.system,
+        factVersion: 1,
+        fact: systemFacts.encode(fact),
+      })),
     });
   }
 
@@ -256,7 +262,7 @@ export class RecordingScenario {
   /** Appends transactions whose preconditions fail, so that the log contains entries with no effect. */
   async #recordConflicts(): Promise<void> {
     const mount = this.#mountId('secret/data');
-    const fact: FactRecord = { mount: rootMounts.system, factVersion: 1, fact: raiseFactVersion(1) };
+    const fact: FactRecord = { mount: rootNamespaceMounts.system, factVersion: 1, fact: encodeFactVersionRaised(1) };
     await this.#recordFacts({ facts: [fact], expects: [{ kind: 'absent', mount, key: 'config' }] });
     await this.#recordFacts({ facts: [fact], expects: [{ kind: 'unchanged', mount, key: 'config', version: 1 }] });
   }
@@ -301,11 +307,13 @@ export class RecordingScenario {
       idempotency: undefined,
       restoredIndex: this.#node.host.restoredIndex,
     });
-    await this.#node.host.record(transaction, performance.now() + recordedDeadlineMs, { allowedWhenDiskFull: false });
+    await this.#node.host.record(transaction, performance.now() + recordingOperationTimeoutMs, {
+      allowedWhenDiskFull: false,
+    });
   }
 
   #mountId(path: string): MountId {
-    const found = findMountByPath(this.#node.host.state(rootMounts.system), path);
+    const found = findMountByPath(this.#node.host.state(rootNamespaceMounts.system), path);
     if (found === undefined) throw new Error(`nothing is mounted at ${path}`);
     return found.view.id;
   }

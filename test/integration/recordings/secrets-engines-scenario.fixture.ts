@@ -50,7 +50,7 @@ export async function runSecretsEnginesScenario(send: SendRequest): Promise<void
 }
 
 /** Read requests whose recorded responses must stay the same when a later release replays the recorded log. */
-export const secretsEngineQueries: readonly RecordedRequest[] = [
+export const secretsEngineReplayQueries: readonly RecordedRequest[] = [
   'plain/app/db',
   'transit/keys/app',
   'transit/keys/signer',

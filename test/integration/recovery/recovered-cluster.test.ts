@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readConfig } from '@lockstep/server/node/config';
-import { type AdminResponse, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { type ClusterFiles, type DevNodeFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
-import { writeQuarantine } from '@lockstep/server/disk/quarantine-file';
+import { writeQuarantineReason } from '@lockstep/server/disk/quarantine-file';
 import { exitCodeCorrupt } from '@lockstep/server/node/exit-codes';
 import { type SingleUseCredentials, enableEngines, issueCredentials, useCredentials } from './single-use.fixture.ts';
 import { recoveryCommandBytesMax } from '@lockstep/server/node/recovery/limits';
@@ -77,7 +77,7 @@ async function call(
   body?: { readonly [name: string]: unknown },
 ): Promise<AdminResponse> {
   const more = { ...(rootToken === undefined ? {} : { token: rootToken }), ...(body === undefined ? {} : { body }) };
-  return await adminCall({ address: http, caFile: cluster.caFile, method, path, ...more });
+  return await sendAdminRequest({ address: http, caFile: cluster.caFile, method, path, ...more });
 }
 
 /** Polls until `probe` returns a value. Ignores errors, because the node may not be listening yet. */
@@ -180,7 +180,7 @@ test('rejects recovery if a quorum survives', async () => {
 });
 
 test('rejects recovery of a quarantined or unused data directory', async () => {
-  writeQuarantine(survivor().data, 'it forgot entry 7');
+  writeQuarantineReason(survivor().data, 'it forgot entry 7');
   await expect(recover()).rejects.toThrow(/is quarantined \(it forgot entry 7\)/);
   rmSync(join(survivor().data, 'QUARANTINED'));
   const nowhere = recover({ target: { directory: join(directory, 'nowhere') } });

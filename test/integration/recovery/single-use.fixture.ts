@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
-import { type AdminResponse, type AdminCall, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, type AdminRequest, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { generateNodeKey, createNodeCsr } from '@lockstep/server/features/cluster/cluster-ca';
 import { decodeJoinToken, deriveJoinKey, computeJoinProof } from '@lockstep/server/features/cluster/join-token';
 
-type Admin = Pick<AdminCall, 'address' | 'caFile' | 'token' | 'headers'>;
+type Admin = Pick<AdminRequest, 'address' | 'caFile' | 'token' | 'headers'>;
 
 /** One unused single-use credential of each kind. */
 export type SingleUseCredentials = Readonly<
@@ -35,7 +35,7 @@ export async function useCredentials(admin: Admin, credentials: SingleUseCredent
   const { wrappingToken, token, secretId, otp, invitation } = credentials;
   const responses = {
     wrappingToken: await post(admin, 'sys/wrapping/unwrap', { token: wrappingToken }),
-    token: await adminCall({ ...admin, token, method: 'GET', path: 'auth/token/lookup-self' }),
+    token: await sendAdminRequest({ ...admin, token, method: 'GET', path: 'auth/token/lookup-self' }),
     secretId: await post(admin, 'auth/approle/login', { role_id: 'web', secret_id: secretId }),
     otp: await post(admin, 'ssh/verify', { otp }),
     invitation: await join(admin, invitation),
@@ -64,8 +64,8 @@ async function join(admin: Admin, invitation: string): Promise<AdminResponse> {
   });
 }
 
-async function post(admin: Admin, path: string, body: NonNullable<AdminCall['body']>): Promise<AdminResponse> {
-  return await adminCall({ ...admin, method: 'POST', path, body });
+async function post(admin: Admin, path: string, body: NonNullable<AdminRequest['body']>): Promise<AdminResponse> {
+  return await sendAdminRequest({ ...admin, method: 'POST', path, body });
 }
 
 function field({ body, text }: AdminResponse, section: string, name: string): string {

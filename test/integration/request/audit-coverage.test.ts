@@ -7,7 +7,7 @@ import { verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { NodeConfig } from '@lockstep/server/node/config';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
-import { bodyBytesMax } from '@lockstep/server/listeners/limits';
+import { requestBodyBytesMax } from '@lockstep/server/listeners/limits';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 // Every response has an audit line, even if the listener rejects the request. If no line can be written, the request
@@ -109,7 +109,7 @@ describe('audits requests that a listener rejects', () => {
     [
       'POST',
       '/v1/secret/data/a',
-      { body: canary.padEnd(bodyBytesMax + 1) },
+      { body: canary.padEnd(requestBodyBytesMax + 1) },
       413,
       { path: 'secret/data/a' },
       'too-large: request body is larger',

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { statusMessageBytesMax } from '@lockstep/server/listeners/limits';
+import { grpcStatusMessageBytesMax } from '@lockstep/server/listeners/limits';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
 let node: RealNode;
@@ -83,7 +83,9 @@ describe('a denial id', () => {
 
   test('fits in a gRPC status, and reports a path that was too long to store', async () => {
     const id = await getDenialId(`db/${'x'.repeat(310)}`);
-    expect(`permission denied; to see why: lockstep policy explain ${id}`.length).toBeLessThan(statusMessageBytesMax);
+    expect(`permission denied; to see why: lockstep policy explain ${id}`.length).toBeLessThan(
+      grpcStatusMessageBytesMax,
+    );
     const longer = await getDenialId(`db/${'x'.repeat(400)}`);
     const response = await node.call('POST', 'sys/policies/explain', { body: { id: longer } });
     expect([response.status, response.text]).toEqual([400, expect.stringContaining('the path was too long')]);

@@ -1,6 +1,6 @@
 import { TimeMs } from '@lockstep/contract/ids';
 import { afterAll, assert, expect, test } from 'vitest';
-import { requestDeadlineMs, slowOffloadQueueMax } from '@lockstep/server/limits';
+import { requestDeadlineMs, slowWorkerTaskQueueMax } from '@lockstep/server/limits';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { WorkerPool } from '@lockstep/server/request/offload';
 import { resolveMount } from '@lockstep/server/request/resolve-mount';
@@ -29,7 +29,7 @@ test('a client that fills the slow queue is refused, and another client gets its
       () => order.push(client),
       () => order.push(`${client} refused`),
     );
-  await Promise.all([...Array.from({ length: slowOffloadQueueMax + 1 }, () => submit('greedy')), submit('other')]);
+  await Promise.all([...Array.from({ length: slowWorkerTaskQueueMax + 1 }, () => submit('greedy')), submit('other')]);
   expect(order.slice(0, 4)).toEqual(['greedy refused', 'greedy', 'greedy', 'other']);
 });
 

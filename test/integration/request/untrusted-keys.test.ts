@@ -1,7 +1,12 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { bitString, encode, explicit, integer, sequence, time } from '@lockstep/x509/der';
-import { dsaPrivateKey, forgePrivateKey, identityPoint, identitySpki } from '@lockstep/x509/hostile-keys.fixture';
-import { pem } from '@lockstep/x509/pem';
+import { bitString, encode, tagExplicit, integer, sequence, encodeTime } from '@lockstep/x509/der';
+import {
+  buildSlowDsaPrivateKey,
+  forgePrivateKey,
+  ed25519IdentityPoint,
+  ed25519IdentityPointSpki,
+} from '@lockstep/x509/hostile-keys.fixture';
+import { encodePem } from '@lockstep/x509/pem';
 import { ed25519Algorithm } from '@lockstep/x509/public-key';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
@@ -22,18 +27,18 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(() => node.close());
 
-const dsa = dsaPrivateKey(256);
+const dsa = buildSlowDsaPrivateKey(256);
 const forged = forgePrivateKey(generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey);
-const lowOrder = pem('PUBLIC KEY', identitySpki);
+const lowOrder = encodePem('PUBLIC KEY', ed25519IdentityPointSpki);
 /** An Ed25519 signature that is valid for every message if the public key is the curve's identity point. */
-const signature = [ed25519Algorithm, bitString(Buffer.concat([identityPoint, Buffer.alloc(32)]))];
-const csr = pem(
+const signature = [ed25519Algorithm, bitString(Buffer.concat([ed25519IdentityPoint, Buffer.alloc(32)]))];
+const csr = encodePem(
   'CERTIFICATE REQUEST',
-  encode(sequence(sequence(integer(0), sequence(), identitySpki, explicit(0)), ...signature)),
+  encode(sequence(sequence(integer(0), sequence(), ed25519IdentityPointSpki, tagExplicit(0)), ...signature)),
 );
-const names = [sequence(), sequence(time(0), time(4e12)), sequence()];
-const tbs = sequence(explicit(0, integer(2)), integer(1), ed25519Algorithm, ...names, identitySpki);
-const certificate = pem('CERTIFICATE', encode(sequence(tbs, ...signature)));
+const names = [sequence(), sequence(encodeTime(0), encodeTime(4e12)), sequence()];
+const tbs = sequence(tagExplicit(0, integer(2)), integer(1), ed25519Algorithm, ...names, ed25519IdentityPointSpki);
+const certificate = encodePem('CERTIFICATE', encode(sequence(tbs, ...signature)));
 const sshKey = (...options: readonly (string | Buffer)[]): string =>
   Buffer.from(options.flatMap((part) => [0, 0, part.length >> 8, part.length & 0xff, ...Buffer.from(part)])).toString(
     'base64',
@@ -56,7 +61,7 @@ const redis = database('redis', { host: '127.0.0.1', port: 1, tls: true });
 
 test.each<[string, string, object]>([
   ['sys/generate-root-token/attempt', 'unsupported algorithm', { pgp_key: pgpKey(17, 0, 1, 1) }],
-  ['sys/rekey/init', 'low order', { pgp_keys: [pgpKey(27, ...identityPoint)] }],
+  ['sys/rekey/init', 'low order', { pgp_keys: [pgpKey(27, ...ed25519IdentityPoint)] }],
   ['sys/rekey/init', 'RSA exponent', { pgp_keys: [pgpKey(1, 0, 1, 1, 0, 33, 1, 0, 0, 0, 1)] }],
   [
     'sys/events/webhooks/a',
@@ -68,7 +73,7 @@ test.each<[string, string, object]>([
   ['pki/issuers/import/bundle', 'low order', { pem_bundle: certificate }],
   ['pki/sign-verbatim', 'low order', { csr, ttl: '1h' }],
   ['ssh/issuers/import', 'unsupported algorithm', { private_key: dsa, public_key: 'x' }],
-  ['ssh/sign/any', 'low order', { public_key: sshKey('ssh-ed25519', identityPoint) }],
+  ['ssh/sign/any', 'low order', { public_key: sshKey('ssh-ed25519', ed25519IdentityPoint) }],
   ['ssh/sign/any', 'RSA exponent', { public_key: sshKey('ssh-rsa', long, long) }],
   ['transit/keys/a/import', 'low order', { type: 'ed25519', public_key: lowOrder }],
   ['transit/keys/b/import', 'must be public keys', { type: 'ed25519', public_key: dsa }],

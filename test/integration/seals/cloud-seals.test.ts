@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { findMoto, type MotoServer, startMoto } from '@lockstep/seal/aws-kms/moto.fixture';
 import { type FakeAzure, startFakeAzure } from '@lockstep/seal/azure-key-vault/azure.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type AdminResponse, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
@@ -165,7 +165,7 @@ test('a quorum of recovery keys generates a root token through any node', async 
   const token = Buffer.from(encoded.map((byte, at) => byte ^ String(otp).charCodeAt(at))).toString();
   const { http: address } = anyNode();
   const call = { address, caFile: cluster.files.caFile, method: 'GET', path: 'auth/token/lookup-self', token };
-  expect((await adminCall(call)).body).toMatchObject({ data: { policies: ['root'] } });
+  expect((await sendAdminRequest(call)).body).toMatchObject({ data: { policies: ['root'] } });
 });
 
 test(

@@ -8,7 +8,7 @@ import { openRecordedNode, type RecordedNode, until } from '../../support/record
 import { takeSnapshot } from '../recordings/record.fixture.ts';
 import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
 import { openState } from '@lockstep/storage/state-db';
-import { snapshotsDirectory } from '@lockstep/storage/state-directory';
+import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
 import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
 
 const recording = join(recordingsFolder, 'v1');
@@ -126,7 +126,7 @@ test('repeats a restore if the state predates it but the control record is newer
   await until('the restore is installed', () => node.state.restored !== undefined && !isPending());
   const { controlIndex, controlRecord, appliedIndex } = node.state;
   const image = node.image();
-  const folder = snapshotsDirectory(join(directory, 'state'));
+  const folder = getSnapshotsDirectory(join(directory, 'state'));
   copyFileSync(join(folder, `${earlier.id}.snap`), join(directory, 'earlier'));
   await node.close();
 

@@ -10,7 +10,7 @@ import { Keyring, openKeyring } from '@lockstep/seal/keyring';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
 import { encodeSealConfiguration } from '@lockstep/seal/seal-configuration';
 import { afterEach, describe, expect, test } from 'vitest';
-import { rootMounts } from '@lockstep/storage/mounts';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { until } from '../../support/recorded-node.fixture.ts';
 import {
   buildChunkAssociatedData,
@@ -22,7 +22,7 @@ import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import { policyFacts } from '@lockstep/policy/facts.generated';
 import { verifySnapshotWithShares } from '@lockstep/storage/snapshot-archive/verify-with-shares';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
-import { restoreReserveBytes } from '@lockstep/server/features/snapshots/restore/limits';
+import { restoreDiskReserveBytes } from '@lockstep/server/features/snapshots/restore/limits';
 import { openRestoreTestNode, recordedClusterId, type RestoreTestNode } from '../../support/restoring-node.fixture.ts';
 
 let restoring: RestoreTestNode;
@@ -187,9 +187,9 @@ describe('a restore is rejected without changes', () => {
     const file = await save();
     const { bytes } = readHeader(file);
     const before = await captureState(restoring);
-    free = restoreReserveBytes - 1;
+    free = restoreDiskReserveBytes - 1;
     await expect(restore(file)).rejects.toMatchObject({ code: 'disk-full' });
-    free = restoreReserveBytes + 3 * bytes - 1;
+    free = restoreDiskReserveBytes + 3 * bytes - 1;
     await expect(restore(file)).rejects.toMatchObject({ code: 'disk-full' });
     expect(await captureState(restoring)).toEqual(before);
     free += 1;
@@ -279,7 +279,7 @@ describe('a restore', () => {
     const { node, save, restore, ask } = await open();
     const decide = (restoredIndex: number): Buffer => {
       const fact = policyFacts.encode({ type: 'policyWritten', name: 'late', text: 'path "a" { policy = "read" }' });
-      const facts = [{ mount: rootMounts.policy, factVersion: 1, fact }];
+      const facts = [{ mount: rootNamespaceMounts.policy, factVersion: 1, fact }];
       return encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex });
     };
     const record = (transaction: Buffer): Promise<unknown> =>

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type AdminResponse, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
@@ -79,7 +79,14 @@ async function callWithToken(
   { node, method, path, headers }: { node?: DevNode; method: string; path: string; headers?: Record<string, string> },
 ): Promise<AdminResponse> {
   const { http: address } = node ?? (await cluster.waitForLeader());
-  return await adminCall({ address, caFile: cluster.files.caFile, method, path, token, ...(headers && { headers }) });
+  return await sendAdminRequest({
+    address,
+    caFile: cluster.files.caFile,
+    method,
+    path,
+    token,
+    ...(headers && { headers }),
+  });
 }
 
 async function put(target: DevCluster, path: string, value: string): Promise<void> {

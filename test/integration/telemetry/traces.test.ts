@@ -9,12 +9,12 @@ import { ChannelCredentials, Client, Metadata, type ServiceError, status } from 
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
-import { parseConfig, section } from '@lockstep/server/config-reader';
+import { parseConfig, createSectionSchema } from '@lockstep/server/config-reader';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 import { queuedTracesMax } from '@lockstep/server/telemetry/tracing/limits';
 import { parseTraceParent } from '@lockstep/server/telemetry/tracing/trace-parent';
 import { TraceExporter, type TracesConfig } from '@lockstep/server/telemetry/tracing/traces';
-import { tracesSchema } from '@lockstep/server/telemetry/tracing/traces-config';
+import { createTracesSchema } from '@lockstep/server/telemetry/tracing/traces-config';
 
 const [traceId, spanId] = ['0af7651916cd43dd8448eb211c80319c', 'b7ad6b7169203331'];
 const traceparent = `00-${traceId}-${spanId}-01`;
@@ -218,7 +218,7 @@ test.each([
 describe('the configuration', () => {
   const read = (raw: unknown, env: { readonly [name: string]: string } = {}): TracesConfig | undefined =>
     parseConfig(
-      section({ traces: tracesSchema('node.json', env) }),
+      createSectionSchema({ traces: createTracesSchema('node.json', env) }),
       raw === undefined ? {} : { traces: raw },
       'node.json',
     ).traces;

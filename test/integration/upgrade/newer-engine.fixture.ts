@@ -3,17 +3,17 @@ import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { textField } from '@lockstep/contract/fields';
 import { type Codec, facts, message, text } from '@lockstep/contract/wire';
 
-type TomorrowFact = { readonly type: 'wordSaid'; readonly word: string };
+type NextReleaseFact = { readonly type: 'wordSaid'; readonly word: string };
 
-const tomorrowFacts: Codec<TomorrowFact> = facts({ wordSaid: [1, message({ word: text(1) })] });
-const route = createRouteFactory<TomorrowFact>();
+const nextReleaseFacts: Codec<NextReleaseFact> = facts({ wordSaid: [1, message({ word: text(1) })] });
+const route = createRouteFactory<NextReleaseFact>();
 
 /** An engine of the simulated next release. The current build cannot apply its facts. */
-export const tomorrow: Engine = defineEngine<TomorrowFact>({
+export const tomorrow: Engine = defineEngine<NextReleaseFact>({
   kind: 'tomorrow',
   since: newestFactVersion,
   description: 'stores the most recently written word',
-  facts: tomorrowFacts,
+  facts: nextReleaseFacts,
   routes: [
     route({
       operation: 'write',

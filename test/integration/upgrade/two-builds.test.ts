@@ -10,7 +10,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
-import { exitCodeOutdated } from '@lockstep/server/node/exit-codes';
+import { exitCodeOutdatedBuild } from '@lockstep/server/node/exit-codes';
 
 // Tests a rolling upgrade to a build that supports a newer fact version. The tests share state and run in order.
 const lockstep = fileURLToPath(new URL('../../../scripts/lockstep', import.meta.url));
@@ -96,7 +96,7 @@ test('the old build exits with instructions, and the new build keeps working', {
   await node.process.stop();
   const ended = new Promise((resolve) => node.process.onUnexpectedExit(resolve));
   node.process.start();
-  expect(await ended).toBe(exitCodeOutdated);
+  expect(await ended).toBe(exitCodeOutdatedBuild);
   expect(readFileSync(node.logFile, 'utf8')).toMatch(/too old for its cluster\. nothing is lost: install the build/);
   expect(await readOrWriteWord(nodeAt(0), 'again')).toBe(204);
   node.process.start({ nodeArguments: newer });

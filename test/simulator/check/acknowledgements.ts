@@ -1,12 +1,15 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { Message } from '@lockstep/core/raft/types';
 import { assertInvariant } from '../violation.ts';
-import { wasEverDurable, type NodeView } from './node-view.ts';
+import { wasEntryEverDurable, type ObservedNodeState } from './node-view.ts';
 
 type Acknowledgement = Extract<Message, { type: 'append-reply' }>;
 
 /** Asserts that an outgoing vote is durable, or that the node has already persisted a later term. */
-export function checkVote({ id, durable }: NodeView, vote: { readonly term: number; readonly to: NodeId }): void {
+export function assertVoteIsDurable(
+  { id, durable }: ObservedNodeState,
+  vote: { readonly term: number; readonly to: NodeId },
+): void {
   assertInvariant(
     '10 a vote is durable before it is sent',
     durable.term > vote.term || (durable.term === vote.term && durable.vote === vote.to),
@@ -21,7 +24,11 @@ export function checkVote({ id, durable }: NodeView, vote: { readonly term: numb
  *
  * @param leaderTerm - Term of the leader's entry at that index; undefined if the leader stepped down or compacted it.
  */
-export function checkAcknowledgement(node: NodeView, reply: Acknowledgement, leaderTerm: number | undefined): void {
+export function assertAcknowledgedEntryIsDurable(
+  node: ObservedNodeState,
+  reply: Acknowledgement,
+  leaderTerm: number | undefined,
+): void {
   const { id, durable, log } = node;
   const { index, term } = reply;
   assertInvariant(
@@ -34,7 +41,7 @@ export function checkAcknowledgement(node: NodeView, reply: Acknowledgement, lea
     // entry was durable at some point.
     assertInvariant(
       '10 an entry is durable before it is acknowledged',
-      leaderTerm === undefined || wasEverDurable(node, index, leaderTerm),
+      leaderTerm === undefined || wasEntryEverDurable(node, index, leaderTerm),
       () => `node ${id} acknowledged ${index} (term ${leaderTerm}) in term ${term}, and never had it on its disk`,
     );
     return;

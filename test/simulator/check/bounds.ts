@@ -1,5 +1,5 @@
 import { proposalsWaitingMax } from '@lockstep/core/limits';
-import type { NodeLoad } from '@lockstep/core/driver/node-load';
+import type { RaftNodeLoad } from '@lockstep/core/driver/node-load';
 import type { RaftLimits } from '@lockstep/core/raft/limits';
 import { assertInvariant } from '../violation.ts';
 
@@ -9,7 +9,7 @@ const entryBytesMax = 32_768;
 const rule = '29 every queue is bounded';
 
 /** Asserts that a node's queues and buffers are within their limits after each event loop turn. */
-export function checkBounds(status: NodeLoad, limits: RaftLimits): void {
+export function assertQueuesWithinLimits(status: RaftNodeLoad, limits: RaftLimits): void {
   const { raft, proposalsWaiting } = status;
   const assertWithin = (label: string, value: number, max: number): void =>
     assertInvariant(rule, value <= max, () => `node ${raft.id}: ${label} is ${value}, at most ${max} is allowed`);

@@ -1,15 +1,15 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import { emptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
+import { createEmptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { changeMembership } from '@lockstep/core/raft/membership';
 import type { Entry, Membership, MembershipChange, Message, PersistBatch } from '@lockstep/core/raft/types';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { checkAcknowledgement, checkVote } from './acknowledgements.ts';
+import { assertAcknowledgedEntryIsDurable, assertVoteIsDurable } from './acknowledgements.ts';
 import { CommittedHistory } from './committed-history.ts';
-import { checkCrashImage } from './disk-images.ts';
+import { assertSyncedWritesSurvivedCrash } from './disk-images.ts';
 import { ElectionHistory } from './elections.ts';
 import { applyConfigChange, formatVotingConfig } from './membership-model.ts';
-import { markDurable, createNodeView, type NodeView } from './node-view.ts';
+import { markBatchDurable, createObservedNodeState, type ObservedNodeState } from './node-view.ts';
 import { hasQuorum, quorumsIntersect } from './quorums.ts';
 import { ReadIndexChecker } from './read-rounds.ts';
 
@@ -38,11 +38,13 @@ function batch(params: Partial<PersistBatch>): PersistBatch {
 }
 
 /** Builds a node view with all the writes in memory and the synced ones on disk. */
-function node(...writes: readonly { readonly write: Partial<PersistBatch>; readonly isSynced: boolean }[]): NodeView {
-  const view = createNodeView({ id: n1, run: 1, applied: 0 }, emptyMemoryLogImage(three));
+function node(
+  ...writes: readonly { readonly write: Partial<PersistBatch>; readonly isSynced: boolean }[]
+): ObservedNodeState {
+  const view = createObservedNodeState({ id: n1, run: 1, applied: 0 }, createEmptyMemoryLogImage(three));
   for (const { write, isSynced } of writes) {
     view.log.apply(batch(write));
-    if (isSynced) markDurable(view, batch(write));
+    if (isSynced) markBatchDurable(view, batch(write));
     else view.unsynced.push(batch(write));
   }
   return view;
@@ -64,41 +66,41 @@ describe('acknowledgement check', () => {
 
   test('fails if the entry is not durable', () => {
     const view = node({ write: { hardState: inTerm(1) }, isSynced: true }, { write: first, isSynced: false });
-    expect(() => checkAcknowledgement(view, appendReply(2, 1), 1)).toThrow('node 1 acknowledged 2');
-    expect(() => checkAcknowledgement(view, appendReply(2, 1), undefined)).toThrow('node 1 acknowledged 2');
+    expect(() => assertAcknowledgedEntryIsDurable(view, appendReply(2, 1), 1)).toThrow('node 1 acknowledged 2');
+    expect(() => assertAcknowledgedEntryIsDurable(view, appendReply(2, 1), undefined)).toThrow('node 1 acknowledged 2');
   });
 
   test('fails if the term is not durable', () => {
     const view = node({ write: first, isSynced: true });
-    expect(() => checkAcknowledgement(view, appendReply(2, 2), 1)).toThrow('answered in term 2');
+    expect(() => assertAcknowledgedEntryIsDurable(view, appendReply(2, 2), 1)).toThrow('answered in term 2');
   });
 
   test("fails if the durable entry differs from the leader's", () => {
     const view = node({ write: first, isSynced: true }, { write: { hardState: inTerm(2) }, isSynced: true });
-    expect(() => checkAcknowledgement(view, appendReply(2, 2), 2)).toThrow('acknowledged 2 (term 2)');
+    expect(() => assertAcknowledgedEntryIsDurable(view, appendReply(2, 2), 2)).toThrow('acknowledged 2 (term 2)');
   });
 
   test('fails if a later term is durable but the entry never was', () => {
     const view = node({ write: { hardState: inTerm(3) }, isSynced: true });
-    expect(() => checkAcknowledgement(view, appendReply(2, 2), 2)).toThrow('never had it on its disk');
+    expect(() => assertAcknowledgedEntryIsDurable(view, appendReply(2, 2), 2)).toThrow('never had it on its disk');
   });
 
   test('passes if a later leader replaced the durable entry on disk or in memory', () => {
     const replaced = { hardState: inTerm(2), truncateFrom: LogIndex(2), entries: [entry(2, 2)] };
     const gone = node({ write: first, isSynced: true }, { write: replaced, isSynced: true });
-    expect(() => checkAcknowledgement(gone, appendReply(2, 1), 1)).not.toThrow();
+    expect(() => assertAcknowledgedEntryIsDurable(gone, appendReply(2, 1), 1)).not.toThrow();
     const going = node({ write: first, isSynced: true }, { write: replaced, isSynced: false });
-    expect(() => checkAcknowledgement(going, appendReply(2, 1), undefined)).not.toThrow();
-    expect(() => checkAcknowledgement(going, appendReply(3, 1), undefined)).toThrow('acknowledged 3');
+    expect(() => assertAcknowledgedEntryIsDurable(going, appendReply(2, 1), undefined)).not.toThrow();
+    expect(() => assertAcknowledgedEntryIsDurable(going, appendReply(3, 1), undefined)).toThrow('acknowledged 3');
   });
 });
 
 test('requires a vote to be durable unless a later term is', () => {
   const view = node({ write: { hardState: inTerm(2, n2) }, isSynced: true });
-  expect(() => checkVote(view, { term: 2, to: n3 })).toThrow('on its disk: term 2, vote 2');
-  expect(() => checkVote(view, { term: 3, to: n2 })).toThrow('gave its vote of term 3');
-  expect(() => checkVote(view, { term: 2, to: n2 })).not.toThrow();
-  expect(() => checkVote(view, { term: 1, to: n3 })).not.toThrow();
+  expect(() => assertVoteIsDurable(view, { term: 2, to: n3 })).toThrow('on its disk: term 2, vote 2');
+  expect(() => assertVoteIsDurable(view, { term: 3, to: n2 })).toThrow('gave its vote of term 3');
+  expect(() => assertVoteIsDurable(view, { term: 2, to: n2 })).not.toThrow();
+  expect(() => assertVoteIsDurable(view, { term: 1, to: n3 })).not.toThrow();
 });
 
 describe('crash check', () => {
@@ -107,22 +109,24 @@ describe('crash check', () => {
 
   test('fails if fsynced data is lost', () => {
     const view = node({ write: first, isSynced: true });
-    expect(() => checkCrashImage(view, emptyMemoryLogImage(three))).toThrow('after a crash term 0');
+    expect(() => assertSyncedWritesSurvivedCrash(view, createEmptyMemoryLogImage(three))).toThrow(
+      'after a crash term 0',
+    );
   });
 
   test('fails if an entry survives without its term', () => {
-    const image = { ...emptyMemoryLogImage(three), entries: [entry(1, 1)] };
-    expect(() => checkCrashImage(node(), image)).toThrow('an entry of term 1');
+    const image = { ...createEmptyMemoryLogImage(three), entries: [entry(1, 1)] };
+    expect(() => assertSyncedWritesSurvivedCrash(node(), image)).toThrow('an entry of term 1');
   });
 
   test('passes if a prefix of the unsynced writes survives', () => {
-    const image = { ...emptyMemoryLogImage(three), hardState: inTerm(1) ?? missing(), entries: [entry(1, 1)] };
+    const image = { ...createEmptyMemoryLogImage(three), hardState: inTerm(1) ?? missing(), entries: [entry(1, 1)] };
     const writes = [
       { write: first, isSynced: true },
       { write: cut, isSynced: false },
       { write: { hardState: inTerm(2) }, isSynced: false },
     ];
-    expect(() => checkCrashImage(node(...writes), image)).not.toThrow();
+    expect(() => assertSyncedWritesSurvivedCrash(node(...writes), image)).not.toThrow();
   });
 });
 

@@ -1,20 +1,24 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
-import type { NodeLoad } from '@lockstep/core/driver/node-load';
+import type { RaftNodeLoad } from '@lockstep/core/driver/node-load';
 import type { Entry, HardState, Message, PersistBatch, Ready, Role, SnapshotMeta } from '@lockstep/core/raft/types';
 import type { RaftLimits } from '@lockstep/core/raft/limits';
 import type { KeyValueState } from '../key-value.ts';
 import { assertInvariant } from '../violation.ts';
-import { checkAcknowledgement, checkVote } from './acknowledgements.ts';
-import { checkBounds } from './bounds.ts';
+import { assertAcknowledgedEntryIsDurable, assertVoteIsDurable } from './acknowledgements.ts';
+import { assertQueuesWithinLimits } from './bounds.ts';
 import { CommittedHistory } from './committed-history.ts';
 import { ElectionHistory } from './elections.ts';
 import { formatVotingConfig } from './membership-model.ts';
-import { checkCrashImage, checkRestart, checkTermOfEntries } from './disk-images.ts';
-import { checkLease, checkLeases, type ReadLease } from './leases.ts';
+import {
+  assertSyncedWritesSurvivedCrash,
+  assertTermAndVoteSurvivedRestart,
+  assertNoEntryAboveCurrentTerm,
+} from './disk-images.ts';
+import { assertReadLeaseIsCurrent, assertNoStaleReadLeases, type ReadLease } from './leases.ts';
 import { LogMatchingChecker } from './log-matching.ts';
-import { markDurable, createNodeView, type NodeView } from './node-view.ts';
-import { checkLogIndexes, checkProgress, recordSnapshotAck } from './positions.ts';
+import { markBatchDurable, createObservedNodeState, type ObservedNodeState } from './node-view.ts';
+import { checkLogIndexes, checkReplicationProgress, recordSnapshotAck } from './positions.ts';
 import { hasQuorum } from './quorums.ts';
 
 export interface InvariantCheckerOptions {
@@ -35,7 +39,7 @@ export class InvariantChecker {
   readonly committed: CommittedHistory = new CommittedHistory();
   readonly elections: ElectionHistory = new ElectionHistory();
   readonly #options: InvariantCheckerOptions;
-  readonly #nodes = new Map<NodeId, NodeView>();
+  readonly #nodes = new Map<NodeId, ObservedNodeState>();
   readonly #logs = new LogMatchingChecker();
 
   constructor(options: InvariantCheckerOptions) {
@@ -49,21 +53,21 @@ export class InvariantChecker {
   ): void {
     const { image, applied } = params;
     const existing = this.#nodes.get(id);
-    const view = createNodeView({ id, run: (existing?.run ?? 0) + 1, applied }, image);
+    const view = createObservedNodeState({ id, run: (existing?.run ?? 0) + 1, applied }, image);
     this.#nodes.set(id, view);
     // A log without a membership implies the bootstrap membership, unless the node is joining.
     if (image.membership.voters.length === 0 && !params.isJoining)
       view.voting = this.committed.votingAt(0) ?? view.voting;
-    checkTermOfEntries(id, view.log);
+    assertNoEntryAboveCurrentTerm(id, view.log);
     this.#checkVoting(view, image.membership);
-    if (existing !== undefined) checkRestart(existing, view);
+    if (existing !== undefined) assertTermAndVoteSurvivedRestart(existing, view);
   }
 
   /** Validates and records the disk image left by a crash. */
   onCrash(id: NodeId, image: MemoryLogImage): void {
     const node = this.#node(id);
-    checkCrashImage(node, image);
-    this.#nodes.set(id, createNodeView({ id, run: node.run, applied: node.applied }, image));
+    assertSyncedWritesSurvivedCrash(node, image);
+    this.#nodes.set(id, createObservedNodeState({ id, run: node.run, applied: node.applied }, image));
   }
 
   /** Records a failed log write, after which the node must send no messages. */
@@ -114,8 +118,8 @@ export class InvariantChecker {
   onWriteEnd(id: NodeId, batches: readonly PersistBatch[]): void {
     const node = this.#node(id);
     if (!batches.some((batch) => batch.mustSync)) return;
-    for (const batch of node.unsynced.splice(0)) markDurable(node, batch);
-    checkTermOfEntries(id, node.durable);
+    for (const batch of node.unsynced.splice(0)) markBatchDurable(node, batch);
+    assertNoEntryAboveCurrentTerm(id, node.durable);
   }
 
   onCompactEnd(id: NodeId, index: number): void {
@@ -154,9 +158,10 @@ export class InvariantChecker {
       case 'vote-reply':
         if (message.rejected) return;
         this.elections.recordVote(id, message.term, message.to);
-        return checkVote(node, message);
+        return assertVoteIsDurable(node, message);
       case 'append-reply':
-        if (!message.rejected) checkAcknowledgement(node, message, this.#leadersTermAt(message.term, message.index));
+        if (!message.rejected)
+          assertAcknowledgedEntryIsDurable(node, message, this.#leadersTermAt(message.term, message.index));
         return;
       case 'snapshot':
         node.offeredSnapshots.set(message.to, message.meta.index);
@@ -226,17 +231,17 @@ export class InvariantChecker {
   }
 
   /** Checks a node's status at the end of an event loop turn. */
-  onTurnEnd(id: NodeId, load: NodeLoad): void {
+  onTurnEnd(id: NodeId, load: RaftNodeLoad): void {
     const node = this.#node(id);
     const status = load.raft;
-    checkLease({ node: id, index: status.leaseIndex }, this.committed.lastIndex);
-    checkBounds(load, this.#options.limits);
+    assertReadLeaseIsCurrent({ node: id, index: status.leaseIndex }, this.committed.lastIndex);
+    assertQueuesWithinLimits(load, this.#options.limits);
     checkLogIndexes(node, load);
     node.last = status;
-    if (status.role === 'leader') checkProgress(node, status, (peer) => this.#nodes.get(peer));
+    if (status.role === 'leader') checkReplicationProgress(node, status, (peer) => this.#nodes.get(peer));
   }
 
-  #onPersist(node: NodeView, ready: Ready, persist: PersistBatch): void {
+  #onPersist(node: ObservedNodeState, ready: Ready, persist: PersistBatch): void {
     const { id } = node;
     const { hardState, snapshot } = persist;
     const isLeading = ready.role === 'leader' && node.leaderTerm === ready.term;
@@ -257,7 +262,7 @@ export class InvariantChecker {
     this.elections.checkTerm(id, term);
   }
 
-  #onRestore(node: NodeView, snapshot: SnapshotMeta): void {
+  #onRestore(node: ObservedNodeState, snapshot: SnapshotMeta): void {
     const { index, term, membership } = snapshot;
     assertInvariant(
       '7 committed entries never change',
@@ -272,7 +277,7 @@ export class InvariantChecker {
   }
 
   /** Asserts that a membership loaded at startup or from a snapshot matches the committed log at its index. */
-  #checkVoting({ id, votingIndex }: NodeView, membership: SnapshotMeta['membership']): void {
+  #checkVoting({ id, votingIndex }: ObservedNodeState, membership: SnapshotMeta['membership']): void {
     const expected = this.committed.votingAt(votingIndex);
     // A node that has not joined yet has an empty membership.
     if (membership.voters.length === 0 || expected === undefined) return;
@@ -284,14 +289,14 @@ export class InvariantChecker {
     );
   }
 
-  #applyMembership(node: NodeView, index: number): void {
+  #applyMembership(node: ObservedNodeState, index: number): void {
     if (index <= node.votingIndex) return;
     node.votingIndex = index;
     node.voting = this.committed.votingAt(index) ?? node.voting;
   }
 
   /** Asserts that a leader appends a membership change only after all earlier ones have taken effect. */
-  #checkSinglePendingChange(node: NodeView, entries: readonly Entry[]): void {
+  #checkSinglePendingChange(node: ObservedNodeState, entries: readonly Entry[]): void {
     const change = entries.find(({ type }) => type === 'membership');
     if (change === undefined) return;
     const pending = node.log.changesAfter(node.votingIndex);
@@ -302,7 +307,7 @@ export class InvariantChecker {
     );
   }
 
-  #onElected(node: NodeView, term: number): void {
+  #onElected(node: ObservedNodeState, term: number): void {
     const { id, run, log, durable } = node;
     node.leaderTerm = term;
     node.match.clear();
@@ -322,7 +327,7 @@ export class InvariantChecker {
     );
   }
 
-  #onCommit(node: NodeView, ready: Ready, commit: number): void {
+  #onCommit(node: ObservedNodeState, ready: Ready, commit: number): void {
     const { id, log, last } = node;
     const lastTerm = log.termAt(commit);
     assertInvariant(
@@ -350,7 +355,11 @@ export class InvariantChecker {
     if (isFirst) this.#checkFirstCommit(node, ready, { commit, term: lastTerm ?? 0 });
   }
 
-  #checkFirstCommit(node: NodeView, ready: Ready, params: { readonly commit: number; readonly term: number }): void {
+  #checkFirstCommit(
+    node: ObservedNodeState,
+    ready: Ready,
+    params: { readonly commit: number; readonly term: number },
+  ): void {
     const { id, voting } = node;
     // A leader may commit and then step down in the same turn.
     assertInvariant(
@@ -358,7 +367,7 @@ export class InvariantChecker {
       ready.role === 'leader' || node.last?.role === 'leader',
       () => `node ${id}, ${ready.role} in term ${ready.term}, is the first to commit ${params.commit}`,
     );
-    checkLeases({ node: id, commit: params.commit }, this.#options.leases());
+    assertNoStaleReadLeases({ node: id, commit: params.commit }, this.#options.leases());
     const isDurableAt = (voter: NodeId): boolean =>
       this.#nodes.get(voter)?.durable.contains(params.commit, params.term) ?? false;
     assertInvariant(
@@ -370,7 +379,7 @@ export class InvariantChecker {
   }
 
   /** Asserts that a pre-vote is not sent before the election timeout. Leadership transfers skip the pre-vote. */
-  #onCampaign(node: NodeView): void {
+  #onCampaign(node: ObservedNodeState): void {
     const quietMs = this.#options.nowMs() - (node.lastHeartbeatMs ?? Number.NEGATIVE_INFINITY);
     assertInvariant(
       'a follower does not campaign while it receives heartbeats',
@@ -381,7 +390,7 @@ export class InvariantChecker {
   }
 
   #onReadConfirmed(
-    node: NodeView,
+    node: ObservedNodeState,
     { read, index, term }: { readonly read: number; readonly index: number; readonly term: number | undefined },
   ): void {
     node.reads.onConfirm(read, { self: node.id, voting: node.voting });
@@ -405,7 +414,7 @@ export class InvariantChecker {
     return view.log.termAt(index);
   }
 
-  #node(id: NodeId): NodeView {
+  #node(id: NodeId): ObservedNodeState {
     const node = this.#nodes.get(id);
     if (node === undefined) throw new Error(`invariant broken: node ${id} never started`);
     return node;

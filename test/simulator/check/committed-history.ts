@@ -3,7 +3,7 @@ import type { Entry, Membership } from '@lockstep/core/raft/types';
 import { hashBytes } from '../hashing.ts';
 import {
   applyEntry,
-  hashContents,
+  hashKeyValueState,
   createKeyValueState,
   type KeyValueState,
   type VersionedValue,
@@ -25,7 +25,7 @@ export class CommittedHistory {
   readonly #records: CommitRecord[] = [];
   readonly #state: KeyValueState = createKeyValueState();
   readonly #states: { readonly hash: number; readonly contents: number; readonly timeMs: number }[] = [
-    { hash: 0, contents: hashContents(this.#state), timeMs: 0 },
+    { hash: 0, contents: hashKeyValueState(this.#state), timeMs: 0 },
   ];
   /** History of each key's values, with the index of each write. */
   readonly #values = new Map<string, { readonly index: number; readonly value: VersionedValue }[]>();
@@ -115,7 +115,7 @@ export class CommittedHistory {
   /** Returns true if `state` matches the reference state at `index`. */
   matchesState(index: number, state: KeyValueState): boolean {
     const existing = this.#states[index];
-    return existing?.hash === state.hash && existing.contents === hashContents(state);
+    return existing?.hash === state.hash && existing.contents === hashKeyValueState(state);
   }
 
   valueAt(key: string, index: number): VersionedValue | undefined {
@@ -164,7 +164,7 @@ export class CommittedHistory {
       this.#values.set(key, values);
     }
     const { hash, timeMs } = this.#state;
-    this.#states.push({ hash, contents: hashContents(this.#state), timeMs });
+    this.#states.push({ hash, contents: hashKeyValueState(this.#state), timeMs });
   }
 
   #recordRequest(client: string, request: number, index: number): void {

@@ -1,10 +1,10 @@
 import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { assertInvariant } from '../violation.ts';
 import { LogView } from './log-view.ts';
-import type { NodeView } from './node-view.ts';
+import type { ObservedNodeState } from './node-view.ts';
 
 /** Asserts that no log entry has a term greater than the persisted current term. */
-export function checkTermOfEntries(id: number, { lastTerm, term }: LogView): void {
+export function assertNoEntryAboveCurrentTerm(id: number, { lastTerm, term }: LogView): void {
   assertInvariant(
     '14 no entry has a term above the persisted term',
     lastTerm <= term,
@@ -13,9 +13,9 @@ export function checkTermOfEntries(id: number, { lastTerm, term }: LogView): voi
 }
 
 /** Asserts that a crash preserved exactly the fsynced writes plus a prefix of the unsynced ones. */
-export function checkCrashImage(node: NodeView, image: MemoryLogImage): void {
+export function assertSyncedWritesSurvivedCrash(node: ObservedNodeState, image: MemoryLogImage): void {
   const after = LogView.fromImage(image);
-  checkTermOfEntries(node.id, after);
+  assertNoEntryAboveCurrentTerm(node.id, after);
   const { durable, unsynced } = node;
   const matchesImage = (): boolean =>
     durable.term === after.term &&
@@ -38,7 +38,7 @@ export function checkCrashImage(node: NodeView, image: MemoryLogImage): void {
 }
 
 /** Asserts that a node restarts with its persisted term and vote. */
-export function checkRestart(node: NodeView, { log, id }: NodeView): void {
+export function assertTermAndVoteSurvivedRestart(node: ObservedNodeState, { log, id }: ObservedNodeState): void {
   const { durable } = node;
   assertInvariant(
     '11 the term never decreases',

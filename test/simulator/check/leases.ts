@@ -13,7 +13,7 @@ export interface ReadLease {
  * Asserts that, when a node commits an entry, no other node holds a lease that would let it serve reads without that
  * entry.
  */
-export function checkLeases(
+export function assertNoStaleReadLeases(
   committer: { readonly node: NodeId; readonly commit: number },
   leases: readonly ReadLease[],
 ): void {
@@ -27,7 +27,7 @@ export function checkLeases(
 }
 
 /** Asserts that a node's read lease, if any, covers all committed entries. */
-export function checkLease(
+export function assertReadLeaseIsCurrent(
   { node, index }: { readonly node: NodeId; readonly index: number | undefined },
   committed: number,
 ): void {

@@ -1,6 +1,6 @@
 import type { Entry } from '@lockstep/core/raft/types';
 import { assertInvariant } from '../violation.ts';
-import type { NodeView } from './node-view.ts';
+import type { ObservedNodeState } from './node-view.ts';
 
 /**
  * Checks Raft's Log Matching property by induction: entries with the same index and term must have the same data and
@@ -10,7 +10,7 @@ export class LogMatchingChecker {
   readonly #entries = new Map<number, Map<number, { readonly hash: number; readonly termBefore: number }>>();
 
   /** Compares a node's entry with the first one seen at the same index and term. */
-  checkEntry(node: NodeView, { index, term }: Entry): void {
+  checkEntry(node: ObservedNodeState, { index, term }: Entry): void {
     const hash = node.log.hashAt(index) ?? 0;
     const termBefore = node.log.termAt(index - 1) ?? 0;
     let terms = this.#entries.get(index);

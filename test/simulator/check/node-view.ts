@@ -7,7 +7,7 @@ import { ReadIndexChecker } from './read-rounds.ts';
 import { FollowerCommitBound } from './follower-commit-bound.ts';
 
 /** The checker's state for one node since its last start. */
-export interface NodeView {
+export interface ObservedNodeState {
   readonly id: NodeId;
   /** Number of times that the node has started. */
   readonly run: number;
@@ -44,10 +44,10 @@ export interface NodeView {
   readonly offeredSnapshots: Map<NodeId, number>;
 }
 
-export function createNodeView(
+export function createObservedNodeState(
   params: { readonly id: NodeId; readonly run: number; readonly applied: number },
   image: MemoryLogImage,
-): NodeView {
+): ObservedNodeState {
   const log = LogView.fromImage(image);
   return {
     ...params,
@@ -73,7 +73,7 @@ export function createNodeView(
 }
 
 /** Records that a batch has been fsynced. */
-export function markDurable(node: NodeView, batch: PersistBatch): void {
+export function markBatchDurable(node: ObservedNodeState, batch: PersistBatch): void {
   const { durable, truncated } = node;
   const truncateFrom = batch.snapshot === undefined ? batch.truncateFrom : batch.snapshot.index + 1;
   for (let index = truncateFrom ?? durable.lastIndex + 1; index <= durable.lastIndex; index++)
@@ -82,6 +82,6 @@ export function markDurable(node: NodeView, batch: PersistBatch): void {
 }
 
 /** Returns true if the entry is durable, or was durable before it was overwritten. */
-export function wasEverDurable({ durable, truncated }: NodeView, index: number, term: number): boolean {
+export function wasEntryEverDurable({ durable, truncated }: ObservedNodeState, index: number, term: number): boolean {
   return durable.contains(index, term) || truncated.has(`${term}/${index}`);
 }

@@ -2,7 +2,7 @@ import { Raft } from '@lockstep/core/raft/raft';
 import type { Ready } from '@lockstep/core/raft/types';
 
 /** Callbacks for observing Raft cores. */
-export interface CoreObserver {
+export interface RaftObserver {
   readonly onReady: (ready: Ready) => void;
   readonly onReadRequest: (id: number) => void;
 }
@@ -11,7 +11,7 @@ export interface CoreObserver {
  * Patches `Raft.prototype` to report `ready()` and `readIndex()` calls, so that production code needs no hooks. Returns
  * a function that removes the patch.
  */
-export function observeCores(observer: CoreObserver): () => void {
+export function observeRaftInstances(observer: RaftObserver): () => void {
   // Called with its own `this` below.
   // oxlint-disable-next-line typescript/unbound-method
   const { ready: originalReady, readIndex: originalRead } = Raft.prototype;

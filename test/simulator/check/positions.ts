@@ -1,12 +1,12 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { NodeLoad } from '@lockstep/core/driver/node-load';
+import type { RaftNodeLoad } from '@lockstep/core/driver/node-load';
 import type { Message, RaftStatus } from '@lockstep/core/raft/types';
 import { assertInvariant } from '../violation.ts';
 import { formatVotingConfig } from './membership-model.ts';
-import type { NodeView } from './node-view.ts';
+import type { ObservedNodeState } from './node-view.ts';
 
 /** Checks a node's log indexes, term, vote and membership at the end of a turn. */
-export function checkLogIndexes(node: NodeView, load: NodeLoad): void {
+export function checkLogIndexes(node: ObservedNodeState, load: RaftNodeLoad): void {
   const status = load.raft;
   checkOrder(node, load);
   if (node.last !== undefined) checkMonotonic(node.last, status);
@@ -17,7 +17,7 @@ export function checkLogIndexes(node: NodeView, load: NodeLoad): void {
   );
 }
 
-function checkOrder({ id, log, applied }: NodeView, { raft: status, hasMore }: NodeLoad): void {
+function checkOrder({ id, log, applied }: ObservedNodeState, { raft: status, hasMore }: RaftNodeLoad): void {
   const { firstIndex, commit, lastIndex, stable } = status;
   assertInvariant(
     '12 positions are in order',
@@ -62,17 +62,17 @@ function checkMonotonic(before: RaftStatus, after: RaftStatus): void {
 }
 
 /** Clears a snapshot offer as soon as the peer acknowledges it, because the leader may compact in the same turn. */
-export function recordSnapshotAck({ offeredSnapshots }: NodeView, message: Message): void {
+export function recordSnapshotAck({ offeredSnapshots }: ObservedNodeState, message: Message): void {
   if (message.type !== 'append-reply' || message.rejected) return;
   if (message.index >= (offeredSnapshots.get(message.from) ?? Number.POSITIVE_INFINITY))
     offeredSnapshots.delete(message.from);
 }
 
 /** Checks a leader's replication progress against each peer's durable log. */
-export function checkProgress(
-  leader: NodeView,
+export function checkReplicationProgress(
+  leader: ObservedNodeState,
   status: RaftStatus,
-  getView: (id: NodeId) => NodeView | undefined,
+  getView: (id: NodeId) => ObservedNodeState | undefined,
 ): void {
   const isMember = (id: NodeId): boolean => status.progress.some(({ node }) => node === id);
   for (const id of leader.offeredSnapshots.keys()) if (!isMember(id)) leader.offeredSnapshots.delete(id);

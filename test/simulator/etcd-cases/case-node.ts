@@ -127,7 +127,7 @@ export class EtcdTestNode {
       if (ready.persist !== undefined) this.#pending.batches.push(ready.persist);
       const installed = ready.persist?.snapshot;
       if (installed !== undefined) this.#recordConfiguration(installed.membership);
-      this.#pending.messages.push(...ready.messages.map(toEnvelope));
+      this.#pending.messages.push(...ready.messages.map(toMessageEnvelope));
       this.#pending.replies.push(...ready.messagesAfterPersist);
       this.#committed.push(...ready.committed);
       for (const { to } of ready.snapshotsWanted) this.raft.snapshotOffered(to, this.snapshot);
@@ -165,7 +165,7 @@ export class EtcdTestNode {
     for (const entry of this.#takeCommitted(commit)) this.apply(entry);
     this.applied(this.snapshot.index, this.#applyingBytes);
     this.drainReady();
-    return [...pending.messages, ...pending.replies.map(toEnvelope)];
+    return [...pending.messages, ...pending.replies.map(toMessageEnvelope)];
   }
 
   /**
@@ -316,7 +316,7 @@ export class EtcdTestNode {
 }
 
 /** Wraps a message for delivery. Strips the commit index from vote replies, because etcd does not send it. */
-export function toEnvelope(message: Message): MessageEnvelope {
+export function toMessageEnvelope(message: Message): MessageEnvelope {
   const { to } = message;
   if (message.type !== 'vote-reply' && message.type !== 'pre-vote-reply') return { kind: 'raft', to, message };
   const { type, from, term, rejected } = message;

@@ -1,6 +1,11 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import { applySimpleChange, enterJoint, leaveJoint, type MembershipChangeResult } from '@lockstep/core/raft/membership';
-import { type Progress, buildProgressMap } from '@lockstep/core/raft/progress';
+import {
+  applySingleVoterChange,
+  enterJointConfiguration,
+  leaveJointConfiguration,
+  type MembershipChangeResult,
+} from '@lockstep/core/raft/membership';
+import { type ReplicationProgress, buildProgressMap } from '@lockstep/core/raft/progress';
 import type { Membership } from '@lockstep/core/raft/types';
 import { parseBooleanArg, requireKnownOptions, createCaseFileError } from './arguments.ts';
 import { parseMembershipSteps } from './interpret.ts';
@@ -11,7 +16,7 @@ import type { TestDirective } from './parse.ts';
 /** State accumulated while running a file of configuration change tests. */
 export interface ConfChangeState {
   membership: Membership;
-  progress: Map<NodeId, Progress>;
+  progress: Map<NodeId, ReplicationProgress>;
   /** Last log index. etcd's harness increments it for every command, including rejected ones. */
   lastIndex: number;
 }
@@ -45,12 +50,12 @@ function applyChange({ command, args, input }: TestDirective, membership: Member
   requireKnownOptions(args, command === 'enter-joint' ? ['autoleave'] : []);
   switch (command) {
     case 'simple':
-      return applySimpleChange(membership, parseMembershipSteps(input));
+      return applySingleVoterChange(membership, parseMembershipSteps(input));
     case 'enter-joint':
-      return enterJoint(membership, parseMembershipSteps(input), parseBooleanArg(args, 'autoleave'));
+      return enterJointConfiguration(membership, parseMembershipSteps(input), parseBooleanArg(args, 'autoleave'));
     case 'leave-joint':
       if (input.length > 0) throw createCaseFileError('leave-joint takes no input');
-      return leaveJoint(membership);
+      return leaveJointConfiguration(membership);
     default:
       throw createCaseFileError('unknown command');
   }

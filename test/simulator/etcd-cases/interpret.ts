@@ -10,7 +10,7 @@ import {
   createCaseFileError,
   getArgValue,
 } from './arguments.ts';
-import { EtcdTestNode, type MessageEnvelope, toEnvelope } from './case-node.ts';
+import { EtcdTestNode, type MessageEnvelope, toMessageEnvelope } from './case-node.ts';
 import { createObservation, parseStepKind } from './observation.ts';
 import { type DirectiveArg, type TestDirective, parseDirective } from './parse.ts';
 import { formatRaftState, formatProgressLines } from './status-lines.ts';
@@ -205,7 +205,7 @@ export class EtcdTestInterpreter {
     const work = node.appendWork.shift();
     if (work === undefined) return false;
     for (const batch of work.batches) node.write(batch);
-    for (const message of work.replies) this.#inFlight.push(toEnvelope(message));
+    for (const message of work.replies) this.#inFlight.push(toMessageEnvelope(message));
     const sequence = work.batches.at(-1)?.sequence;
     if (sequence !== undefined) this.#inFlight.push({ kind: 'persisted', to: node.id, term: work.term, sequence });
     return true;

@@ -96,8 +96,8 @@ export const electionMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/driver/driver-loop.ts',
-        from: '    const isLate = nowMs - this.#lastTimerMs > this.#options.tickMs * lateTicksMax;',
-        to: '    const missed = Math.floor((nowMs - this.#lastTimerMs) / this.#options.tickMs); const isLate = missed > lateTicksMax;',
+        from: '    const isLate = nowMs - this.#lastTimerMs > this.#options.tickMs * timerDelayTicksMax;',
+        to: '    const missed = Math.floor((nowMs - this.#lastTimerMs) / this.#options.tickMs); const isLate = missed > timerDelayTicksMax;',
       },
       {
         file: 'packages/core/src/driver/driver-loop.ts',

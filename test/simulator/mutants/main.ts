@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
 import { generateSeed, parseIntegerOption, runProgram } from '../arguments.ts';
-import { mutantScoreMin, mutantSeconds, mutantSeedsMax, seedMax } from '../limits.ts';
+import { detectedMutantsMin, mutantSimulationSeconds, seedsPerMutantMax, seedMax } from '../limits.ts';
 import { getMutant } from '../load-mutant.ts';
 import { runScenario, simulateSeeds } from '../seeds.ts';
 import type { SimulationResult } from '../simulate.ts';
@@ -13,11 +13,11 @@ const usage = `usage: npm run test:system -- mutants [NAME … | --listed] [--se
 
 Injects known Raft bugs into the source at load time, one at a time. Simulates seeds until each bug is detected, or
 runs its dedicated scenario. The 30 numbered mutants are scored. Exits with 0 if all selected mutants, or at
-least ${mutantScoreMin} of the 30, are detected.
+least ${detectedMutantsMin} of the 30, are detected.
   --listed       run only the 30 numbered mutants
   --seed N       the first seed; default: a fresh one, which is printed
-  --seeds K      maximum seeds per mutant; default ${mutantSeedsMax}
-  --seconds S    simulated seconds with faults for each seed; default ${mutantSeconds}
+  --seeds K      maximum seeds per mutant; default ${seedsPerMutantMax}
+  --seconds S    simulated seconds with faults for each seed; default ${mutantSimulationSeconds}
   --threads T    default: one for each core
   --json         the result as one JSON object, and nothing else
 `;
@@ -65,8 +65,8 @@ function readArguments(): Arguments | 'help' {
     mutants: positionals.length === 0 ? all : positionals.map(getMutant),
     isAll: positionals.length === 0,
     seed: parseIntegerOption('seed', values.seed ?? generateSeed(), { min: 0, max: seedMax }),
-    seeds: parseIntegerOption('seeds', values.seeds ?? String(mutantSeedsMax), { min: 1, max: 1e6 }),
-    seconds: parseIntegerOption('seconds', values.seconds ?? String(mutantSeconds), { min: 1, max: 1e4 }),
+    seeds: parseIntegerOption('seeds', values.seeds ?? String(seedsPerMutantMax), { min: 1, max: 1e6 }),
+    seconds: parseIntegerOption('seconds', values.seconds ?? String(mutantSimulationSeconds), { min: 1, max: 1e4 }),
     threads: parseIntegerOption('threads', values.threads ?? String(availableParallelism()), { min: 1, max: 256 }),
     json: values.json,
   };
@@ -150,7 +150,7 @@ async function main(): Promise<number> {
     process.stdout.write(`score: ${score} of the ${listed.length} that are listed\n`);
     process.stdout.write(`${detected.length} passed, ${rows.length - detected.length} failed\n`);
   }
-  return detected.length === rows.length || (args.isAll && score >= mutantScoreMin) ? 0 : 1;
+  return detected.length === rows.length || (args.isAll && score >= detectedMutantsMin) ? 0 : 1;
 }
 
 await runProgram(main, usage);

@@ -1,9 +1,9 @@
 import type { MembershipOutcome, MembershipRequest } from '@lockstep/core/port';
-import { observeCores } from '../check/observe-core.ts';
+import { observeRaftInstances } from '../check/observe-core.ts';
 import type { ReadResult, WriteResult } from '../servers.ts';
-import { SimulatedCluster, getSwarmConfig } from '../simulate.ts';
+import { SimulatedCluster, getFaultAndLoadConfig } from '../simulate.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
-import { withoutFaults, type SwarmConfig } from '../swarm.ts';
+import { withoutFaults, type FaultAndLoadConfig } from '../swarm.ts';
 
 /** Holds the result of a request once it completes. */
 export interface PendingResult<Result> {
@@ -16,9 +16,9 @@ export class ScenarioHarness {
   readonly #unobserve: () => void;
   #attempts = 0;
 
-  constructor(nodes: number, swarm: Partial<SwarmConfig> = {}) {
+  constructor(nodes: number, swarm: Partial<FaultAndLoadConfig> = {}) {
     this.cluster = new SimulatedCluster({ seed: nodes, swarm: { ...createFaultFreeConfig(nodes), ...swarm } });
-    this.#unobserve = observeCores(this.cluster.observer);
+    this.#unobserve = observeRaftInstances(this.cluster.observer);
     this.cluster.start();
   }
 
@@ -140,8 +140,8 @@ export class ScenarioHarness {
 }
 
 /** Returns a configuration without faults or client load. */
-export function createFaultFreeConfig(nodes: number): SwarmConfig {
-  return { ...withoutFaults(getSwarmConfig({ seed: nodes, nodes })), ...timings, hasLeases: true, clients: 0 };
+export function createFaultFreeConfig(nodes: number): FaultAndLoadConfig {
+  return { ...withoutFaults(getFaultAndLoadConfig({ seed: nodes, nodes })), ...timings, hasLeases: true, clients: 0 };
 }
 
 export function getRaftRole(node: SimulatedNode): string | undefined {

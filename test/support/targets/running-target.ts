@@ -2,7 +2,7 @@ import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import type { BenchmarkTarget } from './target.ts';
 
 /** A Lockstep or OpenBao cluster that the benchmark has started and can stop. */
-export interface RunningTarget extends BenchmarkTarget {
+export interface RunningBenchmarkCluster extends BenchmarkTarget {
   /** Kills the leader's process and returns its name. */
   readonly killLeader: () => Promise<string>;
   readonly stop: () => Promise<void>;

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import type { RunningTarget } from './running-target.ts';
+import type { RunningBenchmarkCluster } from './running-target.ts';
 
 export interface LockstepTargetOptions {
   readonly directory: string;
@@ -16,7 +16,7 @@ export interface LockstepTargetOptions {
 export async function startLockstep(
   { nodeArguments = [], diskDelayMs, ...clusterOptions }: LockstepTargetOptions,
   report: (line: string) => void,
-): Promise<RunningTarget & { readonly cluster: DevCluster }> {
+): Promise<RunningBenchmarkCluster & { readonly cluster: DevCluster }> {
   const delay = diskDelayMs === undefined ? [] : ['--import', delayModule(diskDelayMs)];
   const cluster = await DevCluster.start(
     { ...clusterOptions, plainHttp: false },

@@ -7,7 +7,7 @@ import { pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { type DevCa } from '@lockstep/dev-cluster/node-certificates';
 import { registerExitCleanup } from '../exit-cleanup.ts';
 import { AdminClient } from './admin-client.ts';
-import type { RunningTarget } from './running-target.ts';
+import type { RunningBenchmarkCluster } from './running-target.ts';
 
 export interface OpenBaoTargetOptions {
   /** Path of the `bao` executable. */
@@ -34,7 +34,7 @@ const pollIntervalMs = 100;
 export async function startOpenBao(
   options: OpenBaoTargetOptions,
   report: (line: string) => void,
-): Promise<RunningTarget> {
+): Promise<RunningBenchmarkCluster> {
   const { directory, authority: ca } = options;
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   writeFileSync(join(directory, 'seal.key'), randomBytes(32), { mode: 0o600 });
@@ -116,7 +116,7 @@ function buildConfig(node: {
   };
 }
 
-type Cluster = Omit<RunningTarget, 'killLeader' | 'stop'>;
+type Cluster = Omit<RunningBenchmarkCluster, 'killLeader' | 'stop'>;
 
 async function initialise(target: Cluster): Promise<string> {
   const [first = ''] = target.addresses;

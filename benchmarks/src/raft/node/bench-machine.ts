@@ -1,10 +1,10 @@
 import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import { LogIndex, TimeMs } from '@lockstep/contract/ids';
-import type { CommittedEntry, EntryEncoder, PeerMessageSealer, StateMachine } from '@lockstep/core/port';
+import type { CommittedEntry, EntryEncoder, PeerMessageCipher, StateMachine } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { PendingWrites } from '@lockstep/server/apply/pending-writes';
-import { emptyState, type BenchState, StateFiles } from './state-files.ts';
+import { emptyBenchState, type BenchState, BenchStateFiles } from './state-files.ts';
 
 const headBytes = 12;
 /** A reusable array of successful outcomes, long enough for all transactions of any log entry. */
@@ -16,15 +16,15 @@ const applied = Array.from({ length: 4096 }, () => ({ kind: 'applied', results: 
  */
 export class BenchStateMachine implements StateMachine {
   readonly pendingWrites: PendingWrites;
-  readonly #files: StateFiles;
+  readonly #files: BenchStateFiles;
   #state: BenchState;
 
   static async open(directory: string, snapshotBytes: number): Promise<BenchStateMachine> {
-    const files = await StateFiles.open(directory, snapshotBytes);
-    return new BenchStateMachine(files, (await files.load()) ?? emptyState);
+    const files = await BenchStateFiles.open(directory, snapshotBytes);
+    return new BenchStateMachine(files, (await files.load()) ?? emptyBenchState);
   }
 
-  private constructor(files: StateFiles, state: BenchState) {
+  private constructor(files: BenchStateFiles, state: BenchState) {
     this.#files = files;
     this.#state = state;
     this.pendingWrites = new PendingWrites(LogIndex(state.index));
@@ -49,7 +49,7 @@ export class BenchStateMachine implements StateMachine {
     return encoder;
   }
 
-  memberSealer(): PeerMessageSealer {
+  memberSealer(): PeerMessageCipher {
     return memberSealer;
   }
 
@@ -124,7 +124,7 @@ export class BenchStateMachine implements StateMachine {
 }
 
 /** Leaves forwarded proposals unencrypted, like log entries, so that only consensus is measured. */
-const memberSealer: PeerMessageSealer = {
+const memberSealer: PeerMessageCipher = {
   seal: (_position, plaintext) => plaintext,
   open: (_position, sealed) => sealed,
   mac: (message) => message,

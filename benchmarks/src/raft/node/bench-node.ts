@@ -7,7 +7,7 @@ import { startNode } from '@lockstep/core/node';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import { type GrpcPeers, openGrpcPeers } from '@lockstep/core/peers/grpc-peers';
 import type { PeerAddress, PeerEvents } from '@lockstep/core/peers/peers';
-import { monotonicNowMs, type BenchCommand, type NodeUsage } from '../protocol.ts';
+import { monotonicNowMs, type BenchCommand, type BenchNodeStats } from '../protocol.ts';
 import type { BenchNodeConfig } from '../raft-cluster.ts';
 import { BenchStateMachine } from './bench-machine.ts';
 import { appendControlEntries } from './control-entries.ts';
@@ -138,7 +138,7 @@ export class BenchNode {
     process.stderr.write(`bench node ${this.#parts.plan.id}: ${event} ${JSON.stringify(fields)}\n`);
   }
 
-  #usage(): NodeUsage {
+  #usage(): BenchNodeStats {
     const { machine } = this.#parts;
     const cpu = process.cpuUsage();
     const { rss, heapUsed, external, arrayBuffers } = process.memoryUsage();

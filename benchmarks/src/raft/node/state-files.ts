@@ -14,22 +14,22 @@ export interface BenchState {
   readonly installed?: SnapshotMeta;
 }
 
-export const emptyState: BenchState = { index: 0, transactions: 0, digest: 0, timeMs: 0 };
+export const emptyBenchState: BenchState = { index: 0, transactions: 0, digest: 0, timeMs: 0 };
 
 /** A snapshot's first bytes hold the state as JSON, padded. */
 const headBytes = 4096;
 const fillBytes = 1024 * 1024;
 
 /** Stores the benchmark's state, and its outgoing and incoming snapshots. */
-export class StateFiles {
+export class BenchStateFiles {
   readonly #directory: string;
   readonly #snapshotBytes: number;
   /** Serializes state writes in call order. */
   #writing: Promise<void> = Promise.resolve();
   #receiving: { readonly id: string; readonly file: FileHandle; bytes: number } | undefined;
 
-  static async open(directory: string, snapshotBytes: number): Promise<StateFiles> {
-    return await Promise.resolve(new StateFiles(directory, Math.max(headBytes, snapshotBytes)));
+  static async open(directory: string, snapshotBytes: number): Promise<BenchStateFiles> {
+    return await Promise.resolve(new BenchStateFiles(directory, Math.max(headBytes, snapshotBytes)));
   }
 
   private constructor(directory: string, snapshotBytes: number) {

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { removalCheckMs, waitingCharsMax } from '../limits.ts';
+import { deletedFileCheckIntervalMs, fileSinkQueueCharsMax } from '../limits.ts';
 import { openFileSink } from './file-sink.ts';
 
 let folder: string;
@@ -98,7 +98,7 @@ describe('a file sink', () => {
     const sink = await openFileSink(file, { nowMs: () => nowMs });
     await sink.write('one\n');
     rmSync(folder, { recursive: true });
-    nowMs += removalCheckMs - 1;
+    nowMs += deletedFileCheckIntervalMs - 1;
     await sink.write('lost\n');
     nowMs += 1;
     const refused = { code: 'unavailable', cause: expect.objectContaining({ message: 'the file was removed' }) };
@@ -110,9 +110,9 @@ describe('a file sink', () => {
     expect(readFileSync(file, 'utf8')).toBe('four\n');
   });
 
-  it('rejects writes beyond waitingCharsMax pending characters', async () => {
+  it('rejects writes beyond fileSinkQueueCharsMax pending characters', async () => {
     const sink = await openFileSink('/dev/null');
-    const half = 'x'.repeat(waitingCharsMax / 2);
+    const half = 'x'.repeat(fileSinkQueueCharsMax / 2);
     const writes = [sink.write(half), sink.write(half)];
     await expect(sink.write('x')).rejects.toMatchObject({ code: 'unavailable' });
     await Promise.all(writes);

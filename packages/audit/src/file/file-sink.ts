@@ -2,8 +2,8 @@ import type { Stats } from 'node:fs';
 import { constants, type FileHandle, open } from 'node:fs/promises';
 import type { AuditSink } from '@lockstep/contract/audit-sink';
 import { LockstepError } from '@lockstep/contract/errors';
-import { removalCheckMs, waitingCharsMax, writeCharsMax } from '../limits.ts';
-import { FileRotator, type RotationOptions, type RotationRules } from './rotation.ts';
+import { deletedFileCheckIntervalMs, fileSinkQueueCharsMax, fileWriteBatchCharsMax } from '../limits.ts';
+import { FileRotator, type FileRotatorOptions, type AuditRotationRules } from './rotation.ts';
 
 export interface FileSinkOptions {
   /** Whether to fsync each batch of lines before acknowledging it. */
@@ -11,7 +11,7 @@ export interface FileSinkOptions {
   /** Monotonic clock, in milliseconds. */
   readonly nowMs?: () => number;
   /** Rotation settings. If undefined, the file grows until an external tool rotates it. */
-  readonly rotation?: (RotationRules & RotationOptions) | undefined;
+  readonly rotation?: (AuditRotationRules & FileRotatorOptions) | undefined;
   /** File permissions. Defaults to 0o600. */
   readonly mode?: number | undefined;
 }
@@ -76,11 +76,11 @@ class FileSink implements AuditSink {
   }
 
   write(line: string): Promise<void> {
-    if (this.#waitingChars + line.length > waitingCharsMax)
+    if (this.#waitingChars + line.length > fileSinkQueueCharsMax)
       return Promise.reject(
         new LockstepError(
           'unavailable',
-          `more than ${waitingCharsMax} characters are queued for audit file ${this.#path}`,
+          `more than ${fileSinkQueueCharsMax} characters are queued for audit file ${this.#path}`,
         ),
       );
     this.#waitingChars += line.length;
@@ -199,7 +199,7 @@ class FileSink implements AuditSink {
   async #checkNotRemoved(): Promise<void> {
     if (this.#isRemoved) return await (await this.#switchFile()).close();
     const nowMs = this.#nowMs();
-    if (nowMs - this.#removalCheckedMs < removalCheckMs) return;
+    if (nowMs - this.#removalCheckedMs < deletedFileCheckIntervalMs) return;
     this.#removalCheckedMs = nowMs;
     if ((await this.#target.file.stat()).nlink > 0) return;
     this.#isRemoved = true;
@@ -217,7 +217,7 @@ function takeBatch(waiting: readonly PendingLine[]): readonly PendingLine[] {
   let chars = 0;
   const end = waiting.findIndex((line, index) => {
     chars += line.text.length;
-    return index > 0 && chars > writeCharsMax;
+    return index > 0 && chars > fileWriteBatchCharsMax;
   });
   return end === -1 ? waiting : waiting.slice(0, end);
 }

@@ -5,7 +5,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 
 /** Compression and retention settings for rotated audit files. */
-export interface RetentionRules {
+export interface AuditRetentionRules {
   readonly compress: boolean;
   /** Maximum number of rotated files to retain. Unlimited if undefined. */
   readonly keepFiles: number | undefined;
@@ -19,12 +19,12 @@ interface RotatedFile {
 
 /** Returns `path` followed by its rotated files, newest first and without the `.gz` suffix. */
 export async function listFilesNewestFirst(path: string): Promise<readonly string[]> {
-  return [path, ...(await listRotatedFiles(path)).toReversed().map(({ stamp }) => `${path}.${stamp}`)];
+  return [path, ...(await listRotatedFiles(path)).toReversed().map(({ stamp: timestamp }) => `${path}.${timestamp}`)];
 }
 
 /** Returns an unused name for a rotated file, such as `audit.log.20260301T120000000Z`. */
 export async function chooseRotatedFileName(path: string, wallMs: number): Promise<string> {
-  const taken = new Set((await listRotatedFiles(path)).map(({ stamp }) => stamp));
+  const taken = new Set((await listRotatedFiles(path)).map(({ stamp: timestamp }) => timestamp));
   let ms = wallMs;
   while (taken.has(formatTimestamp(ms))) ms++;
   return `${path}.${formatTimestamp(ms)}`;
@@ -36,7 +36,7 @@ export async function chooseRotatedFileName(path: string, wallMs: number): Promi
  */
 export async function cleanUpRotatedFiles(
   path: string,
-  rules: RetentionRules,
+  rules: AuditRetentionRules,
   { wallMs, signal }: { readonly wallMs: number; readonly signal: AbortSignal },
 ): Promise<void> {
   const folder = dirname(path);
@@ -86,10 +86,14 @@ async function listRotatedFiles(path: string): Promise<readonly RotatedFile[]> {
   const start = `${basename(path)}.`;
   const byStamp = new Map<string, string[]>();
   for (const name of await readdir(dirname(path))) {
-    const stamp = name.startsWith(start) ? /^(\d{8}T\d{9}Z)(\.gz)?$/.exec(name.slice(start.length))?.[1] : undefined;
-    if (stamp !== undefined) byStamp.set(stamp, [...(byStamp.get(stamp) ?? []), name]);
+    const timestamp = name.startsWith(start)
+      ? /^(\d{8}T\d{9}Z)(\.gz)?$/.exec(name.slice(start.length))?.[1]
+      : undefined;
+    if (timestamp !== undefined) byStamp.set(timestamp, [...(byStamp.get(timestamp) ?? []), name]);
   }
-  return [...byStamp].map(([stamp, names]) => ({ stamp, names })).toSorted((a, b) => (a.stamp < b.stamp ? -1 : 1));
+  return [...byStamp]
+    .map(([timestamp, names]) => ({ stamp: timestamp, names }))
+    .toSorted((a, b) => (a.stamp < b.stamp ? -1 : 1));
 }
 
 function formatTimestamp(ms: number): string {

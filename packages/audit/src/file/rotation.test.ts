@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { rotationRetryMs } from '../limits.ts';
+import { fileRotationRetryDelayMs } from '../limits.ts';
 import { sortFilesOldestFirst } from '../read-trail.ts';
 import { AuditTrail } from '../trail.ts';
 import { verifyAuditTrail } from '../verify-trail.ts';
 import { openFileSink } from './file-sink.ts';
-import { FileRotator, type RotationOptions, type RotationRules } from './rotation.ts';
+import { FileRotator, type FileRotatorOptions, type AuditRotationRules } from './rotation.ts';
 
 let folder: string;
 let file: string;
@@ -22,7 +22,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-function rules(overrides: Partial<RotationRules> = {}): RotationRules & RotationOptions {
+function rules(overrides: Partial<AuditRotationRules> = {}): AuditRotationRules & FileRotatorOptions {
   return {
     maxBytes: 2 ** 30,
     maxAgeMs: undefined,
@@ -76,7 +76,7 @@ test('keeps writing and retries later if the rename fails', async () => {
   const sink = await openFileSink(file, { rotation: rules({ maxBytes: 5 }) });
   for (const line of ['one\n', 'two\n', 'three\n']) await sink.write(line);
   expect(failures).toEqual([expect.objectContaining({ code: 'ENAMETOOLONG' })]);
-  nowMs += rotationRetryMs;
+  nowMs += fileRotationRetryDelayMs;
   await sink.write('four\n');
   expect(failures).toHaveLength(2);
   expect(contents()).toEqual(['one\ntwo\nthree\nfour\n']);

@@ -1,14 +1,14 @@
 import { rename, stat } from 'node:fs/promises';
-import { rotationRetryMs } from '../limits.ts';
-import { chooseRotatedFileName, type RetentionRules, cleanUpRotatedFiles } from './rotated-files.ts';
+import { fileRotationRetryDelayMs } from '../limits.ts';
+import { chooseRotatedFileName, type AuditRetentionRules, cleanUpRotatedFiles } from './rotated-files.ts';
 
 /** Size and age thresholds for rotating an audit file, plus retention settings. */
-export interface RotationRules extends RetentionRules {
+export interface AuditRotationRules extends AuditRetentionRules {
   readonly maxBytes: number;
   readonly maxAgeMs: number | undefined;
 }
 
-export interface RotationOptions {
+export interface FileRotatorOptions {
   readonly wallMs: () => number;
   /** Called if rotation, compression or deletion fails. No lines are lost, and the operation is retried later. */
   readonly onFailure: (error: unknown) => void;
@@ -17,14 +17,14 @@ export interface RotationOptions {
 /** Rotates one audit file and cleans up its rotated files. Failures here never fail an audit write. */
 export class FileRotator {
   readonly #path: string;
-  readonly #rules: RotationRules;
-  readonly #options: RotationOptions;
+  readonly #rules: AuditRotationRules;
+  readonly #options: FileRotatorOptions;
   readonly #closing = new AbortController();
   #retryMs = 0;
   #cleanup: Promise<void> | undefined;
   #isCleanupQueued = false;
 
-  constructor(path: string, rules: RotationRules, options: RotationOptions) {
+  constructor(path: string, rules: AuditRotationRules, options: FileRotatorOptions) {
     this.#path = path;
     this.#rules = rules;
     this.#options = options;
@@ -60,7 +60,7 @@ export class FileRotator {
   }
 
   recordFailure(error: unknown): void {
-    this.#retryMs = this.#options.wallMs() + rotationRetryMs;
+    this.#retryMs = this.#options.wallMs() + fileRotationRetryDelayMs;
     this.#options.onFailure(error);
   }
 

@@ -1,7 +1,7 @@
 import type { Writable } from 'node:stream';
 import type { AuditSink } from '@lockstep/contract/audit-sink';
 import { LockstepError } from '@lockstep/contract/errors';
-import { queuedCharsMax } from '../limits.ts';
+import { sinkQueueCharsMax } from '../limits.ts';
 
 /** Creates a sink that writes audit lines to standard output. The node's own log goes to standard error. */
 export function createStdoutSink(output: Writable): AuditSink {
@@ -14,8 +14,8 @@ export function createStdoutSink(output: Writable): AuditSink {
     kind: 'file',
     write: (line) => {
       // The stream would buffer without limit if the reader is slow.
-      if (output.writableLength + line.length > queuedCharsMax)
-        return Promise.reject(writeError(`more than ${queuedCharsMax} characters are queued`));
+      if (output.writableLength + line.length > sinkQueueCharsMax)
+        return Promise.reject(writeError(`more than ${sinkQueueCharsMax} characters are queued`));
       return new Promise((resolve, reject) => {
         output.write(line, (error) => {
           if (error === null || error === undefined) resolve();

@@ -2,7 +2,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import { isObject, textField } from '@lockstep/contract/fields';
 import { HttpClient, type HttpHeaders } from '@lockstep/net/http-client';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
-import { httpConcurrencyMax } from '../limits.ts';
+import { httpDeviceConcurrentRequestsMax } from '../limits.ts';
 import { QueuedSink } from '../queued-sink.ts';
 import { defineSink, type SinkKind } from '../sink-kind.ts';
 import { writeTimeoutField } from '../write-timeout.ts';
@@ -26,7 +26,7 @@ export const httpDevice: SinkKind = defineSink({
     return new QueuedSink({
       kind: 'http',
       label: `audit server ${url.host}`,
-      batchLinesMax: httpConcurrencyMax,
+      batchLinesMax: httpDeviceConcurrentRequestsMax,
       send: async (lines) => void (await Promise.all(lines.map(sender.send))),
       drop: sender.drop,
     });
@@ -70,13 +70,13 @@ function isHeaderValue(value: unknown): boolean {
 
 function createSender(
   url: URL,
-  of: { readonly headers: HttpHeaders; readonly ca: string; readonly timeoutMs: number },
+  options: { readonly headers: HttpHeaders; readonly ca: string; readonly timeoutMs: number },
 ): { readonly send: (line: string) => Promise<void>; readonly drop: () => void } {
-  const ca = url.protocol === 'https:' && of.ca !== '' ? checkTlsCertificates(of.ca, 'ca_cert') : undefined;
-  const headers = { 'content-type': 'application/json', ...of.headers };
+  const ca = url.protocol === 'https:' && options.ca !== '' ? checkTlsCertificates(options.ca, 'ca_cert') : undefined;
+  const headers = { 'content-type': 'application/json', ...options.headers };
   const client = new HttpClient();
   const send = async (line: string): Promise<void> => {
-    const signal = AbortSignal.timeout(of.timeoutMs);
+    const signal = AbortSignal.timeout(options.timeoutMs);
     const { status: statusCode } = await client
       .request(url, { method: 'POST', headers, body: line, ca, signal, responseBytesMax: 'headers-only' })
       .catch((error: unknown) => {

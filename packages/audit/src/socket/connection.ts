@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net';
 import { fieldError } from '@lockstep/contract/errors';
 
 /** An outbound connection that is opened on first use. */
-export interface Connection {
+export interface SocketConnection {
   /** Resolves when the OS accepts the messages. Rejects on timeout, after which the next send reconnects. */
   readonly send: (messages: readonly Uint8Array[]) => Promise<void>;
   readonly drop: () => void;
@@ -25,7 +25,10 @@ export function parseHostAndPort(option: string, address: string): HostAndPort {
 }
 
 /** Creates a TCP or Unix socket connection. */
-export function createStreamConnection(target: HostAndPort | { readonly path: string }, timeoutMs: number): Connection {
+export function createStreamConnection(
+  target: HostAndPort | { readonly path: string },
+  timeoutMs: number,
+): SocketConnection {
   let current: { readonly socket: Socket; readonly isOpen: Promise<void> } | undefined;
   const drop = (): void => {
     current?.socket.destroy();
@@ -71,7 +74,7 @@ export function createStreamConnection(target: HostAndPort | { readonly path: st
 }
 
 /** Creates a UDP connection. A successful send does not confirm delivery. */
-export function createDatagramConnection({ host, port }: HostAndPort, timeoutMs: number): Connection {
+export function createDatagramConnection({ host, port }: HostAndPort, timeoutMs: number): SocketConnection {
   let current: DatagramSocket | undefined;
   const open = (): DatagramSocket => {
     const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4');

@@ -3,7 +3,12 @@ import { datagramLineBytesMax, socketBatchLinesMax } from '../limits.ts';
 import { QueuedSink } from '../queued-sink.ts';
 import { defineSink, type SinkKind } from '../sink-kind.ts';
 import { writeTimeoutField } from '../write-timeout.ts';
-import { type Connection, createDatagramConnection, parseHostAndPort, createStreamConnection } from './connection.ts';
+import {
+  type SocketConnection,
+  createDatagramConnection,
+  parseHostAndPort,
+  createStreamConnection,
+} from './connection.ts';
 
 /**
  * Audit device that writes lines to a socket. Delivery is not confirmed; use the `http` device for acknowledgements.
@@ -29,7 +34,7 @@ export const socketDevice: SinkKind = defineSink({
   },
 });
 
-function createConnection(address: string, type: string, timeoutMs: number): Connection {
+function createConnection(address: string, type: string, timeoutMs: number): SocketConnection {
   if (type === 'unix') return createStreamConnection({ path: address }, timeoutMs);
   const target = parseHostAndPort('address', address);
   return type === 'udp' ? createDatagramConnection(target, timeoutMs) : createStreamConnection(target, timeoutMs);

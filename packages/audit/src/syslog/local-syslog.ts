@@ -12,19 +12,19 @@ const systemSockets: readonly string[] = ['/dev/log', '/var/run/syslog', '/var/r
  * that syslog uses. `socket` overrides the system's socket path.
  */
 export function createLocalSyslogSender(
-  of: { readonly facility: string; readonly tag: string; readonly socket?: string },
+  options: { readonly facility: string; readonly tag: string; readonly socket?: string },
   timeoutMs: number,
 ): { readonly send: (lines: readonly string[]) => Promise<void>; readonly drop: () => Promise<void> } {
   let current: Logger | undefined;
   let errorOutput = '';
   const open = (): Logger => {
-    const priority = `${of.facility.toLowerCase()}.info`;
-    const socketArgs = of.socket === undefined ? [] : ['--socket', of.socket];
+    const priority = `${options.facility.toLowerCase()}.info`;
+    const socketArgs = options.socket === undefined ? [] : ['--socket', options.socket];
     const args = [
       '--priority',
       priority,
       '--tag',
-      of.tag,
+      options.tag,
       '--size',
       `${datagramLineBytesMax}`,
       '--socket-errors=on',
@@ -60,7 +60,7 @@ export function createLocalSyslogSender(
   };
   return {
     send: async (lines) => {
-      const sockets = of.socket === undefined ? systemSockets : [of.socket];
+      const sockets = options.socket === undefined ? systemSockets : [options.socket];
       if (!sockets.some((path) => existsSync(path))) throw new Error(`no syslog socket at ${sockets.join(', ')}`);
       const logger = (current ??= open());
       try {

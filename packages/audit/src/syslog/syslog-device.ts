@@ -83,20 +83,22 @@ export const syslogDevice: SinkKind = defineSink({
 });
 
 function createRemoteSyslogSender(
-  of: { readonly facility: string; readonly tag: string; readonly address: string },
-  world: Pick<SinkContext, 'wallMs'> & { readonly timeoutMs: number },
+  options: { readonly facility: string; readonly tag: string; readonly address: string },
+  context: Pick<SinkContext, 'wallMs'> & { readonly timeoutMs: number },
 ): { readonly send: (lines: readonly string[]) => Promise<void>; readonly drop: () => void } {
-  const [, scheme, rest = ''] = /^(udp|tcp):\/\/(.*)$/.exec(of.address) ?? [];
+  const [, scheme, rest = ''] = /^(udp|tcp):\/\/(.*)$/.exec(options.address) ?? [];
   if (scheme === undefined) throw fieldError('address', 'must be udp://host:514 or tcp://host:601');
   const target = parseHostAndPort('address', rest);
   const isStream = scheme === 'tcp';
   const connection = isStream
-    ? createStreamConnection(target, world.timeoutMs)
-    : createDatagramConnection(target, world.timeoutMs);
-  const priority = facilities.indexOf(of.facility) * 8 + severityInfo;
+    ? createStreamConnection(target, context.timeoutMs)
+    : createDatagramConnection(target, context.timeoutMs);
+  const priority = facilities.indexOf(options.facility) * 8 + severityInfo;
   const formatMessage = (line: string): Buffer => {
-    const time = new Date(world.wallMs()).toISOString();
-    const text = Buffer.from(`<${priority}>1 ${time} ${hostname()} ${of.tag} ${process.pid} - - ${line.trimEnd()}`);
+    const time = new Date(context.wallMs()).toISOString();
+    const text = Buffer.from(
+      `<${priority}>1 ${time} ${hostname()} ${options.tag} ${process.pid} - - ${line.trimEnd()}`,
+    );
     // Over TCP, each message is prefixed with its length (RFC 6587).
     return isStream ? Buffer.concat([Buffer.from(`${text.length} `), text]) : text;
   };

@@ -1,5 +1,5 @@
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
-import type { AppliedAt } from '@lockstep/contract/engine';
+import type { FactApplyContext } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { roleKey } from '../roles/role-name.ts';
@@ -10,18 +10,22 @@ import {
   type IssuedSecretId,
   issuedSecretIdCodec,
 } from './facts.generated.ts';
-import { accessorKey, deletedRoleKey, roleIdKey, saltKey, secretIdKey, usesKey } from './keys.ts';
+import { accessorKey, deletedRoleKey, roleIdKey, saltStorageKey, secretIdKey, usesKey } from './keys.ts';
 
 /**
  * Applies an AppRole fact to the mount's state. The result is saved in case the client retries the request with the
  * same idempotency key: it identifies a newly issued secret ID, so that the retry can replace it, or holds a secret ID
  * whose last use was consumed, so that the retried login still succeeds.
  */
-export function apply(state: WritableState, fact: AppRoleFact, at: AppliedAt): JsonObject | undefined {
+export function applyAppRoleFact(
+  state: WritableState,
+  fact: AppRoleFact,
+  at: FactApplyContext,
+): JsonObject | undefined {
   switch (fact.type) {
     case 'saltGenerated':
       // Never replace the salt: that would invalidate every stored hash.
-      if (state.get(saltKey) === undefined) state.put(saltKey, fact.salt);
+      if (state.get(saltStorageKey) === undefined) state.put(saltStorageKey, fact.salt);
       return undefined;
     case 'roleWritten':
       return writeRole(state, fact);
@@ -48,7 +52,7 @@ function writeRole(state: WritableState, role: AppRole): undefined {
   state.put(roleIdKey(role.roleIdHash), Buffer.from(key));
 }
 
-function deleteRole(state: WritableState, name: string, at: AppliedAt): undefined {
+function deleteRole(state: WritableState, name: string, at: FactApplyContext): undefined {
   const key = roleKey(name);
   const stored = state.get(key);
   if (stored === undefined) return;
@@ -71,7 +75,7 @@ interface SecretIdRef {
   readonly hash: string;
 }
 
-function consumeUse(state: WritableState, ref: SecretIdRef, at: AppliedAt): JsonObject | undefined {
+function consumeUse(state: WritableState, ref: SecretIdRef, at: FactApplyContext): JsonObject | undefined {
   const stored = state.get(secretIdKey(ref));
   if (stored === undefined) return undefined;
   const uses = readCounter(state.get(usesKey(ref))) + 1;

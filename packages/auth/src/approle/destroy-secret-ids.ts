@@ -2,7 +2,7 @@ import { type Call, type Decision, observe } from '@lockstep/contract/engine';
 import { type AppRoleFact, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
 import { isSecretIdLive } from './find-secret-id.ts';
 import { deletedRolePrefix, secretIdPrefix } from './keys.ts';
-import { purgeBatchSizeMax } from './limits.ts';
+import { secretIdPurgeBatchSizeMax } from './limits.ts';
 
 export function destroySecretId({ uid, hash }: IssuedSecretId): Decision<AppRoleFact> {
   return { facts: [{ type: 'secretIdsDeleted', uid, hashes: [hash], hasMore: false }], reply: {} };
@@ -18,9 +18,9 @@ export async function purgeSecretIds(call: Call, dueKey: string): Promise<Decisi
   }
   const uid = dueKey.slice(deletedRolePrefix.length);
   const prefix = secretIdPrefix(uid);
-  const keys = await call.state.keys({ prefix, limit: purgeBatchSizeMax });
+  const keys = await call.state.keys({ prefix, limit: secretIdPurgeBatchSizeMax });
   if (keys.length === 0) return { reply: {} };
   const hashes = keys.map((key) => key.slice(prefix.length));
-  const hasMore = keys.length === purgeBatchSizeMax;
+  const hasMore = keys.length === secretIdPurgeBatchSizeMax;
   return { facts: [{ type: 'secretIdsDeleted', uid, hashes, hasMore }], reply: {} };
 }

@@ -10,27 +10,27 @@ import {
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
-import { listNames, pageFields } from '../roles/list-names.ts';
+import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
-import { apply } from './apply.ts';
+import { applyAppRoleFact } from './apply.ts';
 import { destroySecretId, purgeSecretIds } from './destroy-secret-ids.ts';
 import { type AppRoleFact, appRoleFacts } from './facts.generated.ts';
 import { appRoles, requireRole } from './find-role.ts';
-import { findByAccessor, findSecretId, type FoundSecretId, formatSecretId } from './find-secret-id.ts';
+import { findSecretIdByAccessor, findSecretId, type FoundSecretId, formatSecretId } from './find-secret-id.ts';
 import { issueSecretId } from './issue-secret-id.ts';
 import { accessorPrefix } from './keys.ts';
-import { idLengthMax } from './limits.ts';
+import { roleOrSecretIdLengthMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { readRole } from './read-role.ts';
 import { roleFields } from './role-fields.ts';
-import { settingRoutes } from './role-settings.ts';
-import { accessorField, secretIdField, secretIdFields } from './secret-id-fields.ts';
+import { roleSettingRoutes } from './role-settings.ts';
+import { secretIdAccessorField, secretIdField, secretIdFields } from './secret-id-fields.ts';
 import { writeRole } from './write-role.ts';
 
 const route = createRouteFactory<AppRoleFact>();
 const nameFields = { role_name: roleNameField };
 const bySecretId = { ...nameFields, secret_id: secretIdField };
-const byAccessor = { ...nameFields, secret_id_accessor: accessorField };
+const byAccessor = { ...nameFields, secret_id_accessor: secretIdAccessorField };
 
 interface BySecretId {
   readonly role_name: string;
@@ -43,7 +43,7 @@ interface ByAccessor {
 
 // biome-ignore format: a table, one row for each route
 const roles: readonly Route<AppRoleFact>[] = [
-  route({ operation: 'list', path: 'role', summary: 'List roles', fields: pageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
+  route({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
   route({ operation: 'write', path: 'role/:role_name', summary: 'Create or update a role', fields: { ...roleFields, ...nameFields }, exists: (call, fields) => appRoles.find(call.state, fields.role_name) !== undefined, handle: writeRole }),
   route({ operation: 'read', path: 'role/:role_name', summary: 'Read a role', fields: nameFields, handle: readRole }),
   route({ operation: 'delete', path: 'role/:role_name', summary: 'Delete a role and all its secret IDs', fields: nameFields, handle: (call, fields) => deleteRole(call, fields.role_name) }),
@@ -53,7 +53,7 @@ const roles: readonly Route<AppRoleFact>[] = [
 const secretIds: readonly Route<AppRoleFact>[] = [
   route({ operation: 'write', path: 'role/:role_name/secret-id', summary: 'Generate a secret ID', fields: { ...secretIdFields, ...nameFields }, onRepeat: 'supersede', handle: issueSecretId }),
   route({ operation: 'write', path: 'role/:role_name/custom-secret-id', summary: 'Register a custom secret ID', fields: { ...secretIdFields, ...bySecretId }, onRepeat: 'supersede', handle: issueSecretId }),
-  route({ operation: 'list', path: 'role/:role_name/secret-id', summary: 'List secret ID accessors', fields: { ...pageFields, ...nameFields }, handle: async (call, fields) => ({ reply: { data: { keys: await listNames(call, accessorPrefix(requireRole(call.state, fields.role_name).role.uid), fields) } } }) }),
+  route({ operation: 'list', path: 'role/:role_name/secret-id', summary: 'List secret ID accessors', fields: { ...paginationFields, ...nameFields }, handle: async (call, fields) => ({ reply: { data: { keys: await listNames(call, accessorPrefix(requireRole(call.state, fields.role_name).role.uid), fields) } } }) }),
   route({ operation: 'write', path: 'role/:role_name/secret-id/lookup', summary: 'Look up a secret ID', fields: bySecretId, handle: (call, fields) => lookUp(call, findBySecretId(call, fields)) }),
   route({ operation: 'write', path: 'role/:role_name/secret-id-accessor/lookup', summary: 'Look up a secret ID by accessor', fields: byAccessor, handle: (call, fields) => lookUp(call, requireByAccessor(call, fields)) }),
   ...(['write', 'delete'] as const).flatMap((operation) => [
@@ -68,7 +68,7 @@ const login: Route<AppRoleFact> = route({
   path: 'login',
   summary: 'Log in with a role ID and secret ID',
   fields: {
-    role_id: textField({ description: 'Role ID', default: '', max: idLengthMax }),
+    role_id: textField({ description: 'Role ID', default: '', max: roleOrSecretIdLengthMax }),
     secret_id: secretIdField,
   },
   isPublic: true,
@@ -91,7 +91,7 @@ function findBySecretId(call: Call, fields: BySecretId): FoundSecretId | undefin
 function requireByAccessor(call: Call, fields: ByAccessor): FoundSecretId {
   const { role } = requireRole(call.state, fields.role_name);
   if (fields.secret_id_accessor === '') throw new LockstepError('invalid-input', 'missing secret_id_accessor');
-  const found = findByAccessor(call, role, fields.secret_id_accessor);
+  const found = findSecretIdByAccessor(call, role, fields.secret_id_accessor);
   if (found === undefined)
     throw new LockstepError(
       'not-found',
@@ -120,8 +120,8 @@ export const approle: Engine = defineEngine<AppRoleFact>({
   kind: 'approle',
   description: 'Application login with a role ID and secret ID',
   facts: appRoleFacts,
-  routes: [...roles, ...settingRoutes, ...secretIds, login],
-  apply,
+  routes: [...roles, ...roleSettingRoutes, ...secretIds, login],
+  apply: applyAppRoleFact,
   renew: renewLogin,
   due: purgeSecretIds,
 });

@@ -2,16 +2,16 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { type FoundRole, type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import { type AppRole, appRoleCodec } from './facts.generated.ts';
-import { hashId } from './id-hash.ts';
+import { hashAppRoleCredential } from './id-hash.ts';
 import { roleIdKey } from './keys.ts';
 
 export const appRoles: RoleReader<AppRole> = createRoleReader(appRoleCodec);
 
-export function findByRoleId(
+export function findRoleByRoleId(
   state: ReadableState,
   { salt, roleId }: { readonly salt: Uint8Array; readonly roleId: string },
 ): FoundRole<AppRole> | undefined {
-  const key = state.get(roleIdKey(hashId(salt, { scope: 'role', id: roleId })));
+  const key = state.get(roleIdKey(hashAppRoleCredential(salt, { scope: 'role', id: roleId })));
   return key === undefined ? undefined : appRoles.findByKey(state, Buffer.from(key).toString('utf8'));
 }
 

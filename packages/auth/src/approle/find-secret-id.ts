@@ -3,8 +3,8 @@ import { type Call, type Expectation, observe, expectUnchanged } from '@lockstep
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { type AppRole, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
-import { hashId } from './id-hash.ts';
-import { accessorKey, saltKey, secretIdKey, usesKey } from './keys.ts';
+import { hashAppRoleCredential } from './id-hash.ts';
+import { accessorKey, saltStorageKey, secretIdKey, usesKey } from './keys.ts';
 
 /** A valid secret ID, with a precondition that aborts the transaction if its record changes before the commit. */
 export interface FoundSecretId {
@@ -19,29 +19,31 @@ export function findSecretId(
   call: Call,
   { uid, secretId }: { readonly uid: string; readonly secretId: string },
 ): FoundSecretId | undefined {
-  const salt = call.state.get(saltKey);
-  return salt === undefined ? undefined : findByHash(call, { uid, hash: hashId(salt, { scope: uid, id: secretId }) });
+  const salt = call.state.get(saltStorageKey);
+  return salt === undefined
+    ? undefined
+    : findByHash(call, { uid, hash: hashAppRoleCredential(salt, { scope: uid, id: secretId }) });
 }
 
 /**
  * Finds a secret ID whose last use was consumed by an earlier login request with the same idempotency key. This lets a
  * client with a single-use secret ID retry a login whose response was lost.
  */
-export function findConsumedByEarlierAttempt(
+export function findSecretIdForRetriedLogin(
   call: Call,
   { uid, secretId }: { readonly uid: string; readonly secretId: string },
 ): FoundSecretId | undefined {
   const [spent] = (call.supersedes ?? []).flatMap((result) =>
     typeof result?.['spentSecretId'] === 'string' ? [Buffer.from(result['spentSecretId'], 'base64')] : [],
   );
-  const salt = call.state.get(saltKey);
+  const salt = call.state.get(saltStorageKey);
   if (spent === undefined || salt === undefined || !isSecretIdLive(call, spent)) return undefined;
   const issued = decodeSecretId(spent);
-  if (issued.uid !== uid || issued.hash !== hashId(salt, { scope: uid, id: secretId })) return undefined;
+  if (issued.uid !== uid || issued.hash !== hashAppRoleCredential(salt, { scope: uid, id: secretId })) return undefined;
   return { issued, unchanged: expectUnchanged(call.state, secretIdKey(issued)) };
 }
 
-export function findByAccessor(call: Call, { uid }: AppRole, accessor: string): FoundSecretId | undefined {
+export function findSecretIdByAccessor(call: Call, { uid }: AppRole, accessor: string): FoundSecretId | undefined {
   const hash = call.state.get(accessorKey(uid, accessor));
   return hash === undefined ? undefined : findByHash(call, { uid, hash: Buffer.from(hash).toString('utf8') });
 }

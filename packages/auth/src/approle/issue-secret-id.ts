@@ -5,25 +5,25 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { requireRole } from './find-role.ts';
 import { isSecretIdLive } from './find-secret-id.ts';
-import { generateId, hashId } from './id-hash.ts';
-import { saltKey, secretIdKey, usesKey } from './keys.ts';
-import { idBytes } from './limits.ts';
-import type { SecretIdValues } from './secret-id-fields.ts';
+import { generateRandomId, hashAppRoleCredential } from './id-hash.ts';
+import { saltStorageKey, secretIdKey, usesKey } from './keys.ts';
+import { generatedIdBytes } from './limits.ts';
+import type { SecretIdFieldValues } from './secret-id-fields.ts';
 
 /**
  * Issues a secret ID for a role, generating one unless `secret_id` is set. The value is returned once and never stored.
  */
 export function issueSecretId(
   call: Call,
-  fields: SecretIdValues & { readonly role_name: string; readonly secret_id?: string },
+  fields: SecretIdFieldValues & { readonly role_name: string; readonly secret_id?: string },
 ): Decision<AppRoleFact> {
   const { role, unchanged } = requireRole(call.state, fields.role_name);
   if (!role.needsSecretId) throw new LockstepError('invalid-input', 'bind_secret_id is not set on the role');
   if (fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');
-  const salt = call.state.get(saltKey);
+  const salt = call.state.get(saltStorageKey);
   if (salt === undefined) throw new LockstepError('internal', 'the mount has roles but no salt');
 
-  const secretId = fields.secret_id ?? generateId(call.random, idBytes);
+  const secretId = fields.secret_id ?? generateRandomId(call.random, generatedIdBytes);
   const ttlSeconds = resolveLimit('ttl', {
     given: fields.ttl,
     max: role.secretIdTtlSeconds,
@@ -31,8 +31,8 @@ export function issueSecretId(
   });
   const issued: IssuedSecretId = {
     uid: role.uid,
-    hash: hashId(salt, { scope: role.uid, id: secretId }),
-    accessor: generateId(call.random, idBytes),
+    hash: hashAppRoleCredential(salt, { scope: role.uid, id: secretId }),
+    accessor: generateRandomId(call.random, generatedIdBytes),
     createdMs: call.now,
     ttlSeconds,
     expiresMs: ttlSeconds === 0 ? 0 : call.now + ttlSeconds * 1000,

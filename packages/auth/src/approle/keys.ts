@@ -4,7 +4,7 @@
  */
 
 /** Storage key of the secret salt used to hash role IDs and secret IDs. */
-export const saltKey = 'salt';
+export const saltStorageKey = 'salt';
 
 /** Returns the index key that maps a role ID hash to the role's state key. */
 export function roleIdKey(hash: string): string {

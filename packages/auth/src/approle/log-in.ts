@@ -1,7 +1,7 @@
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import type { Call, Decision, IssuedCredential, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { restoreTokenTerms } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import {
   type AppRole,
   type AppRoleFact,
@@ -9,10 +9,10 @@ import {
   appRoleLoginCodec,
   type IssuedSecretId,
 } from './facts.generated.ts';
-import { appRoles, findByRoleId } from './find-role.ts';
-import { findSecretId, findConsumedByEarlierAttempt, type FoundSecretId } from './find-secret-id.ts';
-import { saltKey } from './keys.ts';
-import { spentRetryMsMax } from './limits.ts';
+import { appRoles, findRoleByRoleId } from './find-role.ts';
+import { findSecretId, findSecretIdForRetriedLogin, type FoundSecretId } from './find-secret-id.ts';
+import { saltStorageKey } from './keys.ts';
+import { loginRetryWindowMs } from './limits.ts';
 
 /**
  * Authenticates a role ID and secret ID. All credential failures perform the same lookups and return the same error, so
@@ -23,11 +23,11 @@ export function logIn(
   fields: { readonly role_id: string; readonly secret_id: string },
 ): Decision<AppRoleFact> {
   if (fields.role_id === '') throw new LockstepError('invalid-input', 'missing role_id');
-  const salt = call.state.get(saltKey) ?? new Uint8Array(1);
-  const found = findByRoleId(call.state, { salt, roleId: fields.role_id });
+  const salt = call.state.get(saltStorageKey) ?? new Uint8Array(1);
+  const found = findRoleByRoleId(call.state, { salt, roleId: fields.role_id });
   const credentials = { uid: found?.role.uid ?? '', secretId: fields.secret_id };
   const unspent = findSecretId(call, credentials);
-  const presented = unspent ?? findConsumedByEarlierAttempt(call, credentials);
+  const presented = unspent ?? findSecretIdForRetriedLogin(call, credentials);
   const needsSecretId = found?.role.needsSecretId ?? true;
   if (needsSecretId && fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');
   if (found === undefined || (needsSecretId && presented === undefined)) throw invalidCredentialsError();
@@ -78,7 +78,7 @@ function restoreForRetry(
   unspent: FoundSecretId | undefined,
 ): readonly AppRoleFact[] {
   // Limit the retry window. Otherwise a client could log in forever by repeating the same idempotency key.
-  const expiresMs = Math.min(issued.expiresMs || Number.POSITIVE_INFINITY, call.now + spentRetryMsMax);
+  const expiresMs = Math.min(issued.expiresMs || Number.POSITIVE_INFINITY, call.now + loginRetryWindowMs);
   return unspent === undefined ? [{ type: 'secretIdIssued', ...issued, numUses: 1, expiresMs }] : [];
 }
 
@@ -99,7 +99,7 @@ export async function renewLogin(call: Call, held: IssuedCredential): Promise<De
 }
 
 function buildGrant(role: AppRole, login: AppRoleLogin): LoginGrant {
-  const terms = restoreTokenTerms(role.terms);
+  const terms = parseStoredTokenSettings(role.terms);
   const metadata = Object.fromEntries([
     ...login.metadata.map(({ key, value }) => [key, value]),
     ['role_name', role.name],

@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
-import { restoreTokenTerms } from '@lockstep/contract/token-terms';
-import { formatTermsWithLegacyNames } from '../roles/legacy-token-fields.ts';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { formatTokenSettingsWithLegacyNames } from '../roles/legacy-token-fields.ts';
 import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles } from './find-role.ts';
 
@@ -14,7 +14,7 @@ export function readRole(call: Call, { role_name }: RoleNameFields): Decision<Ap
 }
 
 /** Reads selected fields of a role, for the per-field endpoints. */
-export function readSettings(
+export function readRoleSettings(
   call: Call,
   { role_name }: RoleNameFields,
   names: readonly string[],
@@ -36,7 +36,7 @@ function formatRole(role: AppRole): JsonObject {
     secret_id_bound_cidrs: listOrNull(role.secretIdBoundCidrs),
     secret_id_num_uses: role.secretIdNumUses,
     secret_id_ttl: role.secretIdTtlSeconds,
-    ...formatTermsWithLegacyNames(restoreTokenTerms(role.terms), role.legacyFieldNames),
+    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.terms), role.legacyFieldNames),
   };
 }
 

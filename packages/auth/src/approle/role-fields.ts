@@ -7,13 +7,13 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
-import { tokenTermFields } from '@lockstep/contract/token-terms';
+import { tokenSettingFields } from '@lockstep/contract/token-terms';
 import { aliasField } from '@lockstep/contract/canonical';
 import { legacyTokenFields } from '../roles/legacy-token-fields.ts';
-import { idLengthMax, usesMax } from './limits.ts';
+import { roleOrSecretIdLengthMax, secretIdUsesMax } from './limits.ts';
 
 /** Writable fields of a role, excluding its name. Omitted fields keep their values. */
-export const roleFields: typeof tokenTermFields &
+export const roleFields: typeof tokenSettingFields &
   Pick<typeof legacyTokenFields, 'policies' | 'period'> & {
     readonly role_id: FieldSpec<string | undefined>;
     readonly bind_secret_id: FieldSpec<boolean | undefined>;
@@ -23,17 +23,23 @@ export const roleFields: typeof tokenTermFields &
     readonly secret_id_ttl: FieldSpec<number | undefined>;
     readonly local_secret_ids: FieldSpec<boolean | undefined>;
   } = {
-  ...tokenTermFields,
+  ...tokenSettingFields,
   policies: legacyTokenFields.policies,
   period: legacyTokenFields.period,
-  role_id: textField({ description: 'Identifier of the role at login; generated if omitted', max: idLengthMax }),
+  role_id: textField({
+    description: 'Identifier of the role at login; generated if omitted',
+    max: roleOrSecretIdLengthMax,
+  }),
   bind_secret_id: booleanField({ description: 'Require a secret ID at login; defaults to true' }),
   secret_id_bound_cidrs: listField({ description: 'CIDR blocks from which logins are allowed' }),
   bound_cidr_list: aliasField(
     'secret_id_bound_cidrs',
     listField({ description: 'Deprecated alias of secret_id_bound_cidrs' }),
   ),
-  secret_id_num_uses: integerField({ description: 'Maximum logins per secret ID; 0 means unlimited', max: usesMax }),
+  secret_id_num_uses: integerField({
+    description: 'Maximum logins per secret ID; 0 means unlimited',
+    max: secretIdUsesMax,
+  }),
   secret_id_ttl: durationField({ description: 'Lifetime of a secret ID; 0 means no expiry' }),
   local_secret_ids: booleanField({
     description:
@@ -41,4 +47,4 @@ export const roleFields: typeof tokenTermFields &
   }),
 };
 
-export type RoleValues = FieldValues<typeof roleFields>;
+export type AppRoleFieldValues = FieldValues<typeof roleFields>;

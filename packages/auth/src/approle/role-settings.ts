@@ -4,8 +4,8 @@ import { type FieldValues, parseFields } from '@lockstep/contract/fields';
 import { roleNameField } from '../roles/role-name.ts';
 import type { AppRoleFact } from './facts.generated.ts';
 import { appRoles } from './find-role.ts';
-import { readSettings } from './read-role.ts';
-import { roleFields, type RoleValues } from './role-fields.ts';
+import { readRoleSettings } from './read-role.ts';
+import { roleFields, type AppRoleFieldValues } from './role-fields.ts';
 import { updateRole } from './write-role.ts';
 
 type SettingName = keyof typeof roleFields;
@@ -27,7 +27,7 @@ const settings: readonly (readonly [path: string, ...names: readonly [SettingNam
 
 const route = createRouteFactory<AppRoleFact>();
 const nameFields = { role_name: roleNameField };
-const emptyValues: RoleValues = parseFields(roleFields, {}).values;
+const emptyValues: AppRoleFieldValues = parseFields(roleFields, {}).values;
 
 function getDefaultValue(name: SettingName): unknown {
   if (name === 'bind_secret_id') return true;
@@ -40,7 +40,7 @@ function readRoute(path: string, names: readonly SettingName[]): Route<AppRoleFa
     path: `role/:role_name/${path}`,
     summary: `Read a role's ${names[0]}`,
     fields: nameFields,
-    handle: (call, fields) => readSettings(call, fields, names),
+    handle: (call, fields) => readRoleSettings(call, fields, names),
   });
 }
 
@@ -52,7 +52,7 @@ function writeRoute(path: string, names: readonly SettingName[]): Route<AppRoleF
     summary: `Update a role's ${names[0]}`,
     fields: { ...own, ...nameFields },
     handle: (call, fields: FieldValues<typeof nameFields>) => {
-      const given: RoleValues & FieldValues<typeof nameFields> = { ...emptyValues, ...fields };
+      const given: AppRoleFieldValues & FieldValues<typeof nameFields> = { ...emptyValues, ...fields };
       if (names.every((name) => given[name] === undefined))
         throw new LockstepError('invalid-input', `missing ${names[0]}`);
       return updateRole(call, given);
@@ -73,7 +73,7 @@ function deleteRoute(path: string, names: readonly [SettingName, ...SettingName[
   });
 }
 
-export const settingRoutes: readonly Route<AppRoleFact>[] = [
+export const roleSettingRoutes: readonly Route<AppRoleFact>[] = [
   readRoute('role-id', ['role_id']),
   writeRoute('role-id', ['role_id']),
   readRoute('local-secret-ids', ['local_secret_ids']),

@@ -9,7 +9,13 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import type { MetadataPair } from './facts.generated.ts';
-import { idLengthMax, metadataKeyLengthMax, metadataPairsMax, metadataValueLengthMax, usesMax } from './limits.ts';
+import {
+  roleOrSecretIdLengthMax,
+  metadataKeyLengthMax,
+  metadataPairsMax,
+  metadataValueLengthMax,
+  secretIdUsesMax,
+} from './limits.ts';
 
 export const secretIdFields: {
   readonly metadata: FieldSpec<readonly MetadataPair[]>;
@@ -29,21 +35,21 @@ export const secretIdFields: {
   token_bound_cidrs: listField({ description: 'CIDR blocks from which issued tokens may be used', default: [] }),
   num_uses: integerField({
     description: "Maximum number of logins; defaults to the role's secret_id_num_uses",
-    max: usesMax,
+    max: secretIdUsesMax,
   }),
   ttl: durationField({ description: "Lifetime of the secret ID; defaults to the role's secret_id_ttl" }),
 };
-export type SecretIdValues = FieldValues<typeof secretIdFields>;
+export type SecretIdFieldValues = FieldValues<typeof secretIdFields>;
 
 export const secretIdField: FieldSpec<string> = textField({
   description: 'Secret ID',
   default: '',
-  max: idLengthMax,
+  max: roleOrSecretIdLengthMax,
 });
-export const accessorField: FieldSpec<string> = textField({
+export const secretIdAccessorField: FieldSpec<string> = textField({
   description: 'Accessor of the secret ID',
   default: '',
-  max: idLengthMax,
+  max: roleOrSecretIdLengthMax,
 });
 
 /** Parses secret ID metadata. Vault clients send a JSON string; a plain object is also accepted. */
@@ -53,14 +59,14 @@ function parseMetadata(field: string, raw: unknown): readonly MetadataPair[] {
     return { key, value };
   });
   if (pairs.length > metadataPairsMax) throw fieldError(field, `must have at most ${metadataPairsMax} keys`);
-  const isSound = pairs.every(
+  const isValid = pairs.every(
     ({ key, value }) =>
       key !== '' &&
       key.length <= metadataKeyLengthMax &&
       value.length <= metadataValueLengthMax &&
       (key + value).isWellFormed(),
   );
-  if (!isSound)
+  if (!isValid)
     throw fieldError(
       field,
       `must have keys of 1 to ${metadataKeyLengthMax} characters, and values of at most ${metadataValueLengthMax}`,

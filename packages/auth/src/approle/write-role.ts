@@ -1,18 +1,21 @@
 import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
 import { requireCidr } from '@lockstep/contract/cidr';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { updateTokenTerms, restoreTokenTerms, type TokenTerms } from '@lockstep/contract/token-terms';
-import { trackLegacyNames, resolveLegacyFields } from '../roles/legacy-token-fields.ts';
+import { updateTokenSettings, parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-terms';
+import { listLegacyFieldNamesInUse, resolveLegacyFields } from '../roles/legacy-token-fields.ts';
 import { roleKey } from '../roles/role-name.ts';
 import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles, requireRole } from './find-role.ts';
-import { generateId, hashId } from './id-hash.ts';
-import { roleIdKey, saltKey } from './keys.ts';
-import { idBytes, saltBytes } from './limits.ts';
-import type { RoleValues } from './role-fields.ts';
+import { generateRandomId, hashAppRoleCredential } from './id-hash.ts';
+import { roleIdKey, saltStorageKey } from './keys.ts';
+import { generatedIdBytes, saltBytes } from './limits.ts';
+import type { AppRoleFieldValues } from './role-fields.ts';
 
 /** Creates a role, or updates the supplied fields of an existing one. */
-export function writeRole(call: Call, fields: RoleValues & { readonly role_name: string }): Decision<AppRoleFact> {
+export function writeRole(
+  call: Call,
+  fields: AppRoleFieldValues & { readonly role_name: string },
+): Decision<AppRoleFact> {
   const name = fields.role_name;
   const found = appRoles.find(call.state, name);
   const before = found?.role;
@@ -20,13 +23,13 @@ export function writeRole(call: Call, fields: RoleValues & { readonly role_name:
     throw fieldError('local_secret_ids', 'can only be modified during role creation');
 
   const salt = getOrCreateSalt(call);
-  const roleId = fields.role_id ?? before?.roleId ?? generateId(call.random, idBytes);
+  const roleId = fields.role_id ?? before?.roleId ?? generateRandomId(call.random, generatedIdBytes);
   if (roleId === '') throw fieldError('role_id', 'must not be empty');
-  const roleIdHash = hashId(salt.value, { scope: 'role', id: roleId });
-  const terms = updateTokenTerms(restoreTokenTerms(before?.terms), resolveLegacyFields(fields));
+  const roleIdHash = hashAppRoleCredential(salt.value, { scope: 'role', id: roleId });
+  const terms = updateTokenSettings(parseStoredTokenSettings(before?.terms), resolveLegacyFields(fields));
   const role: AppRole = {
     name: before?.name ?? name,
-    uid: before?.uid ?? call.random(idBytes).toString('base64url'),
+    uid: before?.uid ?? call.random(generatedIdBytes).toString('base64url'),
     roleId,
     roleIdHash,
     needsSecretId: fields.bind_secret_id ?? before?.needsSecretId ?? true,
@@ -35,7 +38,7 @@ export function writeRole(call: Call, fields: RoleValues & { readonly role_name:
     secretIdTtlSeconds: fields.secret_id_ttl ?? before?.secretIdTtlSeconds ?? 0,
     hasLocalSecretIds: fields.local_secret_ids ?? before?.hasLocalSecretIds ?? false,
     terms,
-    legacyFieldNames: trackLegacyNames(before?.legacyFieldNames ?? [], fields),
+    legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], fields),
   };
   if (!role.needsSecretId && role.secretIdBoundCidrs.length === 0 && terms.boundCidrs.length === 0)
     throw new LockstepError('invalid-input', 'at least one constraint should be enabled on the role');
@@ -51,7 +54,10 @@ export function writeRole(call: Call, fields: RoleValues & { readonly role_name:
 }
 
 /** Updates an existing role. Throws `not-found` if it does not exist. */
-export function updateRole(call: Call, fields: RoleValues & { readonly role_name: string }): Decision<AppRoleFact> {
+export function updateRole(
+  call: Call,
+  fields: AppRoleFieldValues & { readonly role_name: string },
+): Decision<AppRoleFact> {
   requireRole(call.state, fields.role_name);
   return writeRole(call, fields);
 }
@@ -61,10 +67,10 @@ function getOrCreateSalt(call: Call): {
   readonly facts: readonly AppRoleFact[];
   readonly expects: readonly Expectation[];
 } {
-  const known = call.state.get(saltKey);
+  const known = call.state.get(saltStorageKey);
   if (known !== undefined) return { value: known, facts: [], expects: [] };
   const salt = call.random(saltBytes);
-  return { value: salt, facts: [{ type: 'saltGenerated', salt }], expects: [{ kind: 'absent', key: saltKey }] };
+  return { value: salt, facts: [{ type: 'saltGenerated', salt }], expects: [{ kind: 'absent', key: saltStorageKey }] };
 }
 
 /**
@@ -81,12 +87,12 @@ function requireUniqueRoleId(
   return [{ kind: 'absent', key }];
 }
 
-function parseBoundCidrs(fields: RoleValues): readonly string[] | undefined {
+function parseBoundCidrs(fields: AppRoleFieldValues): readonly string[] | undefined {
   const given = fields.secret_id_bound_cidrs ?? fields.bound_cidr_list;
   return given?.map((cidr) => requireCidr('secret_id_bound_cidrs', cidr));
 }
 
-function buildWarnings(call: Call, { maxTtlSeconds }: TokenTerms): { readonly warnings?: readonly string[] } {
+function buildWarnings(call: Call, { maxTtlSeconds }: TokenSettings): { readonly warnings?: readonly string[] } {
   if (maxTtlSeconds <= call.mount.maxLeaseTtlSeconds) return {};
   return {
     warnings: [

@@ -10,7 +10,7 @@ const getCache = memoizeParser((): { anchors?: readonly PathCertificate[] } => (
  * Returns the trusted certificates of the role stored at `key`. Yields to the event loop after parsing them, because
  * one login may load every role.
  */
-export async function loadAnchors(state: ReadableState, key: string): Promise<readonly PathCertificate[]> {
+export async function loadTrustAnchors(state: ReadableState, key: string): Promise<readonly PathCertificate[]> {
   const stored = state.get(key);
   if (stored === undefined) return [];
   const cache = getCache(stored);

@@ -3,7 +3,7 @@ import { roleKey } from '../roles/role-name.ts';
 import { certConfigCodec, type CertFact, storedCrlCodec, trustedCertificateCodec } from './facts.generated.ts';
 import { configKey, crlVersionKey, crlKey } from './keys.ts';
 
-export function apply(state: WritableState, fact: CertFact): undefined {
+export function applyCertAuthFact(state: WritableState, fact: CertFact): undefined {
   switch (fact.type) {
     case 'certificateTrusted':
       state.put(roleKey(fact.name), trustedCertificateCodec.encode(fact));

@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import * as oids from '@lockstep/x509/oids';
-import { attributeValues } from '@lockstep/x509/path/distinguished-name';
+import { getAttributeValues } from '@lockstep/x509/path/distinguished-name';
 
 /** Subject attributes and subject alternative names of a certificate. */
 export interface CertificateNames {
@@ -22,8 +22,8 @@ export function readCertificateNames(certificate: X509Certificate, subject: Uint
   const filterByKind = (kind: string): readonly string[] =>
     alternatives.filter((name) => name.kind === kind).map((name) => name.value);
   return {
-    commonName: attributeValues(subject, oids.commonName).at(-1) ?? '',
-    organizationalUnits: attributeValues(subject, oids.organizationalUnit),
+    commonName: getAttributeValues(subject, oids.commonName).at(-1) ?? '',
+    organizationalUnits: getAttributeValues(subject, oids.organizationalUnit),
     dns: filterByKind(kinds.dns),
     emails: filterByKind(kinds.emails),
     uris: filterByKind(kinds.uris),

@@ -7,9 +7,9 @@ import { roleKey } from '../roles/role-name.ts';
 import { parseSupportedCertificates } from './anchors.ts';
 import type { TrustedCertificate } from './facts.generated.ts';
 import {
-  fetchTimeoutMs,
+  revocationFetchTimeoutMs,
   clockSkewMs,
-  ocspAgeMsMax,
+  ocspResponseAgeMsMax,
   ocspResponseBytesMax,
   defaultOcspCacheSize,
   ocspServersMax,
@@ -70,15 +70,15 @@ async function queryResponder(
       method: 'POST',
       headers: { 'content-type': 'application/ocsp-request', accept: 'application/ocsp-response' },
       body: writeOcspRequest(request),
-      timeoutMs: fetchTimeoutMs,
+      timeoutMs: revocationFetchTimeoutMs,
       responseBytesMax: ocspResponseBytesMax,
     });
     const der = new Uint8Array(await answer.arrayBuffer());
     const alsoTrusted = parseSupportedCertificates(tryParseCertificates(role.ocspCaCertificates).map(({ raw }) => raw));
-    const said = readOcspResponse(der, request, { alsoTrusted, nowMs: call.now });
-    const expiresMs = said.nextUpdateMs ?? said.thisUpdateMs + ocspAgeMsMax;
-    const isCurrent = said.thisUpdateMs <= call.now + clockSkewMs && expiresMs + clockSkewMs > call.now;
-    return said.status === 'revoked' || (answer.ok && isCurrent) ? said : undefined;
+    const ocspStatus = readOcspResponse(der, request, { alsoTrusted, nowMs: call.now });
+    const expiresMs = ocspStatus.nextUpdateMs ?? ocspStatus.thisUpdateMs + ocspResponseAgeMsMax;
+    const isCurrent = ocspStatus.thisUpdateMs <= call.now + clockSkewMs && expiresMs + clockSkewMs > call.now;
+    return ocspStatus.status === 'revoked' || (answer.ok && isCurrent) ? ocspStatus : undefined;
   } catch (error) {
     if (error instanceof LockstepError) return undefined;
     throw error;

@@ -10,13 +10,13 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { memoizeParser } from '@lockstep/contract/state';
 import { readCrl } from '@lockstep/x509/crl';
-import { canonicalName } from '@lockstep/x509/path/distinguished-name';
+import { canonicalizeDistinguishedName } from '@lockstep/x509/path/distinguished-name';
 import type { PathCertificate } from '@lockstep/x509/path/path-certificate';
 import { parsePemBlocks } from '@lockstep/x509/pem';
 import { roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type StoredCrl, storedCrlCodec } from './facts.generated.ts';
 import { crlVersionKey, crlKey, crlPrefix } from './keys.ts';
-import { fetchTimeoutMs, crlBytesMax, crlRefreshMsMax, crlRefreshMsMin, crlsMax } from './limits.ts';
+import { revocationFetchTimeoutMs, crlBytesMax, crlRefreshMsMax, crlRefreshMsMin, crlsPerMountMax } from './limits.ts';
 import { verifyCrl } from './verify-crl.ts';
 
 const route = createRouteFactory<CertFact>();
@@ -24,7 +24,7 @@ const route = createRouteFactory<CertFact>();
 /** Parses a stored CRL into its issuer and set of serials. The result is cached until the CRL changes. */
 const indexCrl = memoizeParser((stored) => {
   const { issuer, entries } = readCrl(storedCrlCodec.decode(stored).der, 'crl');
-  return { issuerName: canonicalName(issuer), serials: new Set(entries.map(({ serial }) => serial)) };
+  return { issuerName: canonicalizeDistinguishedName(issuer), serials: new Set(entries.map(({ serial }) => serial)) };
 });
 
 /**
@@ -35,7 +35,7 @@ export async function loadRevocations(
 ): Promise<{ readonly isRevoked: (certificate: PathCertificate) => boolean; readonly unchanged: Expectation }> {
   // Read the CRL version first, so that the login is re-evaluated if a CRL changes while the CRLs are loading.
   const crlsUnchanged = expectUnchanged(call.state, crlVersionKey);
-  const keys = await call.state.keys({ prefix: crlPrefix, limit: crlsMax });
+  const keys = await call.state.keys({ prefix: crlPrefix, limit: crlsPerMountMax });
   const lists = keys.flatMap((key) => {
     const stored = call.state.get(key);
     return stored === undefined ? [] : [indexCrl(stored)];
@@ -58,7 +58,7 @@ function toCrlDer(bytes: Uint8Array): Uint8Array {
 
 async function fetchCrl(call: Call, url: string): Promise<Uint8Array> {
   const answer = await call.fetch(url, {
-    timeoutMs: fetchTimeoutMs,
+    timeoutMs: revocationFetchTimeoutMs,
     responseBytesMax: 2 * crlBytesMax,
     headers: { accept: 'application/pkix-crl' },
   });
@@ -73,7 +73,7 @@ function buildCrlFact(
   const der = toCrlDer(of.bytes);
   const { issuer, nextUpdateMs } = readCrl(der, 'crl');
   // Throws on a malformed issuer name now, instead of at every login.
-  canonicalName(issuer);
+  canonicalizeDistinguishedName(issuer);
   const soonest = call.now + crlRefreshMsMin;
   const next = Math.min(Math.max(nextUpdateMs ?? soonest, soonest), call.now + crlRefreshMsMax);
   return { type: 'crlStored', name: of.name, url: of.url, der, refreshMs: of.url === '' ? 0 : next };
@@ -87,8 +87,9 @@ async function writeCrl(
   if (fields.crl === '' && url === '')
     throw new LockstepError('invalid-input', "one of 'crl' or 'url' must be provided");
   if (call.state.get(crlKey(name)) === undefined) {
-    const others = await call.state.keys({ prefix: crlPrefix, limit: crlsMax });
-    if (others.length >= crlsMax) throw new LockstepError('invalid-input', `a mount has at most ${crlsMax} CRLs`);
+    const others = await call.state.keys({ prefix: crlPrefix, limit: crlsPerMountMax });
+    if (others.length >= crlsPerMountMax)
+      throw new LockstepError('invalid-input', `a mount has at most ${crlsPerMountMax} CRLs`);
   }
   const bytes = fields.crl === '' ? await fetchCrl(call, url) : Buffer.from(fields.crl, 'latin1');
   const fact = buildCrlFact(call, { name, url, bytes });
@@ -126,7 +127,7 @@ export const crlRoutes: readonly Route<CertFact>[] = [
     summary: 'List CRLs',
     fields: {},
     handle: async (call) => {
-      const keys = await call.state.keys({ prefix: crlPrefix, limit: crlsMax });
+      const keys = await call.state.keys({ prefix: crlPrefix, limit: crlsPerMountMax });
       if (keys.length === 0) throw new LockstepError('not-found', '');
       return { reply: { data: { keys: keys.map((key) => key.slice(crlPrefix.length)) } } };
     },

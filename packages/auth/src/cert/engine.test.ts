@@ -3,7 +3,7 @@ import type { Call, CallOrigin, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError, type ErrorCode } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import { type EngineHarness, type TryEngineOptions, tryEngine } from '@lockstep/contract/try-engine';
-import { nameConstraints } from '@lockstep/x509/extensions';
+import { buildNameConstraintsExtension } from '@lockstep/x509/extensions';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { cert } from './engine.ts';
 import { buildTextExtension, TestCertificate } from './test-certificate.fixture.ts';
@@ -102,7 +102,7 @@ describe('a chain with client-supplied intermediates', () => {
     );
     await expect(logInAs(await web.issue({ commonName: 'x' }), web)).rejects.toMatchObject(invalidCertificate);
     const some = { dns: ['example.com'], emails: [], uris: [], networks: [] };
-    const bounds = nameConstraints(some, { ...some, dns: [] });
+    const bounds = buildNameConstraintsExtension(some, { ...some, dns: [] });
     const bound = await root.issue({
       commonName: 'bound',
       isCa: true,

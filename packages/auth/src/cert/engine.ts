@@ -1,9 +1,9 @@
 // Routes of the cert auth method, which authenticates clients by their TLS client certificates.
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
-import { listNames, pageFields } from '../roles/list-names.ts';
+import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
-import { apply } from './apply.ts';
+import { applyCertAuthFact } from './apply.ts';
 import { crlRoutes, refreshCrl } from './crls.ts';
 import { type CertFact, certFacts } from './facts.generated.ts';
 import { logIn, renewLogin } from './log-in.ts';
@@ -25,7 +25,7 @@ export const cert: Engine = defineEngine<CertFact>({
       operation: 'list',
       path: 'certs',
       summary: 'List certificate roles',
-      fields: pageFields,
+      fields: paginationFields,
       handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }),
     }),
     route({
@@ -58,7 +58,7 @@ export const cert: Engine = defineEngine<CertFact>({
       handle: logIn,
     }),
   ],
-  apply,
+  apply: applyCertAuthFact,
   renew: renewLogin,
   due: refreshCrl,
   externalSystem: () => 'crl-distribution-points',

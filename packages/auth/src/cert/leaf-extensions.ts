@@ -38,7 +38,7 @@ function readExtensionBytes(extension: Uint8Array): Uint8Array {
 const oidPattern = /^\d+(\.\d+)+$/;
 
 /** Validates `required_extensions`. A malformed rule would otherwise make every login fail without explanation. */
-export function requireExtensionRules(rules: readonly string[]): readonly string[] {
+export function validateExtensionRules(rules: readonly string[]): readonly string[] {
   for (const rule of rules) {
     const [oid = '', value] = rule.replace(/^hex:/, '').split(/:(.*)/s);
     if (!oidPattern.test(oid) || value === undefined)
@@ -47,14 +47,14 @@ export function requireExtensionRules(rules: readonly string[]): readonly string
   return rules;
 }
 
-export function requireOids(field: string, oids: readonly string[]): readonly string[] {
+export function validateOids(field: string, oids: readonly string[]): readonly string[] {
   const invalid = oids.find((oid) => !oidPattern.test(oid));
   if (invalid !== undefined) throw fieldError(field, `has "${invalid}", which is not an OID such as 1.2.3.4`);
   return oids;
 }
 
 /** Reports whether the certificate satisfies every required-extension rule. */
-export function hasExtensions(leaf: ParsedCertificate, rules: readonly string[]): boolean {
+export function hasRequiredExtensions(leaf: ParsedCertificate, rules: readonly string[]): boolean {
   if (rules.length === 0) return true;
   const present = parseExtensions(leaf);
   checkGlobCost('required_extensions', { patterns: rules, texts: present.map(({ hex }) => hex) });

@@ -1,18 +1,18 @@
 /** Maximum length of a role's PEM bundle, enough for a few dozen certificates. */
 export const certificateLengthMax: number = 64 * 1024;
 /** Maximum roles tried by a login that names no role. Each costs a signature check. */
-export const rolesTriedMax = 256;
+export const rolesTriedPerLoginMax = 256;
 /** Maximum entries in each of a role's lists of allowed names. */
 export const allowedNamesMax = 256;
 /** Maximum CRLs per mount. Every login checks all of them. */
-export const crlsMax = 64;
+export const crlsPerMountMax = 64;
 /** Maximum size of a CRL: roughly ten thousand entries, and well below the log entry size limit. */
 export const crlBytesMax: number = 512 * 1024;
 /** Bounds of the CRL refresh interval: one minute for an overdue CRL, one day for a long-lived one. */
 export const crlRefreshMsMin = 60_000;
 export const crlRefreshMsMax = 86_400_000;
 /** Timeout for OCSP and CRL requests, so that a login does not outlast the client's own timeout. */
-export const fetchTimeoutMs = 5_000;
+export const revocationFetchTimeoutMs = 5_000;
 /** Maximum size of an OCSP response, which may include a few certificates. */
 export const ocspResponseBytesMax: number = 64 * 1024;
 /** Maximum OCSP responders per role or certificate. */
@@ -22,6 +22,6 @@ export const defaultOcspCacheSize = 100;
 /** Allowed difference between our clock and that of an OCSP responder or a CRL issuer. */
 export const clockSkewMs = 300_000;
 /** Lifetime of an OCSP response without `nextUpdate`, which could otherwise be replayed forever. */
-export const ocspAgeMsMax = 86_400_000;
+export const ocspResponseAgeMsMax = 86_400_000;
 /** Maximum extensions that a role can require or copy to metadata. */
-export const extensionsMax = 64;
+export const extensionsPerRoleMax = 64;

@@ -2,20 +2,20 @@ import type { X509Certificate } from 'node:crypto';
 import type { Call, Decision, Expectation, IssuedCredential, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
-import { restoreTokenTerms } from '@lockstep/contract/token-terms';
-import { yieldIfDue } from '@lockstep/contract/work-budget';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import * as oids from '@lockstep/x509/oids';
 import { ChainBuilder } from '@lockstep/x509/path/chain-builder';
 import { type PathCertificate, parsePathCertificate } from '@lockstep/x509/path/path-certificate';
 import { parseUntrustedCertificate } from '@lockstep/x509/untrusted-key';
 import type { FoundRole } from '../roles/find-role.ts';
 import { roleKey, rolePrefix } from '../roles/role-name.ts';
-import { loadAnchors, parseSupportedCertificates } from './anchors.ts';
+import { loadTrustAnchors, parseSupportedCertificates } from './anchors.ts';
 import { passesOcspCheck } from './check-ocsp.ts';
 import { loadRevocations } from './crls.ts';
 import type { CertFact, TrustedCertificate } from './facts.generated.ts';
-import { buildExtensionMetadata, hasExtensions } from './leaf-extensions.ts';
-import { rolesTriedMax } from './limits.ts';
+import { buildExtensionMetadata, hasRequiredExtensions } from './leaf-extensions.ts';
+import { rolesTriedPerLoginMax } from './limits.ts';
 import { type CertificateNames, readCertificateNames } from './certificate-names.ts';
 import { readConfig } from './settings.ts';
 import { certRoles } from './roles.ts';
@@ -33,16 +33,18 @@ interface PresentedChain {
 
 /** Authenticates the client certificate against the named role, or against the first role that matches. */
 export async function logIn(call: Call, fields: { readonly name: string }): Promise<Decision<CertFact>> {
-  const shown = requirePresentedChain(call);
+  const presented = requirePresentedChain(call);
   const keys =
-    fields.name === '' ? await call.state.keys({ prefix: rolePrefix, limit: rolesTriedMax }) : [roleKey(fields.name)];
+    fields.name === ''
+      ? await call.state.keys({ prefix: rolePrefix, limit: rolesTriedPerLoginMax })
+      : [roleKey(fields.name)];
   const pacer = { yieldedAtMs: performance.now() };
   for (const key of keys) {
-    await yieldIfDue(pacer);
+    await yieldIfTimeSliceElapsed(pacer);
     const found = certRoles.findByKey(call.state, key);
-    const expects = found === undefined ? undefined : await verifyAgainstRole(call, found, shown);
+    const expects = found === undefined ? undefined : await verifyAgainstRole(call, found, presented);
     if (found !== undefined && expects !== undefined)
-      return { expects, reply: {}, login: buildGrant(call, found.role, shown) };
+      return { expects, reply: {}, login: buildGrant(call, found.role, presented) };
   }
   throw new LockstepError('invalid-input', 'invalid certificate or no client certificate supplied');
 }
@@ -69,9 +71,9 @@ async function verifyAgainstRole(
   { role, unchanged }: FoundRole<TrustedCertificate>,
   { leaf, certificate, names, chains }: PresentedChain,
 ): Promise<readonly Expectation[] | undefined> {
-  const paths = (await loadAnchors(call.state, roleKey(role.name))).flatMap((anchor) => chains.build(anchor));
+  const paths = (await loadTrustAnchors(call.state, roleKey(role.name))).flatMap((anchor) => chains.build(anchor));
   // Check the chain first, so that an untrusted certificate cannot trigger costly wildcard matching.
-  if (paths.length === 0 || !hasAllowedNames(names, role) || !hasExtensions(leaf, role.requiredExtensions))
+  if (paths.length === 0 || !hasAllowedNames(names, role) || !hasRequiredExtensions(leaf, role.requiredExtensions))
     return undefined;
   const revoked = await loadRevocations(call);
   const path = paths.find((chain) => !chain.some(revoked.isRevoked));
@@ -103,17 +105,17 @@ export async function renewLogin(call: Call, held: IssuedCredential): Promise<De
   const [name = '', der = '', ...authorities] = Buffer.from(held.payload).toString().split('\n');
   const decode = (text: string): Buffer => Buffer.from(text, 'base64');
   const original = parsePresented(decode(der), authorities.map(decode), call.now);
-  const shown = readConfig(call).renewsWithoutCertificate ? original : requirePresentedChain(call);
-  if (Buffer.compare(shown.leaf.publicKey.spki, original.leaf.publicKey.spki) !== 0)
+  const presented = readConfig(call).renewsWithoutCertificate ? original : requirePresentedChain(call);
+  if (Buffer.compare(presented.leaf.publicKey.spki, original.leaf.publicKey.spki) !== 0)
     throw new LockstepError('denied', 'client identity during renewal not matching client identity used during login');
   const found = certRoles.find(call.state, name);
-  const expects = found === undefined ? undefined : await verifyAgainstRole(call, found, shown);
+  const expects = found === undefined ? undefined : await verifyAgainstRole(call, found, presented);
   if (found === undefined || expects === undefined)
     throw new LockstepError(
       'failed-precondition',
       'the certificate that this token was given for is not trusted any more',
     );
-  return { expects, reply: {}, login: buildGrant(call, found.role, shown) };
+  return { expects, reply: {}, login: buildGrant(call, found.role, presented) };
 }
 
 function buildGrant(
@@ -139,7 +141,7 @@ function buildGrant(
     groups: [],
     displayName: role.displayName === '' ? role.name : role.displayName,
     metadata,
-    terms: restoreTokenTerms(role.terms),
+    terms: parseStoredTokenSettings(role.terms),
     payload: Buffer.from([role.name, ...certificates].join('\n')),
   };
 }

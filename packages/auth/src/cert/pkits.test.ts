@@ -3,7 +3,7 @@ import { randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { tryEngine } from '@lockstep/contract/try-engine';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { expect, it } from 'vitest';
 import { captureError } from '../roles/capture-error.fixture.ts';
 import { cert } from './engine.ts';
@@ -42,7 +42,7 @@ it('certificate login gives the results that PKITS specifies', async (context) =
     return { ...file, subject: normalizeName(subject), issuer: normalizeName(issuer) };
   });
   const crls = readFiles(join(folder, 'crls')).filter(({ name }) => crlFiles.test(name));
-  const anchor = pem('CERTIFICATE', readFileSync(join(folder, 'certs/TrustAnchorRootCertificate.crt')));
+  const anchor = encodePem('CERTIFICATE', readFileSync(join(folder, 'certs/TrustAnchorRootCertificate.crt')));
   const cas = files.filter(({ name }) => !name.endsWith('EE.crt'));
   const leaves = files.filter(({ name }) => name.endsWith('EE.crt') && !needsCrlCoverage.test(name));
   const wrong: string[] = [];
@@ -54,7 +54,7 @@ it('certificate login gives the results that PKITS specifies', async (context) =
     const mount = tryEngine(cert, { random: randomBytes, startMs: Date.UTC(2020, 0, 1), from });
     await mount.request('write', 'certs/pkits', { certificate: anchor });
     for (const [index, { der }] of needsCrls.test(leaf.name) ? crls.entries() : [])
-      await mount.request('write', `crls/${index}`, { crl: pem('X509 CRL', der) });
+      await mount.request('write', `crls/${index}`, { crl: encodePem('X509 CRL', der) });
     const isRejected = [invalid, unsupported, belowExcludedHost].some((names) => names.test(leaf.name));
     const expected = isRejected ? 'invalid-input' : 'no refusal: undefined';
     const outcome = await captureError(mount.logIn('login', {}));

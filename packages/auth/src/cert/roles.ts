@@ -10,27 +10,27 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
-import { updateTokenTerms, restoreTokenTerms, tokenTermFields } from '@lockstep/contract/token-terms';
+import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-terms';
 import { aliasField } from '@lockstep/contract/canonical';
 import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import {
-  trackLegacyNames,
+  listLegacyFieldNamesInUse,
   legacyTokenFields,
-  formatTermsWithLegacyNames,
+  formatTokenSettingsWithLegacyNames,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
 import { roleKey, roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type TrustedCertificate, trustedCertificateCodec } from './facts.generated.ts';
-import { requireExtensionRules, requireOids } from './leaf-extensions.ts';
-import { certificateLengthMax, extensionsMax, allowedNamesMax, ocspServersMax } from './limits.ts';
+import { validateExtensionRules, validateOids } from './leaf-extensions.ts';
+import { certificateLengthMax, extensionsPerRoleMax, allowedNamesMax, ocspServersMax } from './limits.ts';
 
 export const certRoles: RoleReader<TrustedCertificate> = createRoleReader(trustedCertificateCodec);
 
 const allowedNamesField = (label: string): FieldSpec<readonly string[] | undefined> =>
   listField({ description: `${label} to allow, with * wildcards; an empty list allows all`, max: allowedNamesMax });
 
-export const certRoleFields: typeof tokenTermFields &
+export const certRoleFields: typeof tokenSettingFields &
   typeof legacyTokenFields & {
     readonly name: FieldSpec<string>;
     readonly lease: FieldSpec<number | undefined>;
@@ -50,7 +50,7 @@ export const certRoleFields: typeof tokenTermFields &
     readonly ocsp_fail_open: FieldSpec<boolean | undefined>;
     readonly ocsp_query_all_servers: FieldSpec<boolean | undefined>;
   } = {
-  ...tokenTermFields,
+  ...tokenSettingFields,
   ...legacyTokenFields,
   name: roleNameField,
   lease: aliasField('token_ttl', durationField({ description: 'Deprecated alias of token_ttl' })),
@@ -67,11 +67,11 @@ export const certRoleFields: typeof tokenTermFields &
   allowed_organizational_units: allowedNamesField('Organizational units'),
   required_extensions: listField({
     description: 'Required certificate extensions, as oid:value or hex:oid:bytes, with * wildcards',
-    max: extensionsMax,
+    max: extensionsPerRoleMax,
   }),
   allowed_metadata_extensions: listField({
     description: 'OIDs of the extensions to copy to token metadata',
-    max: extensionsMax,
+    max: extensionsPerRoleMax,
   }),
   ocsp_enabled: booleanField({ description: 'Check certificate revocation with OCSP' }),
   ocsp_ca_certificates: textField({
@@ -103,10 +103,10 @@ export function writeCertRole(call: Call, fields: FieldValues<typeof certRoleFie
     emailSans: fields.allowed_email_sans ?? before?.emailSans ?? [],
     uriSans: fields.allowed_uri_sans ?? before?.uriSans ?? [],
     organizationalUnits: fields.allowed_organizational_units ?? before?.organizationalUnits ?? [],
-    terms: updateTokenTerms(restoreTokenTerms(before?.terms), resolveLegacyFields(given)),
-    legacyFieldNames: trackLegacyNames(before?.legacyFieldNames ?? [], given),
-    requiredExtensions: requireExtensionRules(fields.required_extensions ?? before?.requiredExtensions ?? []),
-    metadataExtensions: requireOids(
+    terms: updateTokenSettings(parseStoredTokenSettings(before?.terms), resolveLegacyFields(given)),
+    legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], given),
+    requiredExtensions: validateExtensionRules(fields.required_extensions ?? before?.requiredExtensions ?? []),
+    metadataExtensions: validateOids(
       'allowed_metadata_extensions',
       fields.allowed_metadata_extensions ?? before?.metadataExtensions ?? [],
     ),
@@ -165,6 +165,6 @@ export function formatCertRole(role: TrustedCertificate): JsonObject {
     ocsp_servers_override: nullIfEmpty(role.ocspServers),
     ocsp_fail_open: role.ocspFailOpen,
     ocsp_query_all_servers: role.ocspQueryAllServers,
-    ...formatTermsWithLegacyNames(restoreTokenTerms(role.terms), role.legacyFieldNames),
+    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.terms), role.legacyFieldNames),
   };
 }

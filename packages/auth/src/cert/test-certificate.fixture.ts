@@ -2,14 +2,14 @@ import { randomBytes } from 'node:crypto';
 import { writeCrl } from '@lockstep/x509/crl';
 import { type Der, encode, octetString, oid, sequence, utf8String } from '@lockstep/x509/der';
 import {
-  caBasicConstraints,
-  authorityKeyIdentifier,
+  buildCaBasicConstraints,
+  buildAuthorityKeyIdentifier,
   buildUrlExtensions,
-  subjectKeyIdentifier,
+  buildSubjectKeyIdentifier,
 } from '@lockstep/x509/extensions';
 import { type OcspSingleResponse, readOcspRequest, writeOcspResponse } from '@lockstep/x509/ocsp';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm, loadSigningKey } from '@lockstep/x509/sign-der';
@@ -46,7 +46,7 @@ export class TestCertificate {
   }
 
   get pem(): string {
-    return pem('CERTIFICATE', this.der);
+    return encodePem('CERTIFICATE', this.der);
   }
 
   async issue(options: CertificateOptions): Promise<TestCertificate> {
@@ -68,7 +68,7 @@ export class TestCertificate {
       entries: Buffer.concat(entries),
       extensions: [],
     };
-    return pem('X509 CRL', await writeCrl(content, this.#key, selectSignatureAlgorithm(this.#key.record)));
+    return encodePem('X509 CRL', await writeCrl(content, this.#key, selectSignatureAlgorithm(this.#key.record)));
   }
 
   /** Signs an OCSP response that reports `status` for every certificate in the request. */
@@ -115,9 +115,9 @@ async function createCertificate(
     notAfterMs: nowMs + dayMs * 30,
     spki: publicKey.spki,
     extensions: [
-      subjectKeyIdentifier(computeKeyIdentifier(publicKey)),
-      ...(issuer === undefined ? [] : [authorityKeyIdentifier(issuer.parsed.subjectKeyId)]),
-      ...(options.isCa === true ? [caBasicConstraints(options.pathLength)] : []),
+      buildSubjectKeyIdentifier(computeKeyIdentifier(publicKey)),
+      ...(issuer === undefined ? [] : [buildAuthorityKeyIdentifier(issuer.parsed.subjectKeyId)]),
+      ...(options.isCa === true ? [buildCaBasicConstraints(options.pathLength)] : []),
       ...buildUrlExtensions(urls),
       ...(options.extensions ?? []),
     ],

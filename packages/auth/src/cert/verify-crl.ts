@@ -4,11 +4,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { readCrl } from '@lockstep/x509/crl';
 import { isSignedBy } from '@lockstep/x509/parse-certificate';
-import { canonicalName } from '@lockstep/x509/path/distinguished-name';
+import { canonicalizeDistinguishedName } from '@lockstep/x509/path/distinguished-name';
 import type { PathCertificate } from '@lockstep/x509/path/path-certificate';
 import { rolePrefix } from '../roles/role-name.ts';
-import { loadAnchors } from './anchors.ts';
-import { clockSkewMs, rolesTriedMax } from './limits.ts';
+import { loadTrustAnchors } from './anchors.ts';
+import { clockSkewMs, rolesTriedPerLoginMax } from './limits.ts';
 
 /**
  * Verifies a downloaded CRL. CRLs usually travel over plain HTTP, and a forged or replayed one would undo revocations.
@@ -20,8 +20,8 @@ import { clockSkewMs, rolesTriedMax } from './limits.ts';
 export async function verifyCrl(call: Call, der: Uint8Array, previousDer?: Uint8Array): Promise<readonly string[]> {
   const crl = readCrl(der, 'crl');
   const previous = previousDer === undefined ? crl : readCrl(previousDer, 'crl');
-  const issuerName = canonicalName(crl.issuer);
-  if (issuerName !== canonicalName(previous.issuer))
+  const issuerName = canonicalizeDistinguishedName(crl.issuer);
+  if (issuerName !== canonicalizeDistinguishedName(previous.issuer))
     throw invalidCrlError('has another issuer than the stored one; write its url again to accept it');
   if (crl.thisUpdateMs < previous.thisUpdateMs) throw invalidCrlError('is older than the stored one');
   if (crl.thisUpdateMs > call.now + clockSkewMs) throw invalidCrlError('is dated in the future');
@@ -41,8 +41,8 @@ const invalidCrlError = (reason: string): LockstepError =>
 
 async function* iterateAnchors(state: ReadableState): AsyncGenerator<PathCertificate> {
   for (let from: string | undefined = rolePrefix; from !== undefined; ) {
-    const keys: readonly string[] = await state.keys({ prefix: rolePrefix, from, limit: rolesTriedMax + 1 });
-    for (const key of keys.slice(0, rolesTriedMax)) yield* await loadAnchors(state, key);
-    from = keys[rolesTriedMax];
+    const keys: readonly string[] = await state.keys({ prefix: rolePrefix, from, limit: rolesTriedPerLoginMax + 1 });
+    for (const key of keys.slice(0, rolesTriedPerLoginMax)) yield* await loadTrustAnchors(state, key);
+    from = keys[rolesTriedPerLoginMax];
   }
 }

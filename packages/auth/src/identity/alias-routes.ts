@@ -11,7 +11,7 @@ import { mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { aliasField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { requireMetadata } from './validate-fields.ts';
+import { parseIdentityMetadata } from './validate-fields.ts';
 import type { Alias, IdentityFact } from './facts.generated.ts';
 import { aliasKey, aliasLookupKeys, aliasPrefix, groupKey, aliasNameKey, membershipsKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
@@ -73,7 +73,7 @@ function writeAlias(call: Call, input: AliasInput, isOfGroup: boolean): Decision
     customMetadata:
       input.custom_metadata === undefined
         ? (former?.customMetadata ?? [])
-        : requireMetadata('custom_metadata', input.custom_metadata),
+        : parseIdentityMetadata('custom_metadata', input.custom_metadata),
     createdMs: former?.createdMs ?? call.now,
     updatedMs: call.now,
     isGroupAlias: isOfGroup,

@@ -1,12 +1,12 @@
 import { encodeCounter } from '@lockstep/contract/counter';
-import type { AppliedAt } from '@lockstep/contract/engine';
+import type { FactApplyContext } from '@lockstep/contract/engine';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import {
   aliasKey,
   entityKey,
   entityNameKey,
-  foldAliasName,
-  foldedAliasKey,
+  lowercaseAliasName,
+  lowercaseAliasIndexKey,
   groupKey,
   groupNameKey,
   aliasNameKey,
@@ -30,7 +30,11 @@ import {
   oidcRoleCodec,
 } from './facts.generated.ts';
 
-export function apply(state: WritableState, fact: IdentityFact, at: Pick<AppliedAt, 'factVersion'>): undefined {
+export function applyIdentityFact(
+  state: WritableState,
+  fact: IdentityFact,
+  at: Pick<FactApplyContext, 'factVersion'>,
+): undefined {
   switch (fact.type) {
     case 'entityStored':
       storeEntity(state, fact);
@@ -117,20 +121,21 @@ function storeAlias(state: WritableState, stored: Alias): undefined {
 function indexAliases(
   state: WritableState,
   ids: readonly string[],
-  { factVersion }: Pick<AppliedAt, 'factVersion'>,
+  { factVersion }: Pick<FactApplyContext, 'factVersion'>,
 ): undefined {
   if (factVersion < 4) return;
   for (const id of ids) {
     const stored = read(state, aliasKey(id), aliasCodec);
-    if (stored === undefined || stored.name === foldAliasName(stored.name)) continue;
-    if (state.get(foldedAliasKey(stored)) === undefined) state.put(foldedAliasKey(stored), Buffer.from(id));
+    if (stored === undefined || stored.name === lowercaseAliasName(stored.name)) continue;
+    if (state.get(lowercaseAliasIndexKey(stored)) === undefined)
+      state.put(lowercaseAliasIndexKey(stored), Buffer.from(id));
   }
 }
 
 function unindexAlias(state: WritableState, stored: Alias): void {
   state.delete(aliasNameKey(stored));
-  const id = state.get(foldedAliasKey(stored));
-  if (id !== undefined && Buffer.from(stored.id).equals(id)) state.delete(foldedAliasKey(stored));
+  const id = state.get(lowercaseAliasIndexKey(stored));
+  if (id !== undefined && Buffer.from(stored.id).equals(id)) state.delete(lowercaseAliasIndexKey(stored));
 }
 
 /**

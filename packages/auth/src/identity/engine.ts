@@ -3,11 +3,11 @@ import { type Call, defineEngine, type Engine, createRouteFactory } from '@locks
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { aliasRoutes } from './alias-routes.ts';
-import { apply } from './apply.ts';
+import { applyIdentityFact } from './apply.ts';
 import { entityRoutes } from './entity-routes.ts';
 import { type IdentityFact, identityFacts } from './facts.generated.ts';
 import { groupRoutes } from './group-routes.ts';
-import { keyRoutes } from './oidc/key-routes.ts';
+import { signingKeyRoutes } from './oidc/key-routes.ts';
 import { roleRoutes } from './oidc/role-routes.ts';
 import { rotateKeyIfDue } from './oidc/signing-keys.ts';
 import { tokenRoutes } from './oidc/token-routes.ts';
@@ -57,7 +57,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
     ...entityRoutes,
     ...aliasRoutes,
     ...groupRoutes,
-    ...keyRoutes,
+    ...signingKeyRoutes,
     ...roleRoutes,
     ...tokenRoutes,
     route({
@@ -81,6 +81,6 @@ export const identity: Engine = defineEngine<IdentityFact>({
       },
     }),
   ],
-  apply,
+  apply: applyIdentityFact,
   due: rotateKeyIfDue,
 });

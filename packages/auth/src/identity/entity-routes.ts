@@ -4,12 +4,12 @@ import { booleanField, listField, mapField, textField } from '@lockstep/contract
 import { listPageFields } from '@lockstep/contract/list-page';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { requireMetadata, requirePolicies } from './validate-fields.ts';
+import { parseIdentityMetadata, parseIdentityPolicyNames } from './validate-fields.ts';
 import type { Entity, IdentityFact } from './facts.generated.ts';
 import { entityKey, entityNameKey, entityPrefix } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
-import { mergeEntities, mergeFields } from './merge-entities.ts';
+import { mergeEntities, entityMergeFields } from './merge-entities.ts';
 import { findEntityByName, readEntity } from './read-identity.ts';
 import { summarizeEntity, formatEntity } from './replies.ts';
 
@@ -40,8 +40,9 @@ function writeEntity(call: Call, input: EntityInput): Decision<IdentityFact> {
   const entity: Entity = {
     id: before?.id ?? generateUuid(call.random),
     name: newName,
-    metadata: input.metadata === undefined ? (before?.metadata ?? []) : requireMetadata('metadata', input.metadata),
-    policies: input.policies === undefined ? (before?.policies ?? []) : requirePolicies(input.policies),
+    metadata:
+      input.metadata === undefined ? (before?.metadata ?? []) : parseIdentityMetadata('metadata', input.metadata),
+    policies: input.policies === undefined ? (before?.policies ?? []) : parseIdentityPolicyNames(input.policies),
     isDisabled: input.disabled ?? before?.isDisabled ?? false,
     createdMs: before?.createdMs ?? call.now,
     updatedMs: call.now,
@@ -154,7 +155,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     operation: 'write',
     path: 'entity/merge',
     summary: 'Merge entities',
-    fields: mergeFields,
+    fields: entityMergeFields,
     handle: mergeEntities,
   }),
   ...listRoutes,

@@ -6,10 +6,10 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { requireMetadata, requirePolicies } from './validate-fields.ts';
+import { parseIdentityMetadata, parseIdentityPolicyNames } from './validate-fields.ts';
 import type { Group, IdentityFact } from './facts.generated.ts';
 import { groupKey, groupNameKey, groupPrefix } from './keys.ts';
-import { groupsPerMemberMax, memberChangesMax, nameLengthMax } from './limits.ts';
+import { groupsPerMemberMax, memberChangesPerRequestMax, nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { listDirectGroups, findGroupByName, readEntity, readGroup } from './read-identity.ts';
 import { summarizeGroup, formatGroup, listMemberIds } from './replies.ts';
@@ -24,10 +24,10 @@ const settings = {
   }),
   metadata: mapField({ description: 'Metadata, also available in policy templates' }),
   policies: listField({ description: 'Policies granted to all members' }),
-  member_entity_ids: listField({ description: 'IDs of the member entities', max: memberChangesMax }),
+  member_entity_ids: listField({ description: 'IDs of the member entities', max: memberChangesPerRequestMax }),
   member_group_ids: listField({
     description: 'IDs of the subgroups, whose members inherit this group',
-    max: memberChangesMax,
+    max: memberChangesPerRequestMax,
   }),
 };
 
@@ -54,8 +54,9 @@ async function writeGroup(call: Call, input: GroupInput): Promise<Decision<Ident
     id: before?.id ?? generateUuid(call.random),
     name: newName,
     isExternal,
-    metadata: input.metadata === undefined ? (before?.metadata ?? []) : requireMetadata('metadata', input.metadata),
-    policies: input.policies === undefined ? (before?.policies ?? []) : requirePolicies(input.policies),
+    metadata:
+      input.metadata === undefined ? (before?.metadata ?? []) : parseIdentityMetadata('metadata', input.metadata),
+    policies: input.policies === undefined ? (before?.policies ?? []) : parseIdentityPolicyNames(input.policies),
     createdMs: before?.createdMs ?? call.now,
     updatedMs: call.now,
     revision: (before?.revision ?? 0) + 1,
@@ -89,8 +90,8 @@ async function diffMembers(call: Call, group: Group, input: GroupInput): Promise
   const before = new Set(present);
   const added = [...wanted].filter((member) => !before.has(member));
   const removed = present.filter((member) => !wanted.has(member));
-  if (added.length + removed.length > memberChangesMax)
-    throw fieldError('member_entity_ids', `changes more than ${memberChangesMax} members at once`);
+  if (added.length + removed.length > memberChangesPerRequestMax)
+    throw fieldError('member_entity_ids', `changes more than ${memberChangesPerRequestMax} members at once`);
   await mapYielding(added, (member) => {
     if (listDirectGroups(call.state, member).length >= groupsPerMemberMax)
       throw fieldError('member_entity_ids', `has "${member}", which is in ${groupsPerMemberMax} groups already`);

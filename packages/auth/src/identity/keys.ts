@@ -39,8 +39,8 @@ export function aliasNameKey(alias: {
  * Returns the case-insensitive index key for an alias whose name contains capital letters. The index exists since log
  * format (fact) version 4.
  */
-export function foldedAliasKey(alias: Parameters<typeof aliasNameKey>[0]): string {
-  return `folded-${aliasNameKey({ ...alias, name: foldAliasName(alias.name) })}`;
+export function lowercaseAliasIndexKey(alias: Parameters<typeof aliasNameKey>[0]): string {
+  return `folded-${aliasNameKey({ ...alias, name: lowercaseAliasName(alias.name) })}`;
 }
 
 /**
@@ -51,8 +51,8 @@ export function aliasLookupKeys(alias: Parameters<typeof aliasNameKey>[0]): read
   return [
     ...new Set([
       aliasNameKey(alias),
-      aliasNameKey({ ...alias, name: foldAliasName(alias.name) }),
-      foldedAliasKey(alias),
+      aliasNameKey({ ...alias, name: lowercaseAliasName(alias.name) }),
+      lowercaseAliasIndexKey(alias),
     ]),
   ];
 }
@@ -61,7 +61,7 @@ export function aliasLookupKeys(alias: Parameters<typeof aliasNameKey>[0]): read
  * Lowercases an alias name, except for letters that do not round-trip. Otherwise a look-alike such as the Kelvin sign
  * would become `k` and match another user's alias.
  */
-export function foldAliasName(name: string): string {
+export function lowercaseAliasName(name: string): string {
   return name.replaceAll(/\p{Lu}/gu, (upper) =>
     upper.toLowerCase().toUpperCase() === upper ? upper.toLowerCase() : upper,
   );

@@ -7,26 +7,26 @@ export const metadataValueLengthMax = 512;
 /** Maximum length of a name, so that it fits in a state key. */
 export const nameLengthMax = 512;
 /** Maximum policies per entity or group. */
-export const policiesMax = 64;
+export const policiesPerEntityOrGroupMax = 64;
 /** Maximum number of groups that an entity or group can directly belong to. */
 export const groupsPerMemberMax = 128;
 /** Maximum number of direct and inherited groups per entity. Each of the entity's requests reads them all. */
-export const effectiveGroupsMax = 512;
+export const effectiveGroupsPerEntityMax = 512;
 /** Maximum members added or removed by one request. */
-export const memberChangesMax = 1_000;
+export const memberChangesPerRequestMax = 1_000;
 /** Maximum aliases per entity. */
-export const aliasesMax = 64;
+export const aliasesPerEntityMax = 64;
 /** Maximum results of one list request. Larger lists require pagination. */
 export const listResultsMax = 10_000;
 /** Maximum number of OIDC signing keys or roles. Token verification reads all keys. */
-export const oidcNamesMax = 1_000;
+export const oidcKeysOrRolesMax = 1_000;
 /** Maximum allowed client IDs per signing key. */
-export const clientIdsMax = 1_000;
+export const clientIdsPerSigningKeyMax = 1_000;
 /**
  * Maximum published versions of an OIDC signing key. Automatic rotation needs about ten, because a retired version
  * stays published for at most ten rotation periods.
  */
-export const keyVersionsMax = 32;
+export const signingKeyVersionsMax = 32;
 /** Cache lifetime of the JWKS. The next key is published well before it is used to sign. */
 export const jwksCacheSeconds = 30;
 /** Maximum length of an identity token, in characters. */

@@ -8,7 +8,7 @@ import { groupsPerMemberMax } from './limits.ts';
 import { findAliasByName, listDirectGroups, readAlias, readEntity, readGroup } from './read-identity.ts';
 
 /** The entity resolved for a login, the facts to record, and the state keys that the result depends on. */
-export interface EntityLogin {
+export interface LoginEntityResolution {
   /** Empty if the auth method supplied no alias. */
   readonly entityId: string;
   readonly facts: readonly IdentityFact[];
@@ -27,7 +27,7 @@ export function resolveLoginEntity(of: {
   readonly login: Pick<LoginGrant, 'alias' | 'groups'>;
   readonly now: number;
   readonly random: Call['random'];
-}): EntityLogin {
+}): LoginEntityResolution {
   const { state, mountAccessor, login, now, random } = of;
   if (login.alias === undefined) return { entityId: '', facts: [], keys: [] };
   const { name } = login.alias;

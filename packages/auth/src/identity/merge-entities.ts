@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, listField, textField } from '@lockstep/contract/fields';
 import type { Alias, Entity, IdentityFact } from './facts.generated.ts';
 import { entityKey, groupKey, membershipsKey } from './keys.ts';
-import { aliasesMax } from './limits.ts';
+import { aliasesPerEntityMax } from './limits.ts';
 import { listDirectGroups, readAlias, readEntity } from './read-identity.ts';
 
 interface MergeInput {
@@ -13,13 +13,13 @@ interface MergeInput {
   readonly force: boolean;
 }
 
-export const mergeFields: FieldSpecs<MergeInput> = {
+export const entityMergeFields: FieldSpecs<MergeInput> = {
   to_entity_id: textField({ description: 'ID of the entity to merge into', required: true }),
-  from_entity_ids: listField({ description: 'IDs of the entities to merge', required: true, max: aliasesMax }),
+  from_entity_ids: listField({ description: 'IDs of the entities to merge', required: true, max: aliasesPerEntityMax }),
   conflicting_alias_ids_to_keep: listField({
     description: 'IDs of the aliases to keep if several share a mount; the others are deleted',
     default: [],
-    max: aliasesMax,
+    max: aliasesPerEntityMax,
   }),
   force: booleanField({ description: 'Accepted for compatibility; has no effect', default: false }),
 };
@@ -44,8 +44,8 @@ export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityF
     aliases.filter((one) => one !== undefined),
     input.conflicting_alias_ids_to_keep,
   );
-  if (retained.length > aliasesMax)
-    throw new LockstepError('invalid-input', `an entity has at most ${aliasesMax} aliases`);
+  if (retained.length > aliasesPerEntityMax)
+    throw new LockstepError('invalid-input', `an entity has at most ${aliasesPerEntityMax} aliases`);
   const expects: readonly Expectation[] = all.flatMap((one) =>
     [entityKey(one.id), membershipsKey(one.id)].map((key) => expectUnchanged(call.state, key)),
   );

@@ -1,9 +1,9 @@
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
-import { apply } from './apply.ts';
+import { applyIdentityFact } from './apply.ts';
 import type { IdentityFact } from './facts.generated.ts';
 
 /** Returns a view of the state as it will be after `facts` are applied. Does not modify `state`. */
-export function previewFacts(
+export function previewStateAfterFacts(
   state: Pick<ReadableState, 'get'>,
   facts: readonly IdentityFact[],
   factVersion: number,
@@ -15,6 +15,6 @@ export function previewFacts(
     delete: (key) => changes.set(key, undefined),
     wake: () => {},
   };
-  for (const fact of facts) apply(preview, fact, { factVersion });
+  for (const fact of facts) applyIdentityFact(preview, fact, { factVersion });
   return preview;
 }

@@ -20,7 +20,7 @@ import {
   membershipsKey,
   membersPrefix,
 } from './keys.ts';
-import { effectiveGroupsMax } from './limits.ts';
+import { effectiveGroupsPerEntityMax } from './limits.ts';
 
 type PointReader = Pick<ReadableState, 'get'>;
 
@@ -140,7 +140,7 @@ export function resolveIdentity(
   const groups = new Map<string, Group>();
   const pending = [entityId];
   for (let member = pending.shift(); member !== undefined; member = pending.shift()) {
-    if (groups.size > effectiveGroupsMax) break;
+    if (groups.size > effectiveGroupsPerEntityMax) break;
     for (const parent of listDirectGroups(trackingReader, member, groups)) {
       const isFromLogin = parent.isExternal && member === entityId;
       if (isFromLogin && !isMountEnabled(readAlias(trackingReader, parent.aliasId)?.mountAccessor ?? '')) continue;

@@ -1,10 +1,15 @@
 import { fieldError } from '@lockstep/contract/errors';
 import type { Pair } from './facts.generated.ts';
-import { metadataKeyLengthMax, metadataKeysMax, metadataValueLengthMax, policiesMax } from './limits.ts';
+import {
+  metadataKeyLengthMax,
+  metadataKeysMax,
+  metadataValueLengthMax,
+  policiesPerEntityOrGroupMax,
+} from './limits.ts';
 import { toMetadataPairs } from './log-in-entity.ts';
 
 /** Validates metadata sizes and returns the entries sorted by key. */
-export function requireMetadata(field: string, given: { readonly [key: string]: string }): readonly Pair[] {
+export function parseIdentityMetadata(field: string, given: { readonly [key: string]: string }): readonly Pair[] {
   const pairs = toMetadataPairs(given);
   if (pairs.length > metadataKeysMax) throw fieldError(field, `must have at most ${metadataKeysMax} keys`);
   const bad = pairs.find(
@@ -19,9 +24,10 @@ export function requireMetadata(field: string, given: { readonly [key: string]: 
 }
 
 /** Lowercases, deduplicates and sorts policy names. Rejects `root`, which identities can never grant. */
-export function requirePolicies(given: readonly string[]): readonly string[] {
+export function parseIdentityPolicyNames(given: readonly string[]): readonly string[] {
   const names = [...new Set(given.map((name) => name.toLowerCase()))].sort();
-  if (names.length > policiesMax) throw fieldError('policies', `must have at most ${policiesMax} elements`);
+  if (names.length > policiesPerEntityOrGroupMax)
+    throw fieldError('policies', `must have at most ${policiesPerEntityOrGroupMax} elements`);
   if (names.includes('root')) throw fieldError('policies', 'cannot contain root');
   return names;
 }

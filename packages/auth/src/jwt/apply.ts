@@ -3,7 +3,7 @@ import { roleKey } from '../roles/role-name.ts';
 import { confirmedLoginCodec, jwtConfigCodec, type JwtFact, jwtRoleCodec } from './facts.generated.ts';
 import { confirmedLoginKey, configKey } from './keys.ts';
 
-export function apply(state: WritableState, fact: JwtFact): undefined {
+export function applyJwtFact(state: WritableState, fact: JwtFact): undefined {
   switch (fact.type) {
     case 'configWritten':
       state.put(configKey, jwtConfigCodec.encode(fact));

@@ -4,10 +4,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { findConfig } from './config.ts';
 import { postForm } from './exchange-code.ts';
 import type { JwtConfig, JwtFact, JwtRole } from './facts.generated.ts';
-import { beginFlow, type CallbackMode, getCallbackMode } from './flow-state.ts';
+import { beginOidcFlow, type CallbackMode, getCallbackMode } from './flow-state.ts';
 import { discoverProvider, type ProviderMetadata } from './issuer.ts';
-import { flowRandomBytes, defaultPollSeconds } from './limits.ts';
-import { roles } from './write-role.ts';
+import { oidcFlowRandomBytes, defaultPollIntervalSeconds } from './limits.ts';
+import { jwtRoles } from './write-role.ts';
 
 interface AuthUrlValues {
   readonly role: string;
@@ -26,10 +26,10 @@ interface FlowContext {
  * its token.
  */
 export async function makeAuthUrl(call: Call, fields: AuthUrlValues): Promise<Decision<JwtFact>> {
-  const config = requireOidc(call);
+  const config = requireOidcConfig(call);
   const name = fields.role === '' ? config.defaultRole : fields.role;
   if (name === '') throw new LockstepError('invalid-input', 'missing role');
-  const role = roles.find(call.state, name)?.role;
+  const role = jwtRoles.find(call.state, name)?.role;
   const mode = role === undefined ? 'client' : getCallbackMode(role);
   if (fields.redirect_uri === '' && mode !== 'device') throw new LockstepError('invalid-input', 'missing redirect_uri');
   // Return the same error for an unknown role and a disallowed redirect URI, so that an unauthenticated client cannot
@@ -52,7 +52,7 @@ export async function makeAuthUrl(call: Call, fields: AuthUrlValues): Promise<De
     ...(role.maxAgeSeconds === 0 ? {} : { max_age: String(role.maxAgeSeconds) }),
   };
   for (const [parameter, value] of Object.entries(requested)) url.searchParams.set(parameter, value);
-  const polling = { state, poll_interval: String(role.pollSeconds || defaultPollSeconds) };
+  const polling = { state, poll_interval: String(role.pollSeconds || defaultPollIntervalSeconds) };
   return { reply: { data: { auth_url: url.href, ...(mode === 'direct' ? polling : {}) } } };
 }
 
@@ -65,7 +65,7 @@ function begin(
   { config, role }: FlowContext,
   fields: AuthUrlValues & { readonly mode: CallbackMode; readonly deviceCode: string },
 ) {
-  return beginFlow(
+  return beginOidcFlow(
     config.flowKey,
     {
       mode: fields.mode,
@@ -75,7 +75,7 @@ function begin(
       clientAddress: call.from?.address ?? '',
       deviceCode: fields.deviceCode,
     },
-    { nowMs: call.now, entropy: call.random(flowRandomBytes) },
+    { nowMs: call.now, entropy: call.random(oidcFlowRandomBytes) },
   );
 }
 
@@ -97,13 +97,13 @@ async function beginDeviceFlow(call: Call, context: FlowContext, fields: AuthUrl
         auth_url: typeof completeUri === 'string' ? completeUri : address,
         user_code: userCode,
         state,
-        poll_interval: String(typeof interval === 'number' ? interval : role.pollSeconds || defaultPollSeconds),
+        poll_interval: String(typeof interval === 'number' ? interval : role.pollSeconds || defaultPollIntervalSeconds),
       },
     },
   };
 }
 
-export function requireOidc(call: Call): JwtConfig {
+export function requireOidcConfig(call: Call): JwtConfig {
   const { config } = findConfig(call);
   if (config === undefined || config.clientId === '')
     throw new LockstepError('failed-precondition', 'OIDC login is not configured for this mount');

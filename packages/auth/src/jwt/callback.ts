@@ -2,15 +2,15 @@ import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { renderConfirmationPage, loginSuccessPage } from './confirmation-page.ts';
-import { requireOidc } from './auth-url.ts';
+import { requireOidcConfig } from './auth-url.ts';
 import { findConfig } from './config.ts';
 import { sanitizeErrorCode, exchangeCode } from './exchange-code.ts';
 import { type JwtConfig, type JwtFact, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
-import { findFlow, type OidcFlow, isEqualConstantTime } from './flow-state.ts';
-import { buildGrant, buildLoginFromClaims } from './grant.ts';
-import { flowTimeoutMs } from './limits.ts';
-import { invalidTokenError, requireAudience, validateTimeClaims, requireSubject } from './validate-token.ts';
-import { roles } from './write-role.ts';
+import { decodeOidcFlow, type OidcFlow, isEqualConstantTime } from './flow-state.ts';
+import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
+import { oidcLoginTimeoutMs } from './limits.ts';
+import { createInvalidTokenError, requireAudience, validateTimeClaims, requireSubject } from './validate-token.ts';
+import { jwtRoles } from './write-role.ts';
 
 interface CallbackValues {
   readonly state: string;
@@ -25,9 +25,10 @@ interface CallbackValues {
  * mode it stores the login for the polling client.
  */
 export async function handleCallback(call: Call, fields: CallbackValues): Promise<Decision<JwtFact>> {
-  const { config, flow } = requireFlow(call, fields.state);
+  const { config, flow } = requireOidcFlow(call, fields.state);
   const isDirect = flow.mode === 'direct';
-  if (flow.mode === 'device' || (!isDirect && !flow.matchesClientNonce(fields.client_nonce))) throw unknownFlowError();
+  if (flow.mode === 'device' || (!isDirect && !flow.matchesClientNonce(fields.client_nonce)))
+    throw createInvalidOAuthStateError();
   if (fields.error !== '') throw loginFailedError(`the provider refused: ${sanitizeErrorCode(fields.error)}`);
   if (fields.code === '') throw loginFailedError('no code came from the provider');
   // Require confirmation: otherwise an attacker could send the auth URL to a victim and poll for the victim's token.
@@ -35,8 +36,8 @@ export async function handleCallback(call: Call, fields: CallbackValues): Promis
     return renderConfirmationPage(flow, fields);
   const { role, claims, expects } = await fetchVerifiedClaims(call, config, { flow, code: fields.code });
   const login = buildLoginFromClaims(role, claims);
-  if (!isDirect) return { expects, reply: {}, login: buildGrant(role, login) };
-  const confirmed = { id: flow.id, login: jwtLoginCodec.encode(login), expiresMs: call.now + flowTimeoutMs };
+  if (!isDirect) return { expects, reply: {}, login: buildLoginGrant(role, login) };
+  const confirmed = { id: flow.id, login: jwtLoginCodec.encode(login), expiresMs: call.now + oidcLoginTimeoutMs };
   return { facts: [{ type: 'loginConfirmed', ...confirmed }], expects, reply: loginSuccessPage };
 }
 
@@ -44,14 +45,14 @@ export async function handleCallback(call: Call, fields: CallbackValues): Promis
  * Returns the OIDC configuration and the flow encoded in `state`. Throws if OIDC is not configured or the state is
  * invalid or expired.
  */
-export function requireFlow(call: Call, state: string): { readonly config: JwtConfig; readonly flow: OidcFlow } {
-  const config = requireOidc(call);
-  const flow = findFlow(config.flowKey, state, call.now);
-  if (flow === undefined) throw unknownFlowError();
+export function requireOidcFlow(call: Call, state: string): { readonly config: JwtConfig; readonly flow: OidcFlow } {
+  const config = requireOidcConfig(call);
+  const flow = decodeOidcFlow(config.flowKey, state, call.now);
+  if (flow === undefined) throw createInvalidOAuthStateError();
   return { config, flow };
 }
 
-export function unknownFlowError(): LockstepError {
+export function createInvalidOAuthStateError(): LockstepError {
   return loginFailedError('expired or missing OAuth state');
 }
 
@@ -66,7 +67,7 @@ export async function fetchVerifiedClaims(
   authorization: { readonly flow: OidcFlow; readonly code: string },
 ): Promise<{ readonly role: JwtRole; readonly claims: JsonObject; readonly expects: readonly Expectation[] }> {
   const { unchanged } = findConfig(call);
-  const found = roles.find(call.state, authorization.flow.roleName);
+  const found = jwtRoles.find(call.state, authorization.flow.roleName);
   if (found?.role.kind !== 'oidc') throw loginFailedError('role could not be found');
   const claims = await exchangeCode(call, config, authorization);
   validateIdTokenClaims(claims, { config, flow: authorization.flow, role: found.role, nowMs: call.now });
@@ -82,16 +83,16 @@ function validateIdTokenClaims(
   validateTimeClaims(claims, role, nowMs);
   requireAudience(claims, [config.clientId]);
   if (claims['azp'] !== undefined && claims['azp'] !== config.clientId)
-    throw invalidTokenError('invalid authorized party (azp) claim: token was issued to another client');
+    throw createInvalidTokenError('invalid authorized party (azp) claim: token was issued to another client');
   // Skip the nonce check for the OAuth device flow, which has no nonce. Its device code can be redeemed only with our
   // client secret.
   if (flow.mode !== 'device' && claims['nonce'] !== flow.nonce)
-    throw invalidTokenError('invalid nonce claim: token was issued for another login');
+    throw createInvalidTokenError('invalid nonce claim: token was issued for another login');
   if (role.boundAudiences.length > 0) requireAudience(claims, role.boundAudiences);
   requireSubject(claims, role.boundSubject);
   if (role.maxAgeSeconds === 0) return;
   const { auth_time: authTime } = claims;
   const skewSeconds = 60;
   if (typeof authTime !== 'number' || nowMs / 1000 > authTime + role.maxAgeSeconds + skewSeconds)
-    throw invalidTokenError('invalid auth_time claim: the last login at the provider is older than max_age');
+    throw createInvalidTokenError('invalid auth_time claim: the last login at the provider is older than max_age');
 }

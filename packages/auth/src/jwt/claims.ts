@@ -3,7 +3,7 @@ import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
 import { isObject } from '@lockstep/contract/fields';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import type { JwtRole, MetadataPair } from './facts.generated.ts';
-import { groupsMax, nameLengthMax } from './limits.ts';
+import { groupsPerJwtMax, nameLengthMax } from './limits.ts';
 
 /** Returns a claim by name, or by JSON pointer (RFC 6901) if `name` starts with a slash. */
 export function getClaim(claims: JsonObject, name: string): Json | undefined {
@@ -64,7 +64,7 @@ function matchesAnyValue(values: readonly (Json | undefined)[], allowed: Json | 
 }
 
 /** Returns the value of the role's `user_claim`. Throws `invalid-input` if it is missing or not a valid string. */
-export function requireUser(role: JwtRole, claims: JsonObject): string {
+export function requireUserClaim(role: JwtRole, claims: JsonObject): string {
   const { userClaim } = role;
   const user = role.isUserClaimPointer ? getClaim(claims, userClaim) : getOwnValue(claims, userClaim);
   if (user === undefined) throw new LockstepError('invalid-input', `claim "${userClaim}" not found in token`);
@@ -73,16 +73,19 @@ export function requireUser(role: JwtRole, claims: JsonObject): string {
   return user;
 }
 
-export function requireGroups(role: JwtRole, claims: JsonObject): readonly string[] {
+export function requireGroupsClaim(role: JwtRole, claims: JsonObject): readonly string[] {
   const { groupsClaim } = role;
   if (groupsClaim === '') return [];
   const claimed = getClaim(claims, groupsClaim);
   if (claimed === undefined)
     throw new LockstepError('invalid-input', `failed to fetch groups: "${groupsClaim}" claim not found in token`);
   const groups = toList(claimed).filter((group) => typeof group === 'string');
-  const isSound = groups.length === toList(claimed).length && groups.every((group) => group.length <= nameLengthMax);
-  if (!isSound || groups.length > groupsMax)
-    throw new LockstepError('invalid-input', `"${groupsClaim}" claim must be a list of at most ${groupsMax} strings`);
+  const isValid = groups.length === toList(claimed).length && groups.every((group) => group.length <= nameLengthMax);
+  if (!isValid || groups.length > groupsPerJwtMax)
+    throw new LockstepError(
+      'invalid-input',
+      `"${groupsClaim}" claim must be a list of at most ${groupsPerJwtMax} strings`,
+    );
   return [...new Set(groups)];
 }
 

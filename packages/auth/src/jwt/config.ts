@@ -15,9 +15,9 @@ import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { pemLengthMax } from '../signed-token/limits.ts';
 import { supportedAlgorithms, parsePemKeys } from '../signed-token/verify-signature.ts';
 import { type JwtConfig, jwtConfigCodec, type JwtFact } from './facts.generated.ts';
-import { requireReachable } from './issuer.ts';
+import { requireIssuerReachable } from './issuer.ts';
 import { configKey } from './keys.ts';
-import { urlLengthMax, flowRandomBytes, nameLengthMax } from './limits.ts';
+import { urlLengthMax, oidcFlowRandomBytes, nameLengthMax } from './limits.ts';
 
 export const configFields: {
   readonly oidc_discovery_url: FieldSpec<string>;
@@ -91,13 +91,13 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
     defaultRole: fields.default_role,
     clientId: fields.oidc_client_id,
     clientSecret: fields.oidc_client_secret,
-    flowKey: call.random(flowRandomBytes),
+    flowKey: call.random(oidcFlowRandomBytes),
     hasNamespaceInState: fields.namespace_in_state,
     isAzure: isAzure(fields.provider_config),
   };
   requireConsistent(config);
   try {
-    await requireReachable(call, config);
+    await requireIssuerReachable(call, config);
   } catch (error) {
     if (!(error instanceof LockstepError)) throw error;
     if (!fields.skip_jwks_validation) throw new LockstepError('invalid-input', error.message, { cause: error });

@@ -2,10 +2,10 @@
 // Connect).
 import { type Call, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
-import { listNames, pageFields } from '../roles/list-names.ts';
+import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
-import { apply } from './apply.ts';
+import { applyJwtFact } from './apply.ts';
 import { makeAuthUrl } from './auth-url.ts';
 import { handleCallback } from './callback.ts';
 import { configFields, readConfig, writeConfig } from './config.ts';
@@ -13,9 +13,9 @@ import { type JwtFact, jwtFacts } from './facts.generated.ts';
 import { renewLogin } from './grant.ts';
 import { urlLengthMax, nameLengthMax } from './limits.ts';
 import { logIn } from './log-in.ts';
-import { expireConfirmedLogin, pollFlow } from './poll.ts';
+import { expireConfirmedLogin, pollOidcLogin } from './poll.ts';
 import { roleFields } from './role-fields.ts';
-import { formatRole, roles, writeRole } from './write-role.ts';
+import { formatRole, jwtRoles, writeRole } from './write-role.ts';
 
 const route = createRouteFactory<JwtFact>();
 const nameFields = { name: roleNameField };
@@ -50,22 +50,22 @@ const callbackFields = {
 const routes: readonly Route<JwtFact>[] = [
   route({ operation: 'write', path: 'config', summary: 'Configure the trusted issuer', fields: configFields, handle: writeConfig }),
   route({ operation: 'read', path: 'config', summary: 'Read the configuration', fields: {}, handle: readConfig }),
-  route({ operation: 'list', path: 'role', summary: 'List roles', fields: pageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => roles.find(call.state, name) !== undefined, handle: writeRole }),
-  route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(roles.require(call.state, name).role) } }) }),
-  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => ({ facts: roles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
+  route({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
+  route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => jwtRoles.find(call.state, name) !== undefined, handle: writeRole }),
+  route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(jwtRoles.require(call.state, name).role) } }) }),
+  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => ({ facts: jwtRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
   route({ operation: 'write', path: 'login', summary: 'Log in with a JWT', fields: { role, jwt: jwtField }, isPublic: true, handle: logIn }),
   route({ operation: 'write', path: 'oidc/auth_url', summary: 'Start an OIDC login', fields: authUrlFields, isPublic: true, handle: makeAuthUrl }),
   route({ operation: 'read', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: handleCallback }),
   route({ operation: 'write', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: handleCallback }),
-  route({ operation: 'write', path: 'oidc/poll', summary: 'Poll for the result of a direct or device login', fields: { state: callbackFields.state, client_nonce: clientNonce }, isPublic: true, handle: pollFlow }),
+  route({ operation: 'write', path: 'oidc/poll', summary: 'Poll for the result of a direct or device login', fields: { state: callbackFields.state, client_nonce: clientNonce }, isPublic: true, handle: pollOidcLogin }),
 ];
 
 const common = {
   class: 'auth',
   facts: jwtFacts,
   routes,
-  apply,
+  apply: applyJwtFact,
   renew: renewLogin,
   due: async (_call: Call, key: string) => expireConfirmedLogin(key),
 } as const;

@@ -2,7 +2,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { fetchTimeoutMs } from '../signed-token/limits.ts';
+import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
 import { getClaim } from './claims.ts';
 
 /**
@@ -25,7 +25,7 @@ export async function fetchEntraGroups(call: Call, claims: JsonObject, accessTok
     method: 'POST',
     headers: { authorization: `Bearer ${accessToken}`, 'content-type': 'application/json' },
     body: JSON.stringify({ securityEnabledOnly: false }),
-    timeoutMs: fetchTimeoutMs,
+    timeoutMs: issuerRequestTimeoutMs,
   });
   const body: unknown = await answer.json().catch(() => undefined);
   if (!answer.ok || !isObject(body) || !Array.isArray(body['value']))

@@ -3,12 +3,12 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { redact } from '@lockstep/contract/redact';
-import { fetchTimeoutMs } from '../signed-token/limits.ts';
+import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
 import { fetchEntraGroups } from './entra-groups.ts';
 import type { JwtConfig } from './facts.generated.ts';
 import type { OidcFlow } from './flow-state.ts';
 import { discoverProvider, type ProviderMetadata, verifyToken } from './issuer.ts';
-import { cachedExchangesMax } from './limits.ts';
+import { cachedCodeExchangesMax } from './limits.ts';
 
 /** An authorization code and its flow. A device flow uses `flow.deviceCode` instead of `code`. */
 interface Authorization {
@@ -36,7 +36,7 @@ class ExchangeCache {
     const promise = exchange();
     this.#claims.set(key, promise);
     const [oldest] = this.#claims.keys();
-    if (this.#claims.size > cachedExchangesMax && oldest !== undefined) this.#claims.delete(oldest);
+    if (this.#claims.size > cachedCodeExchangesMax && oldest !== undefined) this.#claims.delete(oldest);
     try {
       return await promise;
     } catch (error) {
@@ -86,12 +86,13 @@ async function redeem(
   const { isOk, body } = await postForm(call, config, { provider, url: provider.tokenUrl, form });
   if (isOk) return body;
   // Both errors mean that the client should keep polling (RFC 8628 §3.5).
-  if (body['error'] === 'authorization_pending' || body['error'] === 'slow_down') throw authorizationPendingError();
+  if (body['error'] === 'authorization_pending' || body['error'] === 'slow_down')
+    throw createAuthorizationPendingError();
   throw codeRejectedError(redact(sanitizeErrorCode(body['error']), [config.clientSecret]));
 }
 
 /** Returns the error whose exact message makes Vault clients poll again. */
-export function authorizationPendingError(): LockstepError {
+export function createAuthorizationPendingError(): LockstepError {
   return new LockstepError('failed-precondition', 'authorization_pending');
 }
 
@@ -102,24 +103,24 @@ export function authorizationPendingError(): LockstepError {
 export async function postForm(
   call: Call,
   config: JwtConfig,
-  asked: {
+  request: {
     readonly provider: ProviderMetadata;
     readonly url: string;
     readonly form: { readonly [name: string]: string };
   },
 ): Promise<{ readonly isOk: boolean; readonly body: { readonly [name: string]: unknown } }> {
-  const { wantsSecretInBody } = asked.provider;
+  const { wantsSecretInBody } = request.provider;
   const secret = { client_id: config.clientId, client_secret: config.clientSecret };
   // The client ID and secret are form-encoded before Basic encoding (RFC 6749 §2.3.1).
   const credentials = [config.clientId, config.clientSecret].map(encodeURIComponent).join(':');
-  const answer = await call.fetch(asked.url, {
+  const answer = await call.fetch(request.url, {
     method: 'POST',
     headers: {
       'content-type': 'application/x-www-form-urlencoded',
       ...(wantsSecretInBody ? {} : { authorization: `Basic ${Buffer.from(credentials).toString('base64')}` }),
     },
-    body: new URLSearchParams({ ...asked.form, ...(wantsSecretInBody ? secret : {}) }).toString(),
-    timeoutMs: fetchTimeoutMs,
+    body: new URLSearchParams({ ...request.form, ...(wantsSecretInBody ? secret : {}) }).toString(),
+    timeoutMs: issuerRequestTimeoutMs,
     ...getCaOptions(config),
   });
   const body: unknown = await answer.json().catch(() => undefined);
@@ -144,7 +145,7 @@ async function fetchUserInfo(
   if (userInfoUrl === undefined || typeof of.accessToken !== 'string') return {};
   const headers = { authorization: `Bearer ${of.accessToken}` };
   const answer = await call
-    .fetch(userInfoUrl, { headers, timeoutMs: fetchTimeoutMs, ...getCaOptions(config) })
+    .fetch(userInfoUrl, { headers, timeoutMs: issuerRequestTimeoutMs, ...getCaOptions(config) })
     .catch(() => undefined);
   const body: unknown = answer?.ok === true ? await answer.json().catch(() => undefined) : undefined;
   // The subject must match the ID token's, or the claims may describe another user (OpenID Connect Core 1.0 §5.3.2).

@@ -1,6 +1,6 @@
 import { createHmac, createSecretKey, timingSafeEqual } from 'node:crypto';
 import type { JwtRole } from './facts.generated.ts';
-import { flowTimeoutMs } from './limits.ts';
+import { oidcLoginTimeoutMs } from './limits.ts';
 
 /**
  * Delivery mode of an OIDC login.
@@ -45,12 +45,12 @@ export interface OidcFlow extends Omit<FlowParams, 'clientNonce'> {
  * Starts an OIDC flow. The flow is encoded in the HMAC-authenticated OAuth `state`, and its secrets are derived from
  * that state. Nothing is stored, so unauthenticated clients cannot exhaust storage and any node can complete the flow.
  */
-export function beginFlow(
+export function beginOidcFlow(
   key: Uint8Array,
   { clientNonce, ...params }: FlowParams,
-  { nowMs, entropy: drawn }: { readonly nowMs: number; readonly entropy: Buffer },
+  { nowMs, entropy }: { readonly nowMs: number; readonly entropy: Buffer },
 ): { readonly state: string; readonly flow: OidcFlow } {
-  const random = drawn.toString('base64url');
+  const random = entropy.toString('base64url');
   const payload = { ...params, random, startedMs: nowMs, nonceHash: derive(key, 'client nonce', random, clientNonce) };
   const encoded = Buffer.from(JSON.stringify(payload)).toString('base64url');
   const state = `${encoded}.${derive(key, 'state', encoded)}`;
@@ -64,11 +64,11 @@ interface StatePayload extends Omit<FlowParams, 'clientNonce'> {
 }
 
 /** Decodes the flow in `state`. Returns undefined if its HMAC is invalid or it has expired. */
-export function findFlow(key: Uint8Array, state: string, nowMs: number): OidcFlow | undefined {
+export function decodeOidcFlow(key: Uint8Array, state: string, nowMs: number): OidcFlow | undefined {
   const [encoded = '', mac = ''] = state.split('.');
   if (!isEqualConstantTime(derive(key, 'state', encoded), mac)) return undefined;
   const payload: StatePayload = JSON.parse(Buffer.from(encoded, 'base64url').toString('utf8'));
-  return nowMs >= payload.startedMs + flowTimeoutMs ? undefined : buildFlow(key, state, payload);
+  return nowMs >= payload.startedMs + oidcLoginTimeoutMs ? undefined : buildFlow(key, state, payload);
 }
 
 function buildFlow(key: Uint8Array, state: string, payload: StatePayload): OidcFlow {

@@ -1,17 +1,17 @@
 import type { Call, Decision, IssuedCredential, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { restoreTokenTerms } from '@lockstep/contract/token-terms';
-import { mapClaimsToMetadata, requireBoundClaims, requireGroups, requireUser } from './claims.ts';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { mapClaimsToMetadata, requireBoundClaims, requireGroupsClaim, requireUserClaim } from './claims.ts';
 import { type JwtFact, type JwtLogin, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
 import { renderPolicyNames } from './policy-names.ts';
-import { roles } from './write-role.ts';
+import { jwtRoles } from './write-role.ts';
 
 /** Derives the user, groups and metadata from verified claims. Throws if the claims do not satisfy the role. */
 export function buildLoginFromClaims(role: JwtRole, claims: JsonObject): JwtLogin {
   requireBoundClaims(role, claims);
-  const user = requireUser(role, claims);
-  const groups = requireGroups(role, claims);
+  const user = requireUserClaim(role, claims);
+  const groups = requireGroupsClaim(role, claims);
   return {
     roleName: role.name,
     user,
@@ -23,8 +23,8 @@ export function buildLoginFromClaims(role: JwtRole, claims: JsonObject): JwtLogi
 }
 
 /** Builds the login result, from which the server issues a token, using the role's current token settings. */
-export function buildGrant(role: JwtRole, login: JwtLogin): LoginGrant {
-  const terms = restoreTokenTerms(role.terms);
+export function buildLoginGrant(role: JwtRole, login: JwtLogin): LoginGrant {
+  const terms = parseStoredTokenSettings(role.terms);
   // Reject renewal if a policy name template was changed or removed. The JWT's claims are not stored, so new templates
   // cannot be rendered.
   if (login.policyTemplates.some((template) => !terms.policies.includes(template)))
@@ -44,8 +44,8 @@ export function buildGrant(role: JwtRole, login: JwtLogin): LoginGrant {
 /** Renews a token with the role's current settings. */
 export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<JwtFact>> {
   const login = jwtLoginCodec.decode(held.payload);
-  const found = roles.find(call.state, login.roleName);
+  const found = jwtRoles.find(call.state, login.roleName);
   if (found === undefined)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist during renewal`);
-  return { expects: [found.unchanged], reply: {}, login: buildGrant(found.role, login) };
+  return { expects: [found.unchanged], reply: {}, login: buildLoginGrant(found.role, login) };
 }

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { expect, it } from 'vitest';
-import { keysFreshMs } from '../signed-token/limits.ts';
+import { jwksCacheTtlMs } from '../signed-token/limits.ts';
 import { jwt } from './engine.ts';
 
 const url = 'https://issuer.test';
@@ -40,13 +40,13 @@ it.each(['jwks_url', 'oidc_discovery_url'])('rewriting the same %s discards cach
 it('an empty key set withdraws all keys', async () => {
   const { mount, published, logIn } = await setUp({ jwks_url: url });
   published.keys = [];
-  mount.advance(keysFreshMs);
+  mount.advance(jwksCacheTtlMs);
   await expect(logIn()).rejects.toThrow('no known key');
 });
 
 it('rejects a provider whose issuer changes', async () => {
   const { mount, published, logIn } = await setUp({ oidc_discovery_url: url });
   published.issuer = 'https://other.test';
-  mount.advance(keysFreshMs);
+  mount.advance(jwksCacheTtlMs);
   await expect(logIn()).rejects.toThrow('reports a different issuer: https://other.test');
 });

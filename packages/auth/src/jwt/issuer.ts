@@ -2,13 +2,13 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { getConfigScopedCache } from '../roles/config-cache.ts';
-import { keysFreshMs } from '../signed-token/limits.ts';
+import { jwksCacheTtlMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
 import { fetchCandidateKeys, RemoteDocument, parseNonEmptyJwks } from '../signed-token/remote-document.ts';
 import { isSignedBy, parsePemKeys, type VerificationKey } from '../signed-token/verify-signature.ts';
 import type { JwtConfig } from './facts.generated.ts';
 import { configKey } from './keys.ts';
-import { invalidTokenError } from './validate-token.ts';
+import { createInvalidTokenError } from './validate-token.ts';
 
 /** OpenID provider metadata (OpenID Connect Discovery 1.0 §3). */
 export interface ProviderMetadata {
@@ -34,10 +34,12 @@ export async function verifyToken(call: Call, config: JwtConfig, jwt: string): P
   const token = parseToken(jwt);
   const allowed = config.algorithms.length === 0 ? undefined : config.algorithms;
   if (!(await isSignedBy(await loadVerificationKeys(call, config, token), token, allowed)))
-    throw invalidTokenError('error verifying token signature: no known key successfully validated the token signature');
+    throw createInvalidTokenError(
+      'error verifying token signature: no known key successfully validated the token signature',
+    );
   const issuers = [config.boundIssuer, config.discoveryUrl === '' ? '' : (await discoverProvider(call, config)).issuer];
   if (issuers.some((issuer) => issuer !== '' && token.claims['iss'] !== issuer))
-    throw invalidTokenError('invalid issuer (iss) claim');
+    throw createInvalidTokenError('invalid issuer (iss) claim');
   return token;
 }
 
@@ -67,7 +69,7 @@ export async function discoverProvider(call: Call, config: JwtConfig): Promise<P
     { name: 'provider', configKey },
     () => new RemoteDocument(parseProviderMetadata),
   );
-  const provider = await document.get(call, getDiscoverySource(config), keysFreshMs);
+  const provider = await document.get(call, getDiscoverySource(config), jwksCacheTtlMs);
   requireMatchingIssuer(config, provider);
   return provider;
 }
@@ -93,19 +95,19 @@ function parseProviderMetadata(json: unknown): ProviderMetadata | undefined {
 }
 
 /** Checks that a new configuration's JWKS or discovery URL responds, bypassing the cache. */
-export async function requireReachable(call: Call, config: JwtConfig): Promise<void> {
+export async function requireIssuerReachable(call: Call, config: JwtConfig): Promise<void> {
   if (config.publicKeys.length > 0) return;
   if (config.jwksUrl !== '') {
     await new RemoteDocument(parseNonEmptyJwks).get(
       call,
       { url: config.jwksUrl, ca: emptyToUndefined(config.jwksCa) },
-      keysFreshMs,
+      jwksCacheTtlMs,
     );
     return;
   }
   requireMatchingIssuer(
     config,
-    await new RemoteDocument(parseProviderMetadata).get(call, getDiscoverySource(config), keysFreshMs),
+    await new RemoteDocument(parseProviderMetadata).get(call, getDiscoverySource(config), jwksCacheTtlMs),
   );
 }
 

@@ -1,20 +1,20 @@
 /** Maximum audiences, scopes or redirect URIs per role. */
-export const roleListMax = 256;
+export const roleListFieldEntriesMax = 256;
 /** Maximum length of a role's bound claims as JSON. They are compared at every login. */
 export const boundClaimsLengthMax: number = 16 * 1024;
 /** Maximum claim-to-metadata mappings per role. A token holds 64 metadata entries, and the role name uses one. */
 export const claimMappingsMax = 63;
 /** Maximum groups in a JWT's groups claim. Identity providers typically send at most a few hundred. */
-export const groupsMax = 1000;
+export const groupsPerJwtMax = 1000;
 /** Maximum length of a group, user or claim name. */
 export const nameLengthMax = 512;
 /** Time allowed to complete an OIDC login, including multi-factor authentication. */
-export const flowTimeoutMs = 300_000;
+export const oidcLoginTimeoutMs = 300_000;
 /** Default polling interval for direct and device logins, as in Vault. */
-export const defaultPollSeconds = 5;
+export const defaultPollIntervalSeconds = 5;
 /** Number of random bytes in an OIDC login's `state` parameter, and in the HMAC key that authenticates it. */
-export const flowRandomBytes = 32;
+export const oidcFlowRandomBytes = 32;
 /** Maximum results of OAuth authorization code exchanges cached per node. */
-export const cachedExchangesMax = 1000;
+export const cachedCodeExchangesMax = 1000;
 /** Maximum length of a provider URL or redirect URI. */
 export const urlLengthMax = 2048;

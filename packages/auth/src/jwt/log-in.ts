@@ -2,10 +2,10 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { findConfig } from './config.ts';
 import type { JwtFact } from './facts.generated.ts';
-import { buildGrant, buildLoginFromClaims } from './grant.ts';
+import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
 import { verifyToken } from './issuer.ts';
 import { requireAudience, validateTimeClaims, requireSubject, defaultLeeways } from './validate-token.ts';
-import { roles } from './write-role.ts';
+import { jwtRoles } from './write-role.ts';
 
 /**
  * Logs in with a JWT. The token is verified first, so only a client with a valid token can learn whether the role
@@ -20,7 +20,7 @@ export async function logIn(
   if (name === '') throw new LockstepError('invalid-input', 'missing role');
   if (fields.jwt === '') throw new LockstepError('invalid-input', 'missing token');
   if (config === undefined) throw new LockstepError('failed-precondition', 'could not load configuration');
-  const found = roles.find(call.state, name);
+  const found = jwtRoles.find(call.state, name);
   const { claims } = await verifyToken(call, config, fields.jwt);
   validateTimeClaims(claims, found?.role ?? defaultLeeways, call.now);
   if (found === undefined) throw new LockstepError('invalid-input', `role "${name}" could not be found`);
@@ -31,6 +31,6 @@ export async function logIn(
   return {
     expects: [found.unchanged, unchanged],
     reply: {},
-    login: buildGrant(role, buildLoginFromClaims(role, claims)),
+    login: buildLoginGrant(role, buildLoginFromClaims(role, claims)),
   };
 }

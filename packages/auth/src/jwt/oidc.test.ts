@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { captureError } from '../roles/capture-error.fixture.ts';
 import { certificate, realFetch } from '../signed-token/tls-server.fixture.ts';
 import { oidc } from './engine.ts';
-import { flowTimeoutMs } from './limits.ts';
+import { oidcLoginTimeoutMs } from './limits.ts';
 import { testClient, directCallbackUri, redirectUri, startProvider, type TestProvider } from './provider.fixture.ts';
 
 const claims = { groups: ['dev'], email: 'ann@example.com' };
@@ -87,7 +87,7 @@ describe('OIDC login', () => {
     expect(await captureError(complete({ ...first, code: second['code'] ?? '' }))).toContain('invalid_grant');
     await mount.request('write', 'role/people', { bound_claims: { email: 'bob@example.com' } });
     expect(await captureError(complete(second))).toContain('claim "email" does not match');
-    mount.advance(flowTimeoutMs);
+    mount.advance(oidcLoginTimeoutMs);
     expect(await captureError(complete(first))).toContain('expired or missing OAuth state');
   });
 
@@ -151,7 +151,7 @@ describe('a polling client', () => {
     const confirmation = /name="confirmation" value="([\w-]+)"/.exec(html)?.[1];
     await mount.request('read', 'oidc/callback', { ...callback, confirmation });
     expect(mount.state.size).toBe(before + 1);
-    mount.advance(flowTimeoutMs);
+    mount.advance(oidcLoginTimeoutMs);
     await mount.runDue();
     expect(mount.state.size).toBe(before);
   });

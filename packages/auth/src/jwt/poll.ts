@@ -1,33 +1,33 @@
 import { type Call, type Decision, observe } from '@lockstep/contract/engine';
 import { predatesRollback } from '@lockstep/contract/rollback';
-import { fetchVerifiedClaims, requireFlow, unknownFlowError } from './callback.ts';
-import { authorizationPendingError } from './exchange-code.ts';
+import { fetchVerifiedClaims, requireOidcFlow, createInvalidOAuthStateError } from './callback.ts';
+import { createAuthorizationPendingError } from './exchange-code.ts';
 import { confirmedLoginCodec, type JwtFact, jwtLoginCodec } from './facts.generated.ts';
-import { buildGrant, buildLoginFromClaims } from './grant.ts';
+import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
 import { confirmedLoginKey } from './keys.ts';
-import { roles } from './write-role.ts';
+import { jwtRoles } from './write-role.ts';
 
 /** Polls a direct or device login. Throws `authorization_pending` until the user has approved it. */
-export async function pollFlow(
+export async function pollOidcLogin(
   call: Call,
   fields: { readonly state: string; readonly client_nonce: string },
 ): Promise<Decision<JwtFact>> {
-  const { config, flow } = requireFlow(call, fields.state);
-  if (flow.mode === 'client' || !flow.matchesClientNonce(fields.client_nonce)) throw unknownFlowError();
+  const { config, flow } = requireOidcFlow(call, fields.state);
+  if (flow.mode === 'client' || !flow.matchesClientNonce(fields.client_nonce)) throw createInvalidOAuthStateError();
   if (flow.mode === 'device') {
     const { role, claims, expects } = await fetchVerifiedClaims(call, config, { flow, code: '' });
-    return { expects, reply: {}, login: buildGrant(role, buildLoginFromClaims(role, claims)) };
+    return { expects, reply: {}, login: buildLoginGrant(role, buildLoginFromClaims(role, claims)) };
   }
   const { value, unchanged } = observe(call.state, confirmedLoginKey(flow.id));
-  if (value === undefined) throw authorizationPendingError();
-  if (predatesRollback(call, confirmedLoginKey(flow.id))) throw unknownFlowError();
-  const found = roles.find(call.state, flow.roleName);
-  if (found === undefined) throw unknownFlowError();
+  if (value === undefined) throw createAuthorizationPendingError();
+  if (predatesRollback(call, confirmedLoginKey(flow.id))) throw createInvalidOAuthStateError();
+  const found = jwtRoles.find(call.state, flow.roleName);
+  if (found === undefined) throw createInvalidOAuthStateError();
   return {
     facts: [{ type: 'confirmedLoginDeleted', id: flow.id }],
     expects: [found.unchanged, unchanged],
     reply: {},
-    login: buildGrant(found.role, jwtLoginCodec.decode(confirmedLoginCodec.decode(value).login)),
+    login: buildLoginGrant(found.role, jwtLoginCodec.decode(confirmedLoginCodec.decode(value).login)),
   };
 }
 

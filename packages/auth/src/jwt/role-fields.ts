@@ -9,11 +9,11 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { tokenTermFields } from '@lockstep/contract/token-terms';
+import { tokenSettingFields } from '@lockstep/contract/token-terms';
 import { legacyTokenFields } from '../roles/legacy-token-fields.ts';
 import { roleNameField } from '../roles/role-name.ts';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
-import { nameLengthMax, roleListMax } from './limits.ts';
+import { nameLengthMax, roleListFieldEntriesMax } from './limits.ts';
 
 /** API value that disables a leeway, since 0 selects the default. */
 export const leewayDisabled = -1;
@@ -22,13 +22,13 @@ export function formatLeeway(leeway: number | undefined): number {
   return leeway ?? leewayDisabled;
 }
 
-function leewayField(description: string): FieldSpec<number | undefined> {
+function createLeewayField(description: string): FieldSpec<number | undefined> {
   const spec = durationField({ description: `${description}; 0 selects the default, -1 disables it` });
   const isOff = (raw: unknown): boolean => raw === -1 || raw === '-1' || raw === '-1s';
   return { ...spec, parse: (name, raw) => (isOff(raw) ? leewayDisabled : spec.parse(name, raw)) };
 }
 
-export const roleFields: typeof tokenTermFields &
+export const roleFields: typeof tokenSettingFields &
   typeof legacyTokenFields & {
     readonly name: FieldSpec<string>;
     readonly role_type: FieldSpec<string | undefined>;
@@ -53,7 +53,7 @@ export const roleFields: typeof tokenTermFields &
     readonly token_policies_template_claims: FieldSpec<boolean | undefined>;
     readonly verbose_oidc_logging: FieldSpec<undefined>;
   } = {
-  ...tokenTermFields,
+  ...tokenSettingFields,
   ...legacyTokenFields,
   name: roleNameField,
   role_type: textField({
@@ -62,7 +62,7 @@ export const roleFields: typeof tokenTermFields &
   }),
   bound_audiences: listField({
     description: 'Allowed audiences; the aud claim must contain one of them',
-    max: roleListMax,
+    max: roleListFieldEntriesMax,
   }),
   bound_subject: textField({ description: 'Required subject (sub) claim', max: nameLengthMax }),
   bound_claims: objectField({ description: 'Required claims, each with one or more allowed values' }),
@@ -74,11 +74,11 @@ export const roleFields: typeof tokenTermFields &
   user_claim: textField({ description: 'Claim that uniquely and permanently identifies the user', max: nameLengthMax }),
   user_claim_json_pointer: booleanField({ description: 'user_claim is a JSON pointer, such as /org/user' }),
   groups_claim: textField({ description: "The claim that lists the user's groups", max: nameLengthMax }),
-  expiration_leeway: leewayField('Lifetime of a token without an exp claim (default 150s)'),
-  not_before_leeway: leewayField('Validity before exp of a token without nbf and iat claims (default 150s)'),
-  clock_skew_leeway: leewayField('Allowed clock skew (default 60s)'),
-  oidc_scopes: listField({ description: 'Scopes to request in addition to openid', max: roleListMax }),
-  allowed_redirect_uris: listField({ description: 'Allowed values of redirect_uri', max: roleListMax }),
+  expiration_leeway: createLeewayField('Lifetime of a token without an exp claim (default 150s)'),
+  not_before_leeway: createLeewayField('Validity before exp of a token without nbf and iat claims (default 150s)'),
+  clock_skew_leeway: createLeewayField('Allowed clock skew (default 60s)'),
+  oidc_scopes: listField({ description: 'Scopes to request in addition to openid', max: roleListFieldEntriesMax }),
+  allowed_redirect_uris: listField({ description: 'Allowed values of redirect_uri', max: roleListFieldEntriesMax }),
   max_age: durationField({
     description: 'Maximum time since the user authenticated with the provider; 0 means no limit',
   }),

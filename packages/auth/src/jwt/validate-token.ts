@@ -15,21 +15,22 @@ export const defaultLeeways: Leeways = { expirationLeeway: 0, notBeforeLeeway: 0
 export function validateTimeClaims(claims: JsonObject, leeways: Leeways, nowMs: number): void {
   const [issued, from, until] = [claims['iat'], claims['nbf'], claims['exp']].map(parseNumericDate);
   if (issued === 0 && from === 0 && until === 0)
-    throw invalidTokenError('no issued at (iat), not before (nbf), or expiration time (exp) claims in token');
+    throw createInvalidTokenError('no issued at (iat), not before (nbf), or expiration time (exp) claims in token');
   const skew = resolveLeeway(leeways.clockSkewLeeway, defaultLeewaySeconds.clockSkew);
   const ends =
     until ||
     Math.max(issued ?? 0, from ?? 0) + resolveLeeway(leeways.expirationLeeway, defaultLeewaySeconds.expiration);
   const begins = from || issued || ends - resolveLeeway(leeways.notBeforeLeeway, defaultLeewaySeconds.notBefore);
   const now = nowMs / 1000;
-  if (ends + skew <= now) throw invalidTokenError('invalid expiration time (exp) claim: token is expired');
-  if (begins - skew > now) throw invalidTokenError('invalid not before (nbf) claim: token not yet valid');
-  if ((issued ?? 0) - skew > now) throw invalidTokenError('invalid issued at (iat) claim: token issued in the future');
+  if (ends + skew <= now) throw createInvalidTokenError('invalid expiration time (exp) claim: token is expired');
+  if (begins - skew > now) throw createInvalidTokenError('invalid not before (nbf) claim: token not yet valid');
+  if ((issued ?? 0) - skew > now)
+    throw createInvalidTokenError('invalid issued at (iat) claim: token issued in the future');
 }
 
 function parseNumericDate(claim: unknown): number {
   if (claim === undefined) return 0;
-  if (typeof claim !== 'number') throw invalidTokenError('iat, nbf and exp must be numbers');
+  if (typeof claim !== 'number') throw createInvalidTokenError('iat, nbf and exp must be numbers');
   return claim;
 }
 
@@ -45,17 +46,17 @@ export function requireAudience(claims: JsonObject, bound: readonly string[]): v
   const { aud } = claims;
   const audiences = typeof aud === 'string' ? [aud] : aud === undefined ? [] : aud;
   if (!Array.isArray(audiences) || !audiences.every((audience) => typeof audience === 'string'))
-    throw invalidTokenError('the audience (aud) claim must be a string or a list of strings');
+    throw createInvalidTokenError('the audience (aud) claim must be a string or a list of strings');
   if (bound.length === 0 && audiences.length > 0)
     throw new LockstepError('invalid-input', 'audience claim found in JWT but no audiences bound to the role');
   if (bound.length > 0 && !audiences.some((audience) => bound.includes(audience)))
-    throw invalidTokenError('invalid audience (aud) claim: audience claim does not match any expected audience');
+    throw createInvalidTokenError('invalid audience (aud) claim: audience claim does not match any expected audience');
 }
 
 export function requireSubject(claims: JsonObject, bound: string): void {
-  if (bound !== '' && claims['sub'] !== bound) throw invalidTokenError('invalid subject (sub) claim');
+  if (bound !== '' && claims['sub'] !== bound) throw createInvalidTokenError('invalid subject (sub) claim');
 }
 
-export function invalidTokenError(why: string, cause?: unknown): LockstepError {
+export function createInvalidTokenError(why: string, cause?: unknown): LockstepError {
   return new LockstepError('invalid-input', `error validating token: ${why}`, { cause });
 }

@@ -2,9 +2,13 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { updateTokenTerms, restoreTokenTerms, type TokenTerms } from '@lockstep/contract/token-terms';
+import { updateTokenSettings, parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-terms';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
-import { trackLegacyNames, formatTermsWithLegacyNames, resolveLegacyFields } from '../roles/legacy-token-fields.ts';
+import {
+  listLegacyFieldNamesInUse,
+  formatTokenSettingsWithLegacyNames,
+  resolveLegacyFields,
+} from '../roles/legacy-token-fields.ts';
 import { roleKey } from '../roles/role-name.ts';
 import { type ClaimMapping, type JwtFact, type JwtRole, jwtRoleCodec } from './facts.generated.ts';
 import { getCallbackMode } from './flow-state.ts';
@@ -12,13 +16,13 @@ import { boundClaimsLengthMax, claimMappingsMax } from './limits.ts';
 import { validatePolicyTemplates } from './policy-names.ts';
 import { formatLeeway, type roleFields, leewayDisabled } from './role-fields.ts';
 
-export const roles: RoleReader<JwtRole> = createRoleReader(jwtRoleCodec);
+export const jwtRoles: RoleReader<JwtRole> = createRoleReader(jwtRoleCodec);
 
 type RoleValues = FieldValues<typeof roleFields>;
 
 /** Creates a role, or updates the supplied fields of an existing one. */
 export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
-  const found = roles.find(call.state, fields.name);
+  const found = jwtRoles.find(call.state, fields.name);
   const before = found?.role ?? roleDefaults;
   const leeway = (given: number | undefined, former: number | undefined): number | undefined =>
     given === undefined ? former : given === leewayDisabled ? undefined : given;
@@ -43,8 +47,8 @@ export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
     callbackMode: fields.callback_mode ?? before.callbackMode,
     pollSeconds: fields.poll_interval ?? before.pollSeconds,
     maxAgeSeconds: fields.max_age ?? before.maxAgeSeconds,
-    terms: resolveTokenTerms(restoreTokenTerms(before.terms), fields, { usesPolicyTemplates: fillsInPolicies }),
-    legacyFieldNames: trackLegacyNames(before.legacyFieldNames, fields),
+    terms: resolveTokenTerms(parseStoredTokenSettings(before.terms), fields, { usesPolicyTemplates: fillsInPolicies }),
+    legacyFieldNames: listLegacyFieldNamesInUse(before.legacyFieldNames, fields),
     usesPolicyTemplates: fillsInPolicies,
   };
   validateConstraints(role);
@@ -66,15 +70,18 @@ const roleDefaults: JwtRole = {
 
 /** Merges the role's token settings. Templated policy names are fully validated at login, after substitution. */
 function resolveTokenTerms(
-  before: TokenTerms,
+  before: TokenSettings,
   fields: FieldValues<typeof roleFields>,
   { usesPolicyTemplates: fillsInPolicies }: Pick<JwtRole, 'usesPolicyTemplates'>,
-): TokenTerms {
+): TokenSettings {
   const given = resolveLegacyFields(fields);
   const names = given.token_policies ?? before.policies;
-  if (!fillsInPolicies) return updateTokenTerms(before, { ...given, token_policies: names });
+  if (!fillsInPolicies) return updateTokenSettings(before, { ...given, token_policies: names });
   validatePolicyTemplates(names);
-  return { ...updateTokenTerms({ ...before, policies: [] }, { ...given, token_policies: undefined }), policies: names };
+  return {
+    ...updateTokenSettings({ ...before, policies: [] }, { ...given, token_policies: undefined }),
+    policies: names,
+  };
 }
 
 function validateConstraints(role: JwtRole): void {
@@ -146,7 +153,7 @@ export function formatRole(role: JwtRole): JsonObject {
     oauth2_metadata: null,
     token_policies_template_claims: role.usesPolicyTemplates,
     verbose_oidc_logging: false,
-    ...formatTermsWithLegacyNames(restoreTokenTerms(role.terms), role.legacyFieldNames),
+    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.terms), role.legacyFieldNames),
   };
 }
 

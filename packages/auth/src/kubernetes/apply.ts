@@ -3,7 +3,7 @@ import { roleKey } from '../roles/role-name.ts';
 import { kubernetesConfigCodec, type KubernetesFact, kubernetesRoleCodec } from './facts.generated.ts';
 import { configKey } from './keys.ts';
 
-export function apply(state: WritableState, fact: KubernetesFact): undefined {
+export function applyKubernetesFact(state: WritableState, fact: KubernetesFact): undefined {
   switch (fact.type) {
     case 'configWritten':
       state.put(configKey, kubernetesConfigCodec.encode(fact));

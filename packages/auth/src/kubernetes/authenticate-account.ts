@@ -1,13 +1,13 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import { fetchTimeoutMs } from '../signed-token/limits.ts';
+import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
 import { fetchCandidateKeys } from '../signed-token/remote-document.ts';
 import { isSignedBy, parsePemKeys } from '../signed-token/verify-signature.ts';
 import type { KubernetesCluster } from './cluster.ts';
 import { configKey } from './keys.ts';
-import { responseBytesMax, concurrentReviewsMax } from './limits.ts';
+import { apiServerResponseBytesMax, concurrentTokenReviewsMax } from './limits.ts';
 
 /** An authenticated Kubernetes service account. */
 export interface ServiceAccount {
@@ -80,8 +80,8 @@ async function reviewToken(
           kind: 'TokenReview',
           spec: { token: token.text, ...audiences },
         }),
-        timeoutMs: fetchTimeoutMs,
-        responseBytesMax,
+        timeoutMs: issuerRequestTimeoutMs,
+        responseBytesMax: apiServerResponseBytesMax,
       }),
     );
   if (answer.status === 401 && cluster.reviewerToken === undefined) return undefined;
@@ -104,7 +104,7 @@ class ReviewLimiter {
   #count = 0;
 
   async run<T>(review: () => Promise<T>): Promise<T> {
-    if (this.#count >= concurrentReviewsMax)
+    if (this.#count >= concurrentTokenReviewsMax)
       throw new LockstepError('unavailable', 'too many logins are waiting for the API server');
     this.#count += 1;
     try {

@@ -8,7 +8,7 @@ import { pemLengthMax, tokenLengthMax } from '../signed-token/limits.ts';
 import { parsePemKeys } from '../signed-token/verify-signature.ts';
 import { type KubernetesConfig, kubernetesConfigCodec, type KubernetesFact } from './facts.generated.ts';
 import { configKey } from './keys.ts';
-import { resolveConnection } from './pod.ts';
+import { resolveApiServerConnection } from './pod.ts';
 
 /** Resolved API server connection and token validation settings. */
 export interface KubernetesCluster {
@@ -78,7 +78,7 @@ export async function writeConfig(
     throw fieldError('kubernetes_host', 'must be an address such as https://10.96.0.1:443');
   checkTlsCertificates(config.caCertificate, 'kubernetes_ca_cert');
   parsePemKeys('pem_keys', config.publicKeys);
-  const { url, ca, isPodTokenWithheld } = await resolveConnection(call.environment, config);
+  const { url, ca, isPodTokenWithheld } = await resolveApiServerConnection(call.environment, config);
   if (url === undefined) throw new LockstepError('invalid-input', 'no host provided');
   if (ca === undefined)
     throw fieldError('kubernetes_ca_cert', 'must be given: no CA certificate from a local pod is available');
@@ -114,10 +114,10 @@ const decodeConfig = memoizeParser((bytes) => kubernetesConfigCodec.decode(bytes
 const defaultConfig: KubernetesConfig = { ...kubernetesConfigCodec.initial, ignoresIssuer: true };
 
 /** Resolves the mount's cluster connection, taking any missing settings from this node's pod. */
-export async function findCluster(call: Call): Promise<KubernetesCluster> {
+export async function resolveKubernetesCluster(call: Call): Promise<KubernetesCluster> {
   const { value, unchanged } = observe(call.state, configKey);
   const config = value === undefined ? defaultConfig : decodeConfig(value);
-  const { url, ca, token } = await resolveConnection(call.environment, config);
+  const { url, ca, token } = await resolveApiServerConnection(call.environment, config);
   if (url === undefined || ca === undefined)
     throw new LockstepError(
       'failed-precondition',

@@ -1,14 +1,14 @@
 // Routes of the Kubernetes auth method. Pods log in with their service account token.
 import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
-import { listNames, pageFields } from '../roles/list-names.ts';
+import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
-import { apply } from './apply.ts';
+import { applyKubernetesFact } from './apply.ts';
 import { configFields, readConfig, writeConfig } from './cluster.ts';
 import { type KubernetesFact, kubernetesFacts } from './facts.generated.ts';
 import { logIn, renewLogin } from './log-in.ts';
-import { roleFields, formatRole, roles, writeRole } from './write-role.ts';
+import { roleFields, formatRole, kubernetesRoles, writeRole } from './write-role.ts';
 
 const route = createRouteFactory<KubernetesFact>();
 const nameFields = { name: roleNameField };
@@ -23,10 +23,10 @@ const loginFields = {
 const routes: readonly Route<KubernetesFact>[] = [
   route({ operation: 'write', path: 'config', summary: 'Configure the API server connection; optional when running in a pod', fields: configFields, handle: writeConfig }),
   route({ operation: 'read', path: 'config', summary: 'Read the configuration', fields: {}, handle: readConfig }),
-  route({ operation: 'list', path: 'role', summary: 'List roles', fields: pageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => roles.find(call.state, name) !== undefined, handle: writeRole }),
-  route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(roles.require(call.state, name).role) } }) }),
-  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => ({ facts: roles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
+  route({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
+  route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => kubernetesRoles.find(call.state, name) !== undefined, handle: writeRole }),
+  route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(kubernetesRoles.require(call.state, name).role) } }) }),
+  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => ({ facts: kubernetesRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
   route({ operation: 'write', path: 'login', summary: 'Log in with a service account token', fields: loginFields, isPublic: true, handle: logIn }),
 ];
 
@@ -36,6 +36,6 @@ export const kubernetes: Engine = defineEngine<KubernetesFact>({
   description: 'Login with a Kubernetes service account token',
   facts: kubernetesFacts,
   routes,
-  apply,
+  apply: applyKubernetesFact,
   renew: renewLogin,
 });

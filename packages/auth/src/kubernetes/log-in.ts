@@ -2,9 +2,9 @@ import type { Call, Decision, IssuedCredential, LoginGrant } from '@lockstep/con
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { isObject } from '@lockstep/contract/fields';
-import { restoreTokenTerms } from '@lockstep/contract/token-terms';
-import { fetchTimeoutMs } from '../signed-token/limits.ts';
-import { type KubernetesCluster, findCluster } from './cluster.ts';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
+import { type KubernetesCluster, resolveKubernetesCluster } from './cluster.ts';
 import {
   type KubernetesFact,
   type KubernetesLogin,
@@ -13,7 +13,7 @@ import {
 } from './facts.generated.ts';
 import { type Labels, parseLabelSelector } from './namespace-selector.ts';
 import { authenticateServiceAccount, type ServiceAccount } from './authenticate-account.ts';
-import { roles } from './write-role.ts';
+import { kubernetesRoles } from './write-role.ts';
 
 /**
  * Logs in with a service account token. Detailed errors are returned only after the token is verified, so
@@ -25,8 +25,8 @@ export async function logIn(
 ): Promise<Decision<KubernetesFact>> {
   if (fields.role === '') throw new LockstepError('invalid-input', 'missing role');
   if (fields.jwt === '') throw new LockstepError('invalid-input', 'missing jwt');
-  const found = roles.find(call.state, fields.role);
-  const cluster = await findCluster(call);
+  const found = kubernetesRoles.find(call.state, fields.role);
+  const cluster = await resolveKubernetesCluster(call);
   // For an unknown role, accept any audience (''), so that a valid token gets the "invalid role name" error.
   const audience = found === undefined ? '' : found.role.audience === '' ? undefined : found.role.audience;
   const account = await authenticateServiceAccount(call, cluster, { jwt: fields.jwt, audience });
@@ -98,7 +98,7 @@ async function fetchNamespaceLabels(
   const answer = await call.fetch(`${url}/api/v1/namespaces/${encodeURIComponent(namespace)}`, {
     ca,
     headers: { authorization: `Bearer ${reviewerToken}` },
-    timeoutMs: fetchTimeoutMs,
+    timeoutMs: issuerRequestTimeoutMs,
   });
   if (answer.status === 403)
     throw new LockstepError('denied', "cannot read the namespace's labels; allow the reviewer to get namespaces");
@@ -118,7 +118,7 @@ async function fetchNamespaceLabels(
  */
 export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<KubernetesFact>> {
   const login = kubernetesLoginCodec.decode(held.payload);
-  const found = roles.find(call.state, login.roleName);
+  const found = kubernetesRoles.find(call.state, login.roleName);
   if (found === undefined)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist during renewal`);
   requireListed(found.role, { name: login.accountName, namespace: login.namespace });
@@ -128,7 +128,7 @@ export async function renewLogin(call: Call, held: IssuedCredential): Promise<De
 
 /** Repeats the login checks with the stored JWT, as OpenBao does. Throws `unavailable` if the API server fails. */
 async function revalidateAccount(call: Call, role: KubernetesRole, login: KubernetesLogin): Promise<void> {
-  const cluster = await findCluster(call);
+  const cluster = await resolveKubernetesCluster(call);
   const audience = role.audience === '' ? undefined : role.audience;
   const account = await authenticateServiceAccount(call, cluster, { jwt: login.jwt, audience });
   if (account?.uid !== login.accountUid)
@@ -149,7 +149,7 @@ function buildGrant(role: KubernetesRole, login: KubernetesLogin): LoginGrant {
     groups: [],
     displayName: `${login.namespace}-${login.accountName}`,
     metadata: { ...metadata, role: role.name },
-    terms: restoreTokenTerms(role.terms),
+    terms: parseStoredTokenSettings(role.terms),
     payload: kubernetesLoginCodec.encode(login),
     allowsAddedPolicies: true,
   };

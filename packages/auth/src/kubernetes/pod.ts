@@ -4,7 +4,7 @@ import type { Call } from '@lockstep/contract/engine';
 import type { KubernetesConfig } from './facts.generated.ts';
 
 /** A mount's connection to its API server. A field is undefined if neither the mount nor the pod provides it. */
-export interface Connection {
+export interface ApiServerConnection {
   readonly url: string | undefined;
   readonly ca: string | undefined;
   readonly token: string | undefined;
@@ -26,10 +26,10 @@ const inClusterUrls: readonly string[] = [
  * Completes a mount's configuration from this node's pod. The pod's token belongs to the node, not to the mount's administrator. It goes only to
  * the pod's own API server, verified with the pod's own CA, and to the HTTPS URLs in `pod_token_hosts`.
  */
-export async function resolveConnection(
+export async function resolveApiServerConnection(
   environment: Call['environment'],
   config: KubernetesConfig,
-): Promise<Connection> {
+): Promise<ApiServerConnection> {
   const [podCa, podToken] = config.ignoresPod
     ? []
     : await Promise.all(['ca.crt', 'token'].map((name) => readPodFile(environment, name)));

@@ -2,24 +2,24 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { updateTokenTerms, restoreTokenTerms, tokenTermFields } from '@lockstep/contract/token-terms';
+import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-terms';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import {
-  trackLegacyNames,
+  listLegacyFieldNamesInUse,
   legacyTokenFields,
-  formatTermsWithLegacyNames,
+  formatTokenSettingsWithLegacyNames,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
 import { roleKey, roleNameField } from '../roles/role-name.ts';
 import { type KubernetesFact, type KubernetesRole, kubernetesRoleCodec } from './facts.generated.ts';
-import { boundNamesMax, selectorLengthMax } from './limits.ts';
+import { boundNamesPerRoleMax, labelSelectorLengthMax } from './limits.ts';
 import { parseLabelSelector } from './namespace-selector.ts';
 
-export const roles: RoleReader<KubernetesRole> = createRoleReader(kubernetesRoleCodec);
+export const kubernetesRoles: RoleReader<KubernetesRole> = createRoleReader(kubernetesRoleCodec);
 
 const aliasNameSources: readonly string[] = ['serviceaccount_uid', 'serviceaccount_name'];
 
-export const roleFields: typeof tokenTermFields &
+export const roleFields: typeof tokenSettingFields &
   typeof legacyTokenFields & {
     readonly name: FieldSpec<string>;
     readonly bound_service_account_names: FieldSpec<readonly string[] | undefined>;
@@ -28,20 +28,20 @@ export const roleFields: typeof tokenTermFields &
     readonly audience: FieldSpec<string | undefined>;
     readonly alias_name_source: FieldSpec<string | undefined>;
   } = {
-  ...tokenTermFields,
+  ...tokenSettingFields,
   ...legacyTokenFields,
   name: roleNameField,
   bound_service_account_names: listField({
     description: 'Allowed service account names, with * wildcards',
-    max: boundNamesMax,
+    max: boundNamesPerRoleMax,
   }),
   bound_service_account_namespaces: listField({
     description: 'Allowed namespaces, with * wildcards',
-    max: boundNamesMax,
+    max: boundNamesPerRoleMax,
   }),
   bound_service_account_namespace_selector: textField({
     description: 'JSON LabelSelector for additional allowed namespaces',
-    max: selectorLengthMax,
+    max: labelSelectorLengthMax,
   }),
   audience: textField({ description: "Required token audience; defaults to the API server's" }),
   alias_name_source: textField({
@@ -52,7 +52,7 @@ export const roleFields: typeof tokenTermFields &
 
 /** Creates a role, or updates the supplied fields of an existing one. */
 export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<KubernetesFact> {
-  const found = roles.find(call.state, fields.name);
+  const found = kubernetesRoles.find(call.state, fields.name);
   const before = found?.role;
   const role: KubernetesRole = {
     name: before?.name ?? fields.name,
@@ -61,8 +61,8 @@ export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): D
     namespaceSelector: fields.bound_service_account_namespace_selector ?? before?.namespaceSelector ?? '',
     audience: fields.audience ?? before?.audience ?? '',
     aliasNameSource: fields.alias_name_source ?? before?.aliasNameSource ?? 'serviceaccount_uid',
-    terms: updateTokenTerms(restoreTokenTerms(before?.terms), resolveLegacyFields(fields)),
-    legacyFieldNames: trackLegacyNames(before?.legacyFieldNames ?? [], fields),
+    terms: updateTokenSettings(parseStoredTokenSettings(before?.terms), resolveLegacyFields(fields)),
+    legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], fields),
   };
   validateConstraints(role);
   return {
@@ -96,6 +96,6 @@ export function formatRole(role: KubernetesRole): JsonObject {
     bound_service_account_names: role.accountNames,
     bound_service_account_namespaces: role.namespaces.length === 0 ? null : role.namespaces,
     bound_service_account_namespace_selector: role.namespaceSelector,
-    ...formatTermsWithLegacyNames(restoreTokenTerms(role.terms), role.legacyFieldNames),
+    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.terms), role.legacyFieldNames),
   };
 }

@@ -1,9 +1,9 @@
 import type { WritableState } from '@lockstep/contract/state';
-import { countFailure, failuresKey } from '../lockout/failures.ts';
+import { recordFailedLogin, failuresKey } from '../lockout/failures.ts';
 import { ldapConfigCodec, type LdapFact, ldapGroupCodec, ldapUserCodec } from './facts.generated.ts';
 import { configKey, groupPrefix, userPrefix } from './keys.ts';
 
-export function apply(state: WritableState, fact: LdapFact): undefined {
+export function applyLdapFact(state: WritableState, fact: LdapFact): undefined {
   switch (fact.type) {
     case 'configWritten':
       state.put(configKey, ldapConfigCodec.encode(fact));
@@ -21,7 +21,7 @@ export function apply(state: WritableState, fact: LdapFact): undefined {
       state.delete(groupPrefix + fact.name);
       return undefined;
     case 'loginFailed':
-      countFailure(state, fact);
+      recordFailedLogin(state, fact);
       // Clients can try arbitrary usernames, so delete each failure record once it has no effect.
       state.wake(failuresKey(fact.name), fact.atMs + Math.max(fact.lockedMs, fact.resetMs));
       return undefined;

@@ -8,11 +8,11 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
-import { tokenTermFields } from '@lockstep/contract/token-terms';
+import { tokenSettingFields } from '@lockstep/contract/token-terms';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
-import { pageSizeMax, pemLengthMax, serversMax, textLengthMax } from './limits.ts';
+import { pageSizeMax, pemLengthMax, serverUrlsMax, ldapFieldLengthMax } from './limits.ts';
 
-const text = (description: string, max: number = textLengthMax): FieldSpec<string | undefined> =>
+const text = (description: string, max: number = ldapFieldLengthMax): FieldSpec<string | undefined> =>
   textField({ description, max });
 const flag = (description: string): FieldSpec<boolean | undefined> => booleanField({ description });
 const tlsVersions = ['tls10', 'tls11', 'tls12', 'tls13'];
@@ -49,7 +49,7 @@ interface LdapFields {
 }
 
 const ldapFields: FieldSpecs<LdapFields> = {
-  url: listField({ description: 'ldap:// or ldaps:// URLs, tried in order', max: serversMax }),
+  url: listField({ description: 'ldap:// or ldaps:// URLs, tried in order', max: serverUrlsMax }),
   userdn: text('Base DN for user searches, such as ou=people,dc=example,dc=com'),
   userattr: text('Attribute that holds the username'),
   userfilter: text('User search filter, with {{.UserAttr}} and {{.Username}} placeholders'),
@@ -89,5 +89,8 @@ const ldapFields: FieldSpecs<LdapFields> = {
   use_pre111_group_cn_behavior: unsupportedField('group names are parsed as in Vault 1.11 and later', false),
 };
 
-export const configFields: FieldSpecs<LdapFields> & typeof tokenTermFields = { ...ldapFields, ...tokenTermFields };
-export type LdapConfigInput = LdapFields & FieldValues<typeof tokenTermFields>;
+export const configFields: FieldSpecs<LdapFields> & typeof tokenSettingFields = {
+  ...ldapFields,
+  ...tokenSettingFields,
+};
+export type LdapConfigInput = LdapFields & FieldValues<typeof tokenSettingFields>;

@@ -2,11 +2,11 @@ import { type Call, type Decision, type Expectation, observe, expectUnchanged } 
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
-import { updateTokenTerms, restoreTokenTerms, formatTokenTerms } from '@lockstep/contract/token-terms';
+import { updateTokenSettings, parseStoredTokenSettings, formatTokenSettings } from '@lockstep/contract/token-terms';
 import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
 import type { LdapConfigInput } from './config-fields.ts';
 import { type LdapConfig, ldapConfigCodec, type LdapFact } from './facts.generated.ts';
-import { defaultUserFilter, requireFilter } from './filter.ts';
+import { defaultUserFilter, validateFilterTemplate } from './filter.ts';
 import { configKey } from './keys.ts';
 import { defaultConnectTimeoutSeconds, defaultRequestTimeoutSeconds, timeoutSecondsMax } from './limits.ts';
 
@@ -43,7 +43,7 @@ export function writeConfig(call: Call, input: LdapConfigInput): Decision<LdapFa
     urls: input.url ?? before.urls,
     userDn: input.userdn ?? before.userDn,
     userAttribute: (input.userattr ?? before.userAttribute).toLowerCase(),
-    userFilter: requireFilter('userfilter', input.userfilter ?? before.userFilter, ['UserAttr', 'Username']),
+    userFilter: validateFilterTemplate('userfilter', input.userfilter ?? before.userFilter, ['UserAttr', 'Username']),
     upnDomain: input.upndomain ?? before.upnDomain,
     groupDn: input.groupdn ?? before.groupDn,
     groupAttribute: input.groupattr ?? before.groupAttribute,
@@ -66,7 +66,7 @@ export function writeConfig(call: Call, input: LdapConfigInput): Decision<LdapFa
     dereferences: input.dereference_aliases ?? before.dereferences,
     isCaseSensitive: input.case_sensitive_names ?? before.isCaseSensitive,
     usernameAsAlias: input.username_as_alias ?? before.usernameAsAlias,
-    terms: updateTokenTerms(restoreTokenTerms(before.terms), input),
+    terms: updateTokenSettings(parseStoredTokenSettings(before.terms), input),
   };
   requireConsistent(config);
   return {
@@ -86,7 +86,7 @@ function requireConsistent(config: LdapConfig): void {
       throw fieldError('url', 'must have addresses such as ldaps://ldap.example.com');
   if (config.urls.length === 0) throw fieldError('url', 'must have an address');
   if (config.userAttribute === '') throw fieldError('userattr', 'must not be empty');
-  if (config.groupFilter !== '') requireFilter('groupfilter', config.groupFilter, ['UserDN', 'Username']);
+  if (config.groupFilter !== '') validateFilterTemplate('groupfilter', config.groupFilter, ['UserDN', 'Username']);
   if (config.tlsMax < config.tlsMin)
     throw new LockstepError('invalid-input', "'tls_max_version' must be greater than or equal to 'tls_min_version'");
   for (const [name, seconds] of [
@@ -137,7 +137,7 @@ export function readConfig(call: Call): Decision<LdapFact> {
     userdn: config.userDn,
     userfilter: config.userFilter,
     username_as_alias: config.usernameAsAlias,
-    ...formatTokenTerms(restoreTokenTerms(config.terms)),
+    ...formatTokenSettings(parseStoredTokenSettings(config.terms)),
   };
   return { reply: { data } };
 }

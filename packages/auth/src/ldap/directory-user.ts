@@ -1,9 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Entry } from 'ldapts';
-import { type Directory, tryBind, getAttributeValues } from './directory.ts';
+import { type LdapConnection, tryBind, getAttributeValues } from './directory.ts';
 import type { LdapConfig } from './facts.generated.ts';
 import { extractCommonName, defaultUserFilter, buildDn, renderFilter } from './filter.ts';
-import { groupsMax } from './limits.ts';
+import { groupsPerUserMax } from './limits.ts';
 
 /** A user found in the LDAP directory. */
 export interface DirectoryUser {
@@ -30,7 +30,7 @@ interface Attempt {
 
 /** Verifies a username and password against the directory. Returns undefined if authentication fails. */
 export async function authenticateUser(
-  directory: Directory,
+  directory: LdapConnection,
   config: LdapConfig,
   { name, password, mayTry }: Attempt,
 ): Promise<DirectoryUser | undefined> {
@@ -60,7 +60,7 @@ export async function authenticateUser(
 
 /** Checks a custom `userfilter` after a direct bind, which would otherwise bypass it. */
 async function matchesUserFilter(
-  directory: Directory,
+  directory: LdapConnection,
   config: LdapConfig,
   { name, dn }: { readonly name: string; readonly dn: string },
 ): Promise<boolean> {
@@ -76,7 +76,7 @@ async function matchesUserFilter(
 
 /** Looks up a previously authenticated user without a password, for token renewal. */
 export async function findDirectoryUser(
-  directory: Directory,
+  directory: LdapConnection,
   config: LdapConfig,
   name: string,
 ): Promise<DirectoryUser | undefined> {
@@ -85,18 +85,22 @@ export async function findDirectoryUser(
   return entry === undefined ? undefined : await resolveUser(directory, config, { name, entry });
 }
 
-async function bindForSearch(directory: Directory, { bindDn, bindPassword }: LdapConfig): Promise<void> {
+async function bindForSearch(directory: LdapConnection, { bindDn, bindPassword }: LdapConfig): Promise<void> {
   if (!(await tryBind(directory, bindDn, bindPassword)))
     throw new LockstepError('failed-precondition', 'the LDAP server rejected binddn and bindpass');
 }
 
-async function lookUp(directory: Directory, config: LdapConfig, name: string): Promise<Entry | undefined> {
+async function lookUp(directory: LdapConnection, config: LdapConfig, name: string): Promise<Entry | undefined> {
   const filter = renderFilter(config.userFilter, { UserAttr: config.userAttribute, Username: name });
   return await searchUniqueEntry(directory, config, filter);
 }
 
 /** Returns the only entry that matches the filter, or undefined if there are none or several. */
-async function searchUniqueEntry(directory: Directory, config: LdapConfig, filter: string): Promise<Entry | undefined> {
+async function searchUniqueEntry(
+  directory: LdapConnection,
+  config: LdapConfig,
+  filter: string,
+): Promise<Entry | undefined> {
   const { searchEntries } = await directory.search(config.userDn, {
     scope: 'sub',
     filter,
@@ -108,7 +112,7 @@ async function searchUniqueEntry(directory: Directory, config: LdapConfig, filte
 }
 
 async function resolveUser(
-  directory: Directory,
+  directory: LdapConnection,
   config: LdapConfig,
   { name, entry }: { readonly name: string; readonly entry: Entry },
 ): Promise<DirectoryUser> {
@@ -122,7 +126,7 @@ async function resolveUser(
 }
 
 async function searchGroups(
-  directory: Directory,
+  directory: LdapConnection,
   config: LdapConfig,
   { name, dn }: { readonly name: string; readonly dn: string },
 ): Promise<readonly string[]> {
@@ -133,7 +137,7 @@ async function searchGroups(
     filter: renderFilter(config.groupFilter, { UserDN: dn, Username: name }),
     attributes: [config.groupAttribute],
     derefAliases: getDerefMode(config),
-    ...(config.pageSize === 0 ? { sizeLimit: groupsMax + 1 } : { paged: { pageSize: config.pageSize } }),
+    ...(config.pageSize === 0 ? { sizeLimit: groupsPerUserMax + 1 } : { paged: { pageSize: config.pageSize } }),
   });
   const names = searchEntries.flatMap((entry) => {
     const values = getAttributeValues(entry, config.groupAttribute);
@@ -142,8 +146,11 @@ async function searchGroups(
     return config.groupAttribute.toLowerCase() === 'cn' ? values : values.map(extractCommonName);
   });
   const groups = [...new Set(names)].sort();
-  if (groups.length > groupsMax)
-    throw new LockstepError('failed-precondition', `groupfilter finds more than ${groupsMax} groups of one user`);
+  if (groups.length > groupsPerUserMax)
+    throw new LockstepError(
+      'failed-precondition',
+      `groupfilter finds more than ${groupsPerUserMax} groups of one user`,
+    );
   return groups;
 }
 

@@ -7,7 +7,7 @@ import { redactError } from '@lockstep/contract/redact';
 import { Client, type Entry, ResultCodeError } from 'ldapts';
 import type { LdapConfig } from './facts.generated.ts';
 
-export type Directory = Pick<Client, 'bind' | 'search'>;
+export type LdapConnection = Pick<Client, 'bind' | 'search'>;
 
 const secureVersions: { readonly [version: string]: SecureVersion } = {
   tls10: 'TLSv1',
@@ -17,10 +17,10 @@ const secureVersions: { readonly [version: string]: SecureVersion } = {
 };
 
 /** Runs `operation` against each configured server until one responds. Throws `unavailable` if none does. */
-export async function withDirectory<T>(
+export async function withLdapConnection<T>(
   call: Pick<Call, 'signal'>,
   config: LdapConfig,
-  operation: (directory: Directory) => Promise<T>,
+  operation: (directory: LdapConnection) => Promise<T>,
 ): Promise<T> {
   let cause: unknown;
   for (const url of config.urls) {
@@ -81,7 +81,7 @@ function buildTlsOptions(config: LdapConfig, url: string): ConnectionOptions {
 const unavailableCodes = new Set([51, 52]);
 
 /** Binds as `dn` and reports whether the server accepted the password. */
-export async function tryBind(directory: Directory, dn: string, password: string): Promise<boolean> {
+export async function tryBind(directory: LdapConnection, dn: string, password: string): Promise<boolean> {
   try {
     await directory.bind(dn, password);
     return true;

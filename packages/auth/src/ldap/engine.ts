@@ -1,12 +1,12 @@
 // Routes of the LDAP auth method (RFC 4511). User and group mappings are in policies.ts.
 import { defineEngine, type Engine, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
-import { failuresPrefix } from '../lockout/failures.ts';
-import { apply } from './apply.ts';
+import { failedLoginsPrefix } from '../lockout/failures.ts';
+import { applyLdapFact } from './apply.ts';
 import { readConfig, writeConfig } from './config.ts';
 import { configFields } from './config-fields.ts';
 import { type LdapFact, ldapFacts } from './facts.generated.ts';
-import { textLengthMax } from './limits.ts';
+import { ldapFieldLengthMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { loginNameField, policyRoutes } from './policies.ts';
 
@@ -39,18 +39,18 @@ export const ldap: Engine = defineEngine<LdapFact>({
       summary: 'Log in with an LDAP username and password',
       fields: {
         username: loginNameField,
-        password: textField({ description: 'The password', default: '', max: textLengthMax }),
+        password: textField({ description: 'The password', default: '', max: ldapFieldLengthMax }),
       },
       isPublic: true,
       handle: logIn,
     }),
   ],
-  apply,
+  apply: applyLdapFact,
   renew: renewLogin,
   /** Clears an expired failed-login counter. */
   due: async (call, key) =>
     await Promise.resolve({
-      facts: [{ type: 'failuresReset', name: key.slice(failuresPrefix.length) }],
+      facts: [{ type: 'failuresReset', name: key.slice(failedLoginsPrefix.length) }],
       expects: [expectUnchanged(call.state, key)],
       reply: {},
     }),

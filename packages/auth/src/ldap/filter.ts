@@ -21,7 +21,11 @@ export function renderFilter(template: string, variables: Partial<FilterVariable
 }
 
 /** Validates a filter template. Throws a field error for unknown placeholders or invalid filter syntax. */
-export function requireFilter(field: string, template: string, names: readonly (keyof FilterVariables)[]): string {
+export function validateFilterTemplate(
+  field: string,
+  template: string,
+  names: readonly (keyof FilterVariables)[],
+): string {
   const known = names.map((name) => `{{.${name}}}`).join(', ');
   const unsupported = [...template.matchAll(placeholder)].find(([, name = '']) => !names.some((one) => one === name));
   if (unsupported !== undefined || template.replaceAll(placeholder, '').includes('{{'))

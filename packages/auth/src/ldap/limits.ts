@@ -1,13 +1,13 @@
 /** Maximum length of a name, DN or filter. */
-export const textLengthMax = 1024;
+export const ldapFieldLengthMax = 1024;
 /** Maximum LDAP server URLs per mount. */
-export const serversMax = 16;
+export const serverUrlsMax = 16;
 /** Maximum length of a PEM certificate or key. */
 export const pemLengthMax = 65_536;
 /** Maximum groups per user. Above this the login fails, since truncation would drop arbitrary groups. */
-export const groupsMax = 1_000;
+export const groupsPerUserMax = 1_000;
 /** Maximum groups or policies in one user or group mapping. */
-export const mappingEntriesMax = 64;
+export const groupsOrPoliciesPerMappingMax = 64;
 /** Default connection timeout before the next server is tried, as in Vault. */
 export const defaultConnectTimeoutSeconds = 30;
 /** Default timeout of one LDAP operation, as in Vault. The API request's own deadline is shorter. */

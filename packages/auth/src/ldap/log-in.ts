@@ -6,11 +6,11 @@ import {
   expectUnchanged,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { restoreTokenTerms } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import { embed, message, type MessageCodec, repeatedText, text } from '@lockstep/contract/wire';
 import { buildFailedLogin, failuresKey, hasFailedLogins, isLockedOut } from '../lockout/failures.ts';
 import { findConfig } from './config.ts';
-import { withDirectory } from './directory.ts';
+import { withLdapConnection } from './directory.ts';
 import type { LdapConfig, LdapFact } from './facts.generated.ts';
 import { findDirectoryUser, usesUserSearch, type DirectoryUser, authenticateUser } from './directory-user.ts';
 import { groupPrefix, userPrefix } from './keys.ts';
@@ -43,7 +43,7 @@ export async function logIn(
     name = normalizeName(call, directoryName);
     return !isLockedOut(call, name);
   };
-  const person = await withDirectory(call, config, (directory) =>
+  const person = await withLdapConnection(call, config, (directory) =>
     authenticateUser(directory, config, { name: username, password, mayTry }),
   );
   if (isLockedOut(call, name)) return { refusal, reply: {} };
@@ -65,7 +65,7 @@ export async function renewLogin(call: Call, held: IssuedCredential): Promise<De
   const { config, unchanged: sameConfig } = findConfig(call);
   const before = ldapLogin.decode(held.payload);
   const person = usesUserSearch(config)
-    ? await withDirectory(call, config, (directory) => findDirectoryUser(directory, config, before.name))
+    ? await withLdapConnection(call, config, (directory) => findDirectoryUser(directory, config, before.name))
     : before.person;
   if (person === undefined || person.alias !== before.person?.alias)
     throw new LockstepError('failed-precondition', 'the user no longer exists in the directory');
@@ -81,7 +81,7 @@ function buildGrant(
   const user = findUser(call, name);
   const groups = [...new Set([...person.groups, ...(user?.groups ?? [])])];
   const groupPolicies = groups.flatMap((group) => findGroup(call, group)?.policies ?? []);
-  const terms = restoreTokenTerms(config.terms);
+  const terms = parseStoredTokenSettings(config.terms);
   const username = normalizeName(call, name);
   const metadata = { username };
   return {

@@ -2,18 +2,18 @@ import { type Call, type Decision, type Route, createRouteFactory, expectUnchang
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, listField, textField } from '@lockstep/contract/fields';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
-import { requirePolicies } from '../identity/validate-fields.ts';
-import { listNames, pageFields } from '../roles/list-names.ts';
+import { parseIdentityPolicyNames } from '../identity/validate-fields.ts';
+import { listNames, paginationFields } from '../roles/list-names.ts';
 import { findConfig } from './config.ts';
 import { type LdapFact, type LdapGroup, ldapGroupCodec, type LdapUser, ldapUserCodec } from './facts.generated.ts';
 import { groupPrefix, userPrefix } from './keys.ts';
-import { mappingEntriesMax, textLengthMax } from './limits.ts';
+import { groupsOrPoliciesPerMappingMax, ldapFieldLengthMax } from './limits.ts';
 
 const route = createRouteFactory<LdapFact>();
 
 /** A user or group name in canonical form, so that names the directory treats as equal are also equal here. */
 export const ldapNameField: FieldSpec<string> = requireCanonicalForm(
-  textField({ description: 'Name in the LDAP directory', required: true, max: textLengthMax }),
+  textField({ description: 'Name in the LDAP directory', required: true, max: ldapFieldLengthMax }),
 );
 
 /**
@@ -66,16 +66,20 @@ const nameFields = { name: caseInsensitiveField(ldapNameField) };
 const policies = listField({
   description: "Policies to grant in addition to the mount's token_policies",
   default: [],
-  max: mappingEntriesMax,
+  max: groupsOrPoliciesPerMappingMax,
 });
-const groups = listField({ description: 'Additional groups of the user', default: [], max: mappingEntriesMax });
+const groups = listField({
+  description: 'Additional groups of the user',
+  default: [],
+  max: groupsOrPoliciesPerMappingMax,
+});
 
 function writeUser(
   call: Call,
   input: { readonly name: string; readonly policies: readonly string[]; readonly groups: readonly string[] },
 ): Decision<LdapFact> {
   const name = normalizeName(call, input.name);
-  const user: LdapUser = { name, policies: requirePolicies(input.policies), groups: input.groups };
+  const user: LdapUser = { name, policies: parseIdentityPolicyNames(input.policies), groups: input.groups };
   return {
     facts: [{ type: 'userWritten', ...user }],
     expects: [findConfig(call).unchanged, expectUnchanged(call.state, userPrefix + name)],
@@ -89,7 +93,7 @@ function writeGroup(
 ): Decision<LdapFact> {
   const name = normalizeName(call, input.name);
   return {
-    facts: [{ type: 'groupWritten', name, policies: requirePolicies(input.policies) }],
+    facts: [{ type: 'groupWritten', name, policies: parseIdentityPolicyNames(input.policies) }],
     expects: [findConfig(call).unchanged, expectUnchanged(call.state, groupPrefix + name)],
     reply: {},
   };
@@ -154,7 +158,7 @@ export const policyRoutes: readonly Route<LdapFact>[] = [
       operation: 'list',
       path,
       summary,
-      fields: pageFields,
+      fields: paginationFields,
       handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, prefix, page) } } }),
     }),
   ),

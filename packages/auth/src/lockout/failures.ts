@@ -3,11 +3,11 @@ import { defaultLockout } from '@lockstep/contract/lockout';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { type FailedLogin, type Failures, failuresCodec } from './facts.generated.ts';
 
-export const failuresPrefix = 'failures/';
+export const failedLoginsPrefix = 'failures/';
 
 /** Returns the storage key of a user's failed-login counter. Usernames are case-insensitive. */
 export function failuresKey(name: string): string {
-  return `${failuresPrefix}${name.toLowerCase()}`;
+  return `${failedLoginsPrefix}${name.toLowerCase()}`;
 }
 
 function readFailures(state: Pick<ReadableState, 'get'>, key: string): Failures | undefined {
@@ -35,7 +35,7 @@ export function buildFailedLogin(call: Pick<Call, 'mount' | 'now'>, name: string
  * Applies a failed login. The count restarts after a lockout expires, so that one more failure does not lock the user
  * out again.
  */
-export function countFailure(state: WritableState, failed: FailedLogin): void {
+export function recordFailedLogin(state: WritableState, failed: FailedLogin): void {
   const key = failuresKey(failed.name);
   const before = readFailures(state, key);
   const threshold = failed.threshold || defaultLockout.threshold;

@@ -1,8 +1,8 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
 /** Awaits a request and returns its error as text, such as `invalid-input: missing role_id`. */
-export async function captureError(asked: Promise<unknown>): Promise<string> {
-  const thrown = await asked.then(
+export async function captureError(request: Promise<unknown>): Promise<string> {
+  const thrown = await request.then(
     () => undefined,
     (error: unknown) => error,
   );

@@ -1,9 +1,9 @@
 import { durationField, type FieldSpec, type FieldValues, integerField, listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { formatTokenTerms, type tokenTermFields, type TokenTerms } from '@lockstep/contract/token-terms';
+import { formatTokenSettings, type tokenSettingFields, type TokenSettings } from '@lockstep/contract/token-terms';
 import { aliasField } from '@lockstep/contract/canonical';
 
-type TermValues = FieldValues<typeof tokenTermFields>;
+type TermValues = FieldValues<typeof tokenSettingFields>;
 
 /** Maps field names from before Vault 1.2, which clients still use, to their `token_*` equivalents. */
 const newNames = {
@@ -51,15 +51,15 @@ export function resolveLegacyFields(given: TermValues & OldValues): TermValues {
  * Returns the deprecated field names (such as `ttl` for `token_ttl`) that were used to set the role, so that read
  * responses can include them.
  */
-export function trackLegacyNames(before: readonly string[], given: TermValues & OldValues): readonly string[] {
+export function listLegacyFieldNamesInUse(before: readonly string[], given: TermValues & OldValues): readonly string[] {
   return oldNames.filter(
     (name) => given[newNames[name]] === undefined && (given[name] !== undefined || before.includes(name)),
   );
 }
 
 /** Formats a role's `token_*` fields, repeating them under the legacy names in `used`. */
-export function formatTermsWithLegacyNames(terms: TokenTerms, used: readonly string[]): JsonObject {
-  const reply = formatTokenTerms(terms);
+export function formatTokenSettingsWithLegacyNames(terms: TokenSettings, used: readonly string[]): JsonObject {
+  const reply = formatTokenSettings(terms);
   const old = oldNames.filter((name) => used.includes(name)).map((name) => [name, reply[newNames[name]]]);
   return { ...reply, ...Object.fromEntries(old) };
 }

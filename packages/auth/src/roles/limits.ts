@@ -1,6 +1,6 @@
 /** Maximum length of a role name, which appears in state keys, audit records and token metadata. */
 export const roleNameLengthMax = 128;
 /** Maximum names per list response. Larger lists fail with a pagination hint instead of being truncated silently. */
-export const listedNamesMax = 100_000;
+export const namesPerListResponseMax = 100_000;
 /** Number of keys fetched per range read while listing. */
 export const listBatchSize = 1000;

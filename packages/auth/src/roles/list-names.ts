@@ -1,11 +1,15 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
-import { listedNamesMax, listBatchSize } from './limits.ts';
+import { namesPerListResponseMax, listBatchSize } from './limits.ts';
 
-export const pageFields: { readonly after: FieldSpec<string>; readonly limit: FieldSpec<number> } = {
+export const paginationFields: { readonly after: FieldSpec<string>; readonly limit: FieldSpec<number> } = {
   after: textField({ description: 'List only names after this one', default: '' }),
-  limit: integerField({ description: 'Maximum number of results; 0 returns all', default: 0, max: listedNamesMax }),
+  limit: integerField({
+    description: 'Maximum number of results; 0 returns all',
+    default: 0,
+    max: namesPerListResponseMax,
+  }),
 };
 
 /** Lists the names under `prefix` in byte order. As in Vault, an empty result throws `not-found`. */
@@ -14,7 +18,7 @@ export async function listNames(
   prefix: string,
   page: { readonly after: string; readonly limit: number },
 ): Promise<readonly string[]> {
-  const wanted = page.limit > 0 ? page.limit : listedNamesMax + 1;
+  const wanted = page.limit > 0 ? page.limit : namesPerListResponseMax + 1;
   const names: string[] = [];
   let from = page.after === '' ? prefix : `${prefix}${page.after}\0`;
   while (names.length < wanted) {
@@ -25,10 +29,10 @@ export async function listNames(
     if (last === undefined || keys.length < limit) break;
     from = `${last}\0`;
   }
-  if (names.length > listedNamesMax)
+  if (names.length > namesPerListResponseMax)
     throw new LockstepError(
       'failed-precondition',
-      `there are more than ${listedNamesMax} names; list them in pages with after and limit`,
+      `there are more than ${namesPerListResponseMax} names; list them in pages with after and limit`,
     );
   if (names.length === 0) throw new LockstepError('not-found', '');
   return names;

@@ -4,14 +4,14 @@
  */
 export const tokenLengthMax: number = 32 * 1024;
 /** Maximum public keys per JWT issuer. All are tried if a token has no key ID. */
-export const keysMax = 32;
+export const publicKeysPerIssuerMax = 32;
 /** Maximum length of a PEM bundle: about twice the size of 32 RSA-4096 public keys. */
 export const pemLengthMax: number = 64 * 1024;
 /** Cache lifetime of an issuer's public keys (JWKS), which bounds how long a withdrawn key is still accepted. */
-export const keysFreshMs = 300_000;
+export const jwksCacheTtlMs = 300_000;
 /** Maximum age of cached keys while their issuer is unreachable. */
-export const keysStaleMs = 3_600_000;
+export const staleJwksAgeMsMax = 3_600_000;
 /** Minimum interval between refetches for an unknown key ID, since any client can trigger them. */
-export const keysRefetchMs = 2_000;
+export const jwksRefetchIntervalMsMin = 2_000;
 /** Timeout for key and token requests to an issuer, so that a login does not outlast the client's own timeout. */
-export const fetchTimeoutMs = 10_000;
+export const issuerRequestTimeoutMs = 10_000;

@@ -2,7 +2,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { getConfigScopedCache } from '../roles/config-cache.ts';
-import { fetchTimeoutMs, keysFreshMs, keysRefetchMs, keysStaleMs } from './limits.ts';
+import { issuerRequestTimeoutMs, jwksCacheTtlMs, jwksRefetchIntervalMsMin, staleJwksAgeMsMax } from './limits.ts';
 import type { ParsedToken } from './parse-token.ts';
 import { parseJwks, selectCandidateKeys, type VerificationKey } from './verify-signature.ts';
 
@@ -48,7 +48,7 @@ export class RemoteDocument<T> {
     try {
       return (await this.#fetchOnce(call, source)).content;
     } catch (error) {
-      if (cached !== undefined && call.now - cached.atMs < keysStaleMs) return cached.content;
+      if (cached !== undefined && call.now - cached.atMs < staleJwksAgeMsMax) return cached.content;
       throw error;
     }
   }
@@ -76,7 +76,7 @@ export class RemoteDocument<T> {
 
   async #fetch(call: Call, { url, ca, bearer }: DocumentSource): Promise<CacheEntry<T>> {
     const answer = await call.fetch(url, {
-      timeoutMs: fetchTimeoutMs,
+      timeoutMs: issuerRequestTimeoutMs,
       ...(ca === undefined ? {} : { ca }),
       ...(bearer === undefined ? {} : { headers: { authorization: `Bearer ${bearer}` } }),
     });
@@ -94,8 +94,10 @@ export async function fetchCandidateKeys(
   token: ParsedToken,
 ): Promise<readonly VerificationKey[]> {
   const document = getConfigScopedCache(call, { name: 'keys', configKey }, () => new RemoteDocument(readKeySet));
-  const cached = selectCandidateKeys(await document.get(call, source, keysFreshMs), token);
-  return cached.length > 0 ? cached : selectCandidateKeys(await document.get(call, source, keysRefetchMs), token);
+  const cached = selectCandidateKeys(await document.get(call, source, jwksCacheTtlMs), token);
+  return cached.length > 0
+    ? cached
+    : selectCandidateKeys(await document.get(call, source, jwksRefetchIntervalMsMin), token);
 }
 
 /**

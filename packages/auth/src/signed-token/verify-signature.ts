@@ -3,7 +3,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { compactVerify } from 'jose';
-import { keysMax, pemLengthMax } from './limits.ts';
+import { publicKeysPerIssuerMax, pemLengthMax } from './limits.ts';
 import type { ParsedToken } from './parse-token.ts';
 
 /** Supported signature algorithms. All are asymmetric, so a public key can never be misused as an HMAC secret. */
@@ -51,7 +51,8 @@ export function selectCandidateKeys(keys: readonly VerificationKey[], token: Par
 
 /** Parses PEM public keys or certificates. Throws an error that names `field` for any other input. */
 export function parsePemKeys(field: string, pems: readonly string[]): readonly VerificationKey[] {
-  if (pems.length > keysMax) throw fieldError(field, `must have at most ${keysMax} elements`);
+  if (pems.length > publicKeysPerIssuerMax)
+    throw fieldError(field, `must have at most ${publicKeysPerIssuerMax} elements`);
   return pems.map((pem) => {
     // Reject private keys, which would otherwise be accepted and stored.
     if (pem.length > pemLengthMax || pem.includes('PRIVATE KEY')) throw fieldError(field, 'must hold public keys only');
@@ -62,7 +63,7 @@ export function parsePemKeys(field: string, pems: readonly string[]): readonly V
 /** Returns the signature keys of a JWKS, ignoring unsupported key types as RFC 7517 specifies. */
 export function parseJwks(jwks: unknown): readonly VerificationKey[] {
   const listed = isObject(jwks) && Array.isArray(jwks['keys']) ? jwks['keys'] : [];
-  return listed.slice(0, keysMax).flatMap((jwk: unknown) => {
+  return listed.slice(0, publicKeysPerIssuerMax).flatMap((jwk: unknown) => {
     if (!isObject(jwk) || jwk['use'] === 'enc' || jwk['kty'] === 'oct') return [];
     try {
       const key = parseUntrustedPublicKey({ jwk }, 'jwks');

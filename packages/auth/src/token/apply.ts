@@ -4,13 +4,13 @@ import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { type TokenFact, tokenRoleCodec } from './facts.generated.ts';
 import {
   accessorKey,
-  childPrefix,
-  dueKey,
+  childTokensPrefix,
+  expiryIndexKey,
   pendingCleanupKey,
   hasDependentsKey,
-  loginPrefix,
+  tokensByAuthMountPrefix,
   roleKey,
-  saltKey,
+  saltStorageKey,
   tokenKey,
   usesKey,
 } from './keys.ts';
@@ -19,11 +19,11 @@ import { decodeTokenRecord, encodeTokenRecord, buildTombstone, type TokenRecord 
 /**
  * Applies a token fact. For an issued token, returns its ID and accessor so that an idempotent retry can replace it.
  */
-export function apply(state: WritableState, fact: TokenFact): JsonObject | undefined {
+export function applyTokenFact(state: WritableState, fact: TokenFact): JsonObject | undefined {
   switch (fact.type) {
     case 'tokenSaltGenerated':
       // Never replace the salt: that would invalidate every token.
-      if (state.get(saltKey) === undefined) state.put(saltKey, fact.salt);
+      if (state.get(saltStorageKey) === undefined) state.put(saltStorageKey, fact.salt);
       return undefined;
     case 'tokenIssued':
       return issue(state, { ...fact, renewedMs: 0, isReleased: false });
@@ -53,15 +53,15 @@ export function apply(state: WritableState, fact: TokenFact): JsonObject | undef
 function issue(state: WritableState, record: TokenRecord): JsonObject {
   state.put(tokenKey(record.id), encodeTokenRecord(record));
   state.put(accessorKey(record.accessor), Buffer.from(record.id));
-  if (record.expiresMs > 0) state.put(dueKey(record.expiresMs, record.id), emptyValue);
+  if (record.expiresMs > 0) state.put(expiryIndexKey(record.expiresMs, record.id), emptyValue);
   if (record.isIndexed) index(state, record);
   return { issuedTokenId: record.id, accessor: record.accessor };
 }
 
 function index(state: WritableState, { id, parentId, loginMount }: TokenRecord): void {
-  if (loginMount !== '') state.put(loginPrefix(loginMount) + id, emptyValue);
+  if (loginMount !== '') state.put(tokensByAuthMountPrefix(loginMount) + id, emptyValue);
   if (parentId === '') return;
-  state.put(childPrefix(parentId) + id, emptyValue);
+  state.put(childTokensPrefix(parentId) + id, emptyValue);
   state.put(hasDependentsKey(parentId), emptyValue);
 }
 
@@ -71,8 +71,8 @@ function renew(
 ): undefined {
   const record = readUnrevokedRecord(state, renewed.id);
   if (record === undefined) return;
-  if (record.expiresMs > 0) state.delete(dueKey(record.expiresMs, record.id));
-  state.put(dueKey(renewed.expiresMs, record.id), emptyValue);
+  if (record.expiresMs > 0) state.delete(expiryIndexKey(record.expiresMs, record.id));
+  state.put(expiryIndexKey(renewed.expiresMs, record.id), emptyValue);
   state.put(
     tokenKey(record.id),
     encodeTokenRecord({ ...record, expiresMs: renewed.expiresMs, renewedMs: renewed.renewedMs }),
@@ -84,7 +84,7 @@ function revoke(state: WritableState, revoked: { readonly id: string; readonly o
   if (record === undefined) return;
   state.delete(accessorKey(record.accessor));
   state.delete(usesKey(record.id));
-  if (record.expiresMs > 0) state.delete(dueKey(record.expiresMs, record.id));
+  if (record.expiresMs > 0) state.delete(expiryIndexKey(record.expiresMs, record.id));
   if (record.isIndexed) unindex(state, record, revoked);
   // Deleting the record invalidates all descendants, because lookups check their ancestors. `revoke-orphan` instead
   // leaves a permanent tombstone, since the children may never expire. Tombstones are small and rare (they require
@@ -98,8 +98,8 @@ function unindex(
   { id, parentId, loginMount }: TokenRecord,
   { orphansChildren: releasesChildren }: { readonly orphansChildren: boolean },
 ): void {
-  if (loginMount !== '') state.delete(loginPrefix(loginMount) + id);
-  if (parentId !== '') state.delete(childPrefix(parentId) + id);
+  if (loginMount !== '') state.delete(tokensByAuthMountPrefix(loginMount) + id);
+  if (parentId !== '') state.delete(childTokensPrefix(parentId) + id);
   if (state.get(hasDependentsKey(id)) === undefined) return;
   state.delete(hasDependentsKey(id));
   state.put(pendingCleanupKey(id), releasesChildren ? Buffer.from('releasesChildren') : emptyValue);

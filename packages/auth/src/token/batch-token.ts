@@ -18,7 +18,7 @@ export function isBatchToken(token: Pick<IssuedToken, 'id'>): boolean {
   return token.id.startsWith(batchIdPrefix);
 }
 
-export function generateBatchId(random: (size: number) => Buffer): string {
+export function generateBatchTokenId(random: (size: number) => Buffer): string {
   return `${batchIdPrefix}${random(12).toString('hex')}`;
 }
 

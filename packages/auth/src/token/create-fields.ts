@@ -1,7 +1,7 @@
 import { booleanField, durationField, integerField, listField, mapField, textField } from '@lockstep/contract/fields';
 import type { FieldSpec } from '@lockstep/contract/fields';
 import { aliasField } from '@lockstep/contract/canonical';
-import { displayNameLengthMax, usesMax } from './limits.ts';
+import { displayNameLengthMax, tokenUsesMax } from './limits.ts';
 
 /** Request fields of `create` and `create-orphan`, named as in Vault. */
 export const createTokenFields: {
@@ -31,7 +31,7 @@ export const createTokenFields: {
   lease: aliasField('ttl', durationField({ description: 'Deprecated alias of ttl', default: 0 })),
   explicit_max_ttl: durationField({ description: 'Maximum lifetime, regardless of renewals', default: 0 }),
   display_name: textField({ description: 'Display name for the audit log', default: '', max: 256 }),
-  num_uses: integerField({ description: 'Maximum number of uses; 0 means unlimited', default: 0, max: usesMax }),
+  num_uses: integerField({ description: 'Maximum number of uses; 0 means unlimited', default: 0, max: tokenUsesMax }),
   period: durationField({
     description: 'TTL granted by each renewal of a periodic token, which can be renewed indefinitely (root or sudo)',
     default: 0,

@@ -3,21 +3,21 @@ import { requireCidr } from '@lockstep/contract/cidr';
 import { isSubnet, toHostCidr } from '@lockstep/net/cidr';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
-import { restoreTokenTerms } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import type { FieldValues } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import type { createTokenFields } from './create-fields.ts';
 import { generateAccessor, generateToken } from './generate-token.ts';
-import { generateBatchId, isBatchToken, sealBatchToken } from './batch-token.ts';
+import { generateBatchTokenId, isBatchToken, sealBatchToken } from './batch-token.ts';
 import { tokenDefaults } from './facts.ts';
 import type { IssuedToken, TokenFact, TokenRole } from './facts.generated.ts';
-import { restrictsPolicies, resolveRolePolicies } from './role-policies.ts';
+import { hasPolicyRestrictions, resolveRolePolicies } from './role-policies.ts';
 import type { TokenHost } from './token-host.ts';
 import { tokenKey } from './keys.ts';
-import { ancestorsMax, displayNameLengthMax } from './limits.ts';
+import { tokenAncestorsMax, displayNameLengthMax } from './limits.ts';
 import { toMetaPairs } from './token-metadata.ts';
 import type { Token } from './lookup.ts';
-import { requireCaller } from './require-token.ts';
+import { requireCallerToken } from './require-token.ts';
 import { buildAuthReply, formatTtlWarnings, withIdentityPolicies } from './replies.ts';
 import { readSalt, deriveTokenId } from './token-id.ts';
 import { resolveChildPolicies } from './token-policies.ts';
@@ -42,7 +42,7 @@ export async function createToken(
   options: { readonly mode: CreationMode; readonly host: TokenHost },
 ): Promise<Decision<TokenFact>> {
   const { mode, host } = options;
-  const parent = requireCaller(call, host);
+  const parent = requireCallerToken(call, host);
   if (isBatchToken(parent)) throw new LockstepError('invalid-input', 'batch tokens cannot create more tokens');
   if (parent.numUses > 0) throw new LockstepError('invalid-input', 'restricted use token cannot generate child tokens');
   checkSudoFields(call, request, mode);
@@ -149,7 +149,7 @@ function resolvePolicies(
   { parent, mode }: Pick<CreationContext, 'parent' | 'mode'>,
 ): readonly string[] {
   const requested = { policies: request.policies, wantsDefault: !request.no_default_policy };
-  if (mode.role !== undefined && restrictsPolicies(mode.role))
+  if (mode.role !== undefined && hasPolicyRestrictions(mode.role))
     return resolveRolePolicies(parent, { ...requested, role: mode.role });
   return resolveChildPolicies(parent, { ...requested, hasSudo: call.caller?.hasSudo === true });
 }
@@ -165,7 +165,7 @@ function applyRoleSettings(
   const type = request.type === 'default-service' ? 'service' : request.type;
   const bound_cidrs = request.bound_cidrs.map((cidr) => requireCidr('bound_cidrs', cidr));
   if (role === undefined) return { ...request, type, bound_cidrs: restrictToParentCidrs(parent, bound_cidrs) };
-  const terms = restoreTokenTerms(role.terms);
+  const terms = parseStoredTokenSettings(role.terms);
   const defaultType = terms.kind === 'default-batch' ? 'batch' : 'service';
   const useLimits = [request.num_uses, terms.numUses].filter((uses) => uses > 0);
   const explicit = [request.explicit_max_ttl, terms.explicitMaxTtlSeconds].filter((seconds) => seconds > 0);
@@ -208,7 +208,7 @@ function createBatch(
   const ttl = resolveTtl(call, request);
   const issued: IssuedToken = {
     ...tokenDefaults,
-    id: generateBatchId(call.random),
+    id: generateBatchTokenId(call.random),
     accessor: '',
     policies,
     displayName: formatDisplayName(request.display_name),
@@ -294,10 +294,10 @@ function buildAncestry(
   isOrphan: boolean,
 ): Pick<IssuedToken, 'parentId' | 'parentAccessor' | 'depth' | 'entityId'> {
   if (isOrphan) return { parentId: '', parentAccessor: '', depth: 0, entityId: '' };
-  if (parent.depth >= ancestorsMax)
+  if (parent.depth >= tokenAncestorsMax)
     throw new LockstepError(
       'failed-precondition',
-      `this token has ${ancestorsMax} ancestors, which is the maximum; create an orphan instead`,
+      `this token has ${tokenAncestorsMax} ancestors, which is the maximum; create an orphan instead`,
     );
   return { parentId: parent.id, parentAccessor: parent.accessor, depth: parent.depth + 1, entityId: parent.entityId };
 }

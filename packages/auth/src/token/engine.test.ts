@@ -13,16 +13,16 @@ import { createTokenEngine } from './engine.ts';
 import { findInvalidatedTokens, findExpiredTokens } from './sweep-tokens.ts';
 import { tokenDefaults } from './facts.ts';
 import { type TokenFact, tokenFacts } from './facts.generated.ts';
-import { pendingCleanupPrefix, saltKey } from './keys.ts';
+import { pendingCleanupPrefix, saltStorageKey } from './keys.ts';
 import {
-  ancestorsMax,
+  tokenAncestorsMax,
   batchTokenLengthMax,
   metaKeysMax,
   policiesPerTokenMax,
   tokenLengthMax,
-  usesMax,
+  tokenUsesMax,
 } from './limits.ts';
-import { authenticate, isTokenAlive, lookupToken, type Token, buildTokenUse } from './lookup.ts';
+import { authenticate, isTokenAlive, lookupToken, type Token, buildTokenUsedFact } from './lookup.ts';
 import { deriveTokenId } from './token-id.ts';
 
 /** A token engine without auth methods, so login tokens cannot be renewed. */
@@ -140,7 +140,7 @@ describe('create rejects', () => {
     [{ ttl: '99999999999h' }, 'invalid-input: ttl is longer than'],
     [{ num_uses: -1 }, 'invalid-input: num_uses must be from 0'],
     [{ num_uses: 1.5 }, 'invalid-input: num_uses must be a whole number'],
-    [{ num_uses: usesMax + 1 }, 'invalid-input: num_uses must be from 0'],
+    [{ num_uses: tokenUsesMax + 1 }, 'invalid-input: num_uses must be from 0'],
     [{ meta: { k: 'v'.repeat(513) } }, 'invalid-input: meta: each value must be at most 512'],
     [{ meta: { ['k'.repeat(129)]: 'v' } }, 'invalid-input: meta: each key must be 1 to 128'],
   ])('%j', async (body, message) => {
@@ -232,8 +232,8 @@ describe('create rejects', () => {
       'at most 64 keys',
     );
     let last = store.root;
-    for (let i = 0; i < ancestorsMax; i++) last = (await store.create(last, { policies: ['web'] })).clientToken;
-    expect(store.find(last)?.depth).toBe(ancestorsMax);
+    for (let i = 0; i < tokenAncestorsMax; i++) last = (await store.create(last, { policies: ['web'] })).clientToken;
+    expect(store.find(last)?.depth).toBe(tokenAncestorsMax);
     expect(await store.captureError(last, 'write', 'create')).toContain(
       'failed-precondition: this token has 16 ancestors',
     );
@@ -312,7 +312,7 @@ describe('create', () => {
     const id = store.find(first)?.id ?? '';
     const route = tokenEngine.routes.find((row) => row.path === 'create');
     expect(route?.onRepeat).toBe('supersede');
-    const salt = store.harness.state.readable.get(saltKey) ?? new Uint8Array();
+    const salt = store.harness.state.readable.get(saltStorageKey) ?? new Uint8Array();
     const again = await route?.handle(
       {
         ...store.harness.call(),
@@ -532,13 +532,13 @@ describe('limited-use tokens', () => {
     const { store, user } = await withUser({ policies: ['web'], num_uses: 2 });
     const spend = (): string => {
       const token = store.find(user);
-      const use = token === undefined ? undefined : buildTokenUse(token);
+      const use = token === undefined ? undefined : buildTokenUsedFact(token);
       return use === undefined
         ? 'dead'
         : store.harness.record({ facts: [use.fact], expects: [use.expect], reply: {} }).kind;
     };
     const token = store.find(user);
-    const stale = token === undefined ? undefined : buildTokenUse(token);
+    const stale = token === undefined ? undefined : buildTokenUsedFact(token);
     expect(spend()).toBe('applied');
     expect((await store.requestAs(store.root, 'write', 'lookup', { token: user })).data?.['num_uses']).toBe(1);
     expect(spend()).toBe('applied');
@@ -554,7 +554,7 @@ describe('limited-use tokens', () => {
     const { store, user } = await withUser({ policies: ['web'], num_uses: 1 });
     store.authenticateAs(user);
     const token = store.find(user);
-    const use = token === undefined ? undefined : buildTokenUse(token);
+    const use = token === undefined ? undefined : buildTokenUsedFact(token);
     const revoking = await store.harness.decide('write', 'revoke-self');
     if (use === undefined) throw new Error('no use to spend');
     const both = { ...revoking, facts: [...(revoking.facts ?? []), use.fact], expects: [use.expect] };
@@ -565,7 +565,7 @@ describe('limited-use tokens', () => {
   it('an unlimited token records no uses', () => {
     const store = new TokenFixture();
     const root = store.find(store.root);
-    expect(root === undefined ? 'dead' : buildTokenUse(root)).toBeUndefined();
+    expect(root === undefined ? 'dead' : buildTokenUsedFact(root)).toBeUndefined();
   });
 });
 
@@ -586,18 +586,18 @@ describe('stored state', () => {
   it('retains only the salt and a cleanup marker after all tokens are revoked', async () => {
     const { store, user } = await withUser({ policies: ['web'], num_uses: 3, period: '1h' });
     const token = store.find(user);
-    const use = token === undefined ? undefined : buildTokenUse(token);
+    const use = token === undefined ? undefined : buildTokenUsedFact(token);
     if (use !== undefined) store.harness.record({ facts: [use.fact], expects: [use.expect], reply: {} });
     await store.requestAs(store.root, 'write', 'renew', { token: user });
     await store.requestAs(store.root, 'write', 'revoke', { token: user });
     await store.requestAs(store.root, 'write', 'revoke-self');
     const kept = () => store.harness.state.entries().map(([key]) => key);
-    expect(kept()).toEqual([expect.stringMatching(/^ended\//), saltKey]);
+    expect(kept()).toEqual([expect.stringMatching(/^ended\//), saltStorageKey]);
     const ids = kept()
       .filter((key) => key.startsWith(pendingCleanupPrefix))
       .map((key) => key.slice(pendingCleanupPrefix.length));
     store.harness.record({ facts: [tokenFacts.encode({ type: 'dependentsCleanedUp', ids })], reply: {} });
-    expect(kept()).toEqual([saltKey]);
+    expect(kept()).toEqual([saltStorageKey]);
   });
 });
 
@@ -686,7 +686,7 @@ describe('apply', () => {
       { type: 'tokenSaltGenerated', salt: Buffer.from('one') },
       { type: 'tokenSaltGenerated', salt: Buffer.from('two') },
     ]);
-    expect(Buffer.from(state.readable.get(saltKey) ?? []).toString()).toBe('one');
+    expect(Buffer.from(state.readable.get(saltStorageKey) ?? []).toString()).toBe('one');
   });
 });
 
@@ -731,7 +731,7 @@ describe('the sweeper', () => {
     const grandchild = (await store.create(child, { policies: ['root'] })).clientToken;
     const once = (await store.create(store.root, { policies: ['root'], num_uses: 1 })).clientToken;
     const [childId, grandchildId, onceId] = [child, grandchild, once].map((token) => store.find(token)?.id ?? '');
-    const use = buildTokenUse(store.find(once) ?? expect.unreachable());
+    const use = buildTokenUsedFact(store.find(once) ?? expect.unreachable());
     store.harness.record({ facts: use === undefined ? [] : [use.fact], reply: {} });
     await store.requestAs(store.root, 'write', 'revoke', { token: parent });
     const swept: string[] = [];

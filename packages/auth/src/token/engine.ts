@@ -9,7 +9,7 @@ import {
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, integerField, textField } from '@lockstep/contract/fields';
-import { apply } from './apply.ts';
+import { applyTokenFact } from './apply.ts';
 import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
 import { type TokenFact, tokenFacts } from './facts.generated.ts';
@@ -22,8 +22,8 @@ import {
   findTokenByValue,
   revealCallerToken,
   findByAccessor,
-  requireByAccessor,
-  requireCaller,
+  requireTokenByAccessor,
+  requireCallerToken,
 } from './require-token.ts';
 import { roleRoutes } from './roles.ts';
 import { revokeToken } from './revoke-token.ts';
@@ -80,7 +80,7 @@ const lookupRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
       path: 'lookup-self',
       summary: "Look up the caller's token",
       fields: {},
-      handle: (call) => lookup(call, requireCaller(call, host), { presentedToken: revealCallerToken(call), host }),
+      handle: (call) => lookup(call, requireCallerToken(call, host), { presentedToken: revealCallerToken(call), host }),
     }),
   ),
   ...(['read', 'write'] as const).map((operation) =>
@@ -91,7 +91,7 @@ const lookupRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
       fields: { token },
       handle: (call, fields) =>
         fields.token === ''
-          ? lookup(call, requireCaller(call, host), { presentedToken: revealCallerToken(call), host })
+          ? lookup(call, requireCallerToken(call, host), { presentedToken: revealCallerToken(call), host })
           : lookup(call, findTokenByValue(call, fields.token, host), { presentedToken: fields.token, host }),
     }),
   ),
@@ -100,7 +100,7 @@ const lookupRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
     path: 'lookup-accessor',
     summary: 'Look up a token by accessor, without revealing the token',
     fields: { accessor },
-    handle: (call, fields) => lookup(call, requireByAccessor(call, fields.accessor), { presentedToken: '', host }),
+    handle: (call, fields) => lookup(call, requireTokenByAccessor(call, fields.accessor), { presentedToken: '', host }),
   }),
   route({
     operation: 'list',
@@ -130,7 +130,7 @@ const renewRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
       renewToken(
         call,
         {
-          token: requireCaller(call, host),
+          token: requireCallerToken(call, host),
           incrementSeconds: fields.increment,
           presentedToken: revealCallerToken(call),
         },
@@ -164,7 +164,7 @@ const renewRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
       renewToken(
         call,
         {
-          token: requireByAccessor(call, fields.accessor),
+          token: requireTokenByAccessor(call, fields.accessor),
           incrementSeconds: fields.increment,
           presentedToken: '',
         },
@@ -180,7 +180,7 @@ const revokeRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
     summary: "Revoke the caller's token and its descendants",
     allowedWhenDiskFull: true,
     fields: {},
-    handle: (call) => revokeToken(requireCaller(call, host), { orphansChildren: false }),
+    handle: (call) => revokeToken(requireCallerToken(call, host), { orphansChildren: false }),
   }),
   route({
     operation: 'write',
@@ -243,11 +243,11 @@ export function createTokenEngine(host: TokenHost): Engine {
       ...revokeRoutes(host),
       tidyRoute,
     ],
-    apply,
+    apply: applyTokenFact,
   });
 }
 
 /** Applies token facts without requiring a `TokenHost`. */
-export const applyToken: Pick<Engine, 'apply'> = {
-  apply: (state, fact) => apply(state, tokenFacts.decode(fact)),
+export const tokenFactApplier: Pick<Engine, 'apply'> = {
+  apply: (state, fact) => applyTokenFact(state, tokenFacts.decode(fact)),
 };

@@ -1,12 +1,12 @@
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { Secret } from '@lockstep/contract/secret';
-import { accessorLength, tokenBytes } from './limits.ts';
+import { accessorLength, tokenRandomBytes } from './limits.ts';
 
 type Random = (size: number) => Buffer;
 
 /** Generates a service token with the `hvs.` prefix that Vault clients and secret scanners recognize. */
 export function generateToken(random: Random): Secret {
-  return Secret.fromText(`hvs.${random(tokenBytes).toString('base64url')}`);
+  return Secret.fromText(`hvs.${random(tokenRandomBytes).toString('base64url')}`);
 }
 
 export function generateAccessor(random: Random): string {

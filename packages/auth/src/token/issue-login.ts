@@ -3,7 +3,7 @@ import { isAddressInCidrs, toHostCidr } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { calculateTtl } from '@lockstep/contract/ttl';
-import { generateBatchId, sealBatchToken } from './batch-token.ts';
+import { generateBatchTokenId, sealBatchToken } from './batch-token.ts';
 import { generateAccessor, generateToken } from './generate-token.ts';
 import { tokenDefaults } from './facts.ts';
 import { type IssuedToken, tokenFacts } from './facts.generated.ts';
@@ -51,7 +51,7 @@ export function issueLoginToken(of: {
     throw new LockstepError('failed-precondition', "the mount's TTL limits leave the token with a TTL of zero");
   const issued: IssuedToken = {
     ...tokenDefaults,
-    id: makesBatch ? generateBatchId(random) : deriveTokenId(readSalt(of.tokens), token),
+    id: makesBatch ? generateBatchTokenId(random) : deriveTokenId(readSalt(of.tokens), token),
     accessor: makesBatch ? '' : generateAccessor(random),
     policies: resolveLoginPolicies(login),
     displayName: [mount.path.slice('auth/'.length, -1), login.displayName]
@@ -143,7 +143,7 @@ function resolveLoginPolicies({ terms }: LoginGrant): readonly string[] {
  *
  * @throws {LockstepError} `failed-precondition` if the policies differ.
  */
-export function requireCurrentPolicies({ policies }: Pick<IssuedToken, 'policies'>, login: LoginGrant): void {
+export function requirePoliciesUnchanged({ policies }: Pick<IssuedToken, 'policies'>, login: LoginGrant): void {
   const granted = resolveLoginPolicies(login);
   const hasRemoved = policies.some((name) => name !== 'default' && !granted.includes(name));
   const hasAdded = granted.some((name) => name !== 'default' && !policies.includes(name));

@@ -1,7 +1,7 @@
 /** Storage keys of the token store. A token's `id` is its HMAC, never the token itself. */
 
 /** Storage key of the secret salt used to derive token IDs. */
-export const saltKey = 'salt';
+export const saltStorageKey = 'salt';
 
 export const accessorPrefix = 'accessor/';
 
@@ -23,12 +23,12 @@ export function usesKey(id: string): string {
 }
 
 /** Returns the index prefix of a token's children. Values are empty. */
-export function childPrefix(parentId: string): string {
+export function childTokensPrefix(parentId: string): string {
   return `child/${parentId}/`;
 }
 
 /** Returns the index prefix of the tokens issued by an auth mount. Values are empty. */
-export function loginPrefix(mount: string): string {
+export function tokensByAuthMountPrefix(mount: string): string {
   return `login/${mount}/`;
 }
 
@@ -53,17 +53,17 @@ export function roleKey(name: string): string {
   return `${rolePrefix}${name}`;
 }
 
-export const duePrefix = 'due/';
+export const expiryIndexPrefix = 'due/';
 
 /**
  * Returns a storage key in the index of tokens by expiry time. The time is zero-padded so that keys sort
  * chronologically. Values are empty.
  */
-export function dueKey(expiresMs: number, id: string): string {
-  return `${duePrefix}${String(expiresMs).padStart(15, '0')}/${id}`;
+export function expiryIndexKey(expiresMs: number, id: string): string {
+  return `${expiryIndexPrefix}${String(expiresMs).padStart(15, '0')}/${id}`;
 }
 
 /** Extracts the expiry time, in epoch milliseconds, from a key built by `expiryIndexKey`. */
-export function parseDueTime(key: string): number {
-  return Number(key.slice(duePrefix.length, duePrefix.length + 15));
+export function parseExpiryFromIndexKey(key: string): number {
+  return Number(key.slice(expiryIndexPrefix.length, expiryIndexPrefix.length + 15));
 }

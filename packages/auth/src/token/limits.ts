@@ -1,5 +1,5 @@
 /** Random bytes in a token: 192 bits, as in Vault. */
-export const tokenBytes = 24;
+export const tokenRandomBytes = 24;
 /** Length of an accessor in characters (142 bits). Accessors must also be unguessable. */
 export const accessorLength = 24;
 /** Size of the secret salt. It is an HMAC-SHA256 key, so it matches the hash output size. */
@@ -7,7 +7,7 @@ export const saltBytes = 32;
 /** Maximum length of a presented service token. Generated tokens have 36 characters. */
 export const tokenLengthMax = 256;
 /** Maximum ancestors per token. Every request checks all of them. */
-export const ancestorsMax = 16;
+export const tokenAncestorsMax = 16;
 /** Maximum policies per token. All of them are loaded to authorize each request. */
 export const policiesPerTokenMax = 64;
 /**
@@ -21,7 +21,7 @@ export const metaValueLengthMax = 512;
 /** Maximum length of a display name, which appears in every audit record. */
 export const displayNameLengthMax = 128;
 /** Maximum use limit of a token, as in Vault. */
-export const usesMax: number = 2 ** 31 - 1;
+export const tokenUsesMax: number = 2 ** 31 - 1;
 /** Maximum length of a batch token, which embeds its encrypted record, including policies and metadata. */
 export const batchTokenLengthMax: number = 8 * 1024;
 /** Maximum length of a token role name. */

@@ -3,8 +3,8 @@ import type { Expectation } from '@lockstep/contract/engine';
 import type { Secret } from '@lockstep/contract/secret';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { tokenFacts } from './facts.generated.ts';
-import { accessorKey, saltKey, tokenKey, usesKey } from './keys.ts';
-import { ancestorsMax, tokenLengthMax } from './limits.ts';
+import { accessorKey, saltStorageKey, tokenKey, usesKey } from './keys.ts';
+import { tokenAncestorsMax, tokenLengthMax } from './limits.ts';
 import { deriveTokenId } from './token-id.ts';
 import { decodeTokenRecord, type TokenRecord } from './token-record.ts';
 
@@ -23,7 +23,7 @@ type TokenState = Pick<ReadableState, 'get'>;
  * reported.
  */
 export function authenticate(state: TokenState, presented: Secret, nowMs: number): Token | undefined {
-  const salt = state.get(saltKey);
+  const salt = state.get(saltStorageKey);
   const bytes = presented.reveal();
   if (salt === undefined || bytes.length === 0 || bytes.length > tokenLengthMax) return undefined;
   const found = lookupToken(state, deriveTokenId(salt, presented), nowMs);
@@ -57,7 +57,7 @@ export function lookupToken(state: TokenState, id: string, nowMs: number): Token
   let child = token;
   for (let generation = 0; child.parentId !== ''; generation++) {
     const parent = readRecord(state, child.parentId);
-    const isGone = parent === undefined || parent.accessor !== child.parentAccessor || generation >= ancestorsMax;
+    const isGone = parent === undefined || parent.accessor !== child.parentAccessor || generation >= tokenAncestorsMax;
     if (isGone || (!parent.isReleased && getInvalidReason(state, parent, nowMs) !== undefined))
       return { kind: 'refused', reason: 'ancestor' };
     if (parent.isReleased) break;
@@ -70,7 +70,7 @@ export function lookupToken(state: TokenState, id: string, nowMs: number): Token
 export function getTokenLineage(state: TokenState, token: Token): readonly Token[] {
   const lineage = [token];
   let child = token;
-  for (let generation = 0; child.parentId !== '' && generation < ancestorsMax; generation++) {
+  for (let generation = 0; child.parentId !== '' && generation < tokenAncestorsMax; generation++) {
     const parent = readRecord(state, child.parentId);
     if (parent === undefined || parent.isReleased) break;
     lineage.push(parent);
@@ -83,7 +83,7 @@ export function getTokenLineage(state: TokenState, token: Token): readonly Token
  * Reports whether a limited-use token predates the snapshot restore or recovery at `rollbackMs`. Its use count may have
  * been rolled back, so it must be treated as used up.
  */
-export function mayBeUsedUp({ numUses, createdMs }: Token, rollbackMs: number): boolean {
+export function mayHaveRolledBackUseCount({ numUses, createdMs }: Token, rollbackMs: number): boolean {
   return numUses > 0 && createdMs < rollbackMs;
 }
 
@@ -115,7 +115,7 @@ export function getRemainingUses(state: TokenState, token: Token): number {
  * read, must commit it before responding. The accompanying precondition stops concurrent requests from exceeding the
  * limit.
  */
-export function buildTokenUse(token: Token): { readonly fact: Buffer; readonly expect: Expectation } | undefined {
+export function buildTokenUsedFact(token: Token): { readonly fact: Buffer; readonly expect: Expectation } | undefined {
   if (token.numUses === 0) return undefined;
   return {
     fact: tokenFacts.encode({ type: 'tokenUsed', id: token.id }),

@@ -1,13 +1,13 @@
 import { type Call, type Decision, type MountView, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { restoreTokenTerms, type TokenTerms } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-terms';
 import { isBatchToken } from './batch-token.ts';
 import type { TokenFact } from './facts.generated.ts';
 import { getTtlBounds } from './issue-login.ts';
 import { tokenKey } from './keys.ts';
 import { hasParent, type Token } from './lookup.ts';
 import { buildAuthReply, formatTtlWarnings, withIdentityPolicies } from './replies.ts';
-import { restrictsPolicies, resolveRolePolicies } from './role-policies.ts';
+import { hasPolicyRestrictions, resolveRolePolicies } from './role-policies.ts';
 import { readRole } from './roles.ts';
 import type { TokenHost } from './token-host.ts';
 import { calculateTtl } from '@lockstep/contract/ttl';
@@ -76,7 +76,7 @@ async function resolveRenewalBounds(
  * Returns the current token settings of the token's role. Throws if the role was deleted or no longer allows the
  * token's policies.
  */
-function revalidateRole(call: Call, token: Token): TokenTerms {
+function revalidateRole(call: Call, token: Token): TokenSettings {
   const role = readRole(call, token.role);
   if (role === undefined)
     throw new LockstepError(
@@ -84,7 +84,7 @@ function revalidateRole(call: Call, token: Token): TokenTerms {
       `original token role "${token.role}" could not be found, not renewing`,
     );
   const policies = token.policies.filter((name) => name !== 'default');
-  if (restrictsPolicies(role) && policies.length > 0)
+  if (hasPolicyRestrictions(role) && policies.length > 0)
     resolveRolePolicies(token, { policies, wantsDefault: false, role });
-  return restoreTokenTerms(role.terms);
+  return parseStoredTokenSettings(role.terms);
 }

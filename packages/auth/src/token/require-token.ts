@@ -7,7 +7,7 @@ import type { TokenHost } from './token-host.ts';
 import { readSalt, deriveTokenId } from './token-id.ts';
 
 /** Returns the caller's token. Throws `denied` if it is invalid. */
-export function requireCaller(call: Call, host: Pick<TokenHost, 'openToken'>): Token {
+export function requireCallerToken(call: Call, host: Pick<TokenHost, 'openToken'>): Token {
   const batch =
     call.presentedToken && openBatchToken(host, call.state, { presented: call.presentedToken, nowMs: call.now });
   if (batch !== undefined) return batch;
@@ -29,7 +29,7 @@ export function findTokenByValue(call: Call, value: string, host: Pick<TokenHost
 }
 
 /** Returns the accessor's token, or throws the error that Vault clients expect if there is no valid one. */
-export function requireByAccessor(call: Call, accessor: string): Token {
+export function requireTokenByAccessor(call: Call, accessor: string): Token {
   const found = findByAccessor(call, accessor);
   if (found === undefined) throw new LockstepError('invalid-input', 'invalid accessor');
   return found;

@@ -9,7 +9,7 @@ import type { Token } from './lookup.ts';
  * Reports whether the token role has policy allow or deny lists. Without them, a new token is limited to its creator's
  * policies.
  */
-export function restrictsPolicies(role: TokenRole): boolean {
+export function hasPolicyRestrictions(role: TokenRole): boolean {
   const { allowedPolicies, disallowedPolicies, allowedGlobs, disallowedGlobs } = role;
   return [allowedPolicies, disallowedPolicies, allowedGlobs, disallowedGlobs].some((list) => list.length > 0);
 }
@@ -20,13 +20,13 @@ export function restrictsPolicies(role: TokenRole): boolean {
  */
 export function resolveRolePolicies(
   parent: Token,
-  asked: { readonly policies: readonly string[]; readonly wantsDefault: boolean; readonly role: TokenRole },
+  request: { readonly policies: readonly string[]; readonly wantsDefault: boolean; readonly role: TokenRole },
 ): readonly string[] {
-  const { role } = asked;
-  const requested = asked.policies.map((name) => parsePolicyName('policies', name));
+  const { role } = request;
+  const requested = request.policies.map((name) => parsePolicyName('policies', name));
   const bounded = role.allowedPolicies.length + role.allowedGlobs.length > 0;
   const wanted = requested.length > 0 ? requested : bounded ? role.allowedPolicies : parent.policies;
-  const addsDefault = asked.wantsDefault && !role.disallowedPolicies.includes('default');
+  const addsDefault = request.wantsDefault && !role.disallowedPolicies.includes('default');
   const policies = new Set(addsDefault ? [...wanted, 'default'] : wanted);
   if (policies.has('root')) throw new LockstepError('invalid-input', 'a role cannot make root tokens');
   const isAllowed = (name: string): boolean =>

@@ -2,7 +2,12 @@ import { type Call, type Decision, type Route, createRouteFactory, expectUnchang
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
-import { updateTokenTerms, restoreTokenTerms, formatTokenTerms, tokenTermFields } from '@lockstep/contract/token-terms';
+import {
+  updateTokenSettings,
+  parseStoredTokenSettings,
+  formatTokenSettings,
+  tokenSettingFields,
+} from '@lockstep/contract/token-terms';
 import { aliasField } from '@lockstep/contract/canonical';
 import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
@@ -13,7 +18,7 @@ import type { TokenHost } from './token-host.ts';
 
 const route = createRouteFactory<TokenFact>();
 const name = textField({ description: 'Name of the role', required: true, max: roleNameLengthMax });
-const { token_ttl: _ttl, token_max_ttl: _max, token_policies: _policies, ...terms } = tokenTermFields;
+const { token_ttl: _ttl, token_max_ttl: _max, token_policies: _policies, ...terms } = tokenSettingFields;
 const fields = {
   role_name: name,
   allowed_policies: listField({ description: 'Policies that tokens may have' }),
@@ -70,7 +75,7 @@ function writeRole(call: Call, input: FieldValues<typeof fields>): Decision<Toke
     isRenewable: input.renewable ?? before?.isRenewable ?? true,
     pathSuffix: input.path_suffix ?? before?.pathSuffix ?? '',
     allowedAliases: input.allowed_entity_aliases?.map((alias) => alias.toLowerCase()) ?? before?.allowedAliases ?? [],
-    terms: updateTokenTerms(restoreTokenTerms(before?.terms), {
+    terms: updateTokenSettings(parseStoredTokenSettings(before?.terms), {
       ...input,
       token_ttl: undefined,
       token_max_ttl: undefined,
@@ -109,7 +114,7 @@ function formatRole(role: TokenRole): JsonObject {
     token_max_ttl: _none,
     token_policies: _own,
     ...rest
-  } = formatTokenTerms(restoreTokenTerms(role.terms));
+  } = formatTokenSettings(parseStoredTokenSettings(role.terms));
   return {
     name: role.name,
     allowed_policies: role.allowedPolicies,

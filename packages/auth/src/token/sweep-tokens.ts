@@ -1,8 +1,8 @@
 import { type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import type { ReadableState } from '@lockstep/contract/state';
 import { tokenFacts } from './facts.generated.ts';
-import { duePrefix, parseDueTime, tokenKey, tokenPrefix } from './keys.ts';
-import { lookupToken, mayBeUsedUp } from './lookup.ts';
+import { expiryIndexPrefix, parseExpiryFromIndexKey, tokenKey, tokenPrefix } from './keys.ts';
+import { lookupToken, mayHaveRolledBackUseCount } from './lookup.ts';
 
 /** Facts that delete one batch of invalid tokens, and the cursor for the next batch. */
 export interface TokenSweepBatch {
@@ -28,8 +28,8 @@ export async function findExpiredTokens(
   state: ReadableState,
   { nowMs, from, limit }: SweepRange,
 ): Promise<TokenSweepBatch> {
-  const keys = await state.keys({ prefix: duePrefix, limit, ...(from === '' ? {} : { from }) });
-  const due = keys.filter((key) => parseDueTime(key) <= nowMs);
+  const keys = await state.keys({ prefix: expiryIndexPrefix, limit, ...(from === '' ? {} : { from }) });
+  const due = keys.filter((key) => parseExpiryFromIndexKey(key) <= nowMs);
   const ids = due.map((key) => key.slice(key.lastIndexOf('/') + 1));
   return { ...buildRevocations(state, ids), next: due.at(-1) ?? from };
 }
@@ -48,7 +48,7 @@ export async function findInvalidatedTokens(
     .map((key) => key.slice(tokenPrefix.length))
     .filter((id) => {
       const found = lookupToken(state, id, nowMs);
-      if (found.kind === 'alive') return mayBeUsedUp(found.token, rollbackMs);
+      if (found.kind === 'alive') return mayHaveRolledBackUseCount(found.token, rollbackMs);
       return found.reason === 'ancestor' || found.reason === 'used-up';
     });
   const last = keys.at(-1);

@@ -2,7 +2,7 @@ import { createHmac, createSecretKey } from 'node:crypto';
 import type { Secret } from '@lockstep/contract/secret';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
-import { saltKey } from './keys.ts';
+import { saltStorageKey } from './keys.ts';
 
 /**
  * Derives a token's storage ID with HMAC-SHA256 keyed by the cluster's secret salt. The state therefore contains no
@@ -15,7 +15,7 @@ export function deriveTokenId(salt: Uint8Array, token: Secret): string {
 
 /** Returns the salt generated at cluster initialization. Throws `not-initialized` if there is none. */
 export function readSalt(state: Pick<ReadableState, 'get'>): Uint8Array {
-  const salt = state.get(saltKey);
+  const salt = state.get(saltStorageKey);
   if (salt === undefined) throw new LockstepError('not-initialized', 'the cluster has no tokens yet');
   return salt;
 }

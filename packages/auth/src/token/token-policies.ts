@@ -12,19 +12,19 @@ const defaultPolicy = 'default';
  */
 export function resolveChildPolicies(
   parent: Token,
-  asked: { readonly policies: readonly string[]; readonly wantsDefault: boolean; readonly hasSudo: boolean },
+  request: { readonly policies: readonly string[]; readonly wantsDefault: boolean; readonly hasSudo: boolean },
 ): readonly string[] {
   const parentPolicies = new Set(parent.policies);
   const isRoot = parentPolicies.has(rootPolicy);
-  const requested = [...new Set(asked.policies.map((name) => parsePolicyName('policies', name)))];
-  if (!isRoot && !asked.hasSudo && !requested.every((name) => parentPolicies.has(name)))
+  const requested = [...new Set(request.policies.map((name) => parsePolicyName('policies', name)))];
+  if (!isRoot && !request.hasSudo && !requested.every((name) => parentPolicies.has(name)))
     throw new LockstepError('invalid-input', 'child policies must be subset of parent');
   const policies = new Set(requested.length === 0 ? parent.policies : requested);
   if (policies.has(rootPolicy) && !isRoot)
     throw new LockstepError('invalid-input', 'root tokens may not be created without parent token being root');
   if (policies.has(rootPolicy)) return [rootPolicy];
-  if (!asked.wantsDefault) policies.delete(defaultPolicy);
-  else if (isRoot || asked.hasSudo || parentPolicies.has(defaultPolicy)) policies.add(defaultPolicy);
+  if (!request.wantsDefault) policies.delete(defaultPolicy);
+  else if (isRoot || request.hasSudo || parentPolicies.has(defaultPolicy)) policies.add(defaultPolicy);
   if (policies.size > policiesPerTokenMax)
     throw new LockstepError('invalid-input', `policies must have at most ${policiesPerTokenMax} elements`);
   return [...policies].sort();

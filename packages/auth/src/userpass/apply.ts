@@ -1,9 +1,9 @@
 import type { WritableState } from '@lockstep/contract/state';
-import { countFailure, failuresKey } from '../lockout/failures.ts';
+import { recordFailedLogin, failuresKey } from '../lockout/failures.ts';
 import { roleKey } from '../roles/role-name.ts';
 import { userCodec, type UserpassFact } from './facts.generated.ts';
 
-export function apply(state: WritableState, fact: UserpassFact): undefined {
+export function applyUserpassFact(state: WritableState, fact: UserpassFact): undefined {
   switch (fact.type) {
     case 'userStored':
       state.put(roleKey(fact.name), userCodec.encode(fact));
@@ -13,7 +13,7 @@ export function apply(state: WritableState, fact: UserpassFact): undefined {
       state.delete(failuresKey(fact.name));
       return undefined;
     case 'loginFailed':
-      countFailure(state, fact);
+      recordFailedLogin(state, fact);
       return undefined;
     case 'failuresReset':
       state.delete(failuresKey(fact.name));

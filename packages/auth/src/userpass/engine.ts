@@ -1,9 +1,9 @@
 // Routes of the userpass auth method.
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
-import { listNames, pageFields } from '../roles/list-names.ts';
+import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
-import { apply } from './apply.ts';
+import { applyUserpassFact } from './apply.ts';
 import { type UserpassFact, userpassFacts } from './facts.generated.ts';
 import { passwordBytesMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
@@ -22,7 +22,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       operation: 'list',
       path: 'users',
       summary: 'List users',
-      fields: pageFields,
+      fields: paginationFields,
       handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }),
     }),
     route({
@@ -73,6 +73,6 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       handle: logIn,
     }),
   ],
-  apply,
+  apply: applyUserpassFact,
   renew: renewLogin,
 });

@@ -6,7 +6,7 @@ import {
   expectUnchanged,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { restoreTokenTerms } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import { buildFailedLogin, failuresKey, hasFailedLogins, isLockedOut } from '../lockout/failures.ts';
 import type { User, UserpassFact } from './facts.generated.ts';
 import { users, passwordWorkerUrl } from './users.ts';
@@ -66,7 +66,7 @@ function buildGrant({ name, uid, terms }: User): LoginGrant {
     groups: [],
     displayName: name,
     metadata,
-    terms: restoreTokenTerms(terms),
+    terms: parseStoredTokenSettings(terms),
     payload: Buffer.from(`${name}/${uid}`),
   };
 }

@@ -1,17 +1,17 @@
 // Runs in a worker thread, because each hash deliberately takes about 100 ms of CPU time.
 import { argon2Sync, timingSafeEqual } from 'node:crypto';
 import { compareSync } from 'bcryptjs';
-import { argon2Memory, argon2Passes, hashBytes } from './limits.ts';
+import { argon2MemoryKiB, argon2Passes, passwordHashBytes } from './limits.ts';
 
-const hashPrefix = `$argon2id$v=19$m=${argon2Memory},t=${argon2Passes},p=1$`;
+const hashPrefix = `$argon2id$v=19$m=${argon2MemoryKiB},t=${argon2Passes},p=1$`;
 
 function argon2(password: string, salt: Uint8Array): Buffer {
   return argon2Sync('argon2id', {
     message: password,
     nonce: salt,
     parallelism: 1,
-    tagLength: hashBytes,
-    memory: argon2Memory,
+    tagLength: passwordHashBytes,
+    memory: argon2MemoryKiB,
     passes: argon2Passes,
   });
 }

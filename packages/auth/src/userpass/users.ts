@@ -2,13 +2,13 @@ import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/en
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldValues, parseFields, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { updateTokenTerms, restoreTokenTerms, tokenTermFields } from '@lockstep/contract/token-terms';
+import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-terms';
 import { lowerCaseField } from '@lockstep/contract/canonical';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import {
-  trackLegacyNames,
+  listLegacyFieldNamesInUse,
   legacyTokenFields,
-  formatTermsWithLegacyNames,
+  formatTokenSettingsWithLegacyNames,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
 import { roleKey, roleNameField } from '../roles/role-name.ts';
@@ -19,13 +19,13 @@ import { bcryptCostMax, passwordBytesMax, saltBytes } from './limits.ts';
 export const users: RoleReader<User> = createRoleReader(userCodec);
 export const passwordWorkerUrl: URL = new URL('./password-hash.ts', import.meta.url);
 
-export const userFields: typeof tokenTermFields &
+export const userFields: typeof tokenSettingFields &
   typeof legacyTokenFields & {
     readonly username: FieldSpec<string>;
     readonly password: FieldSpec<string>;
     readonly password_hash: FieldSpec<string>;
   } = {
-  ...tokenTermFields,
+  ...tokenSettingFields,
   ...legacyTokenFields,
   username: lowerCaseField(roleNameField),
   password: textField({ description: 'The password', default: '', max: passwordBytesMax }),
@@ -60,8 +60,8 @@ export async function writeUser(call: Call, fields: UserInput): Promise<Decision
     name: fields.username.toLowerCase(),
     uid: before?.uid ?? call.random(8).toString('hex'),
     passwordHash,
-    terms: updateTokenTerms(restoreTokenTerms(before?.terms), resolveLegacyFields(fields)),
-    legacyFieldNames: trackLegacyNames(before?.legacyFieldNames ?? [], fields),
+    terms: updateTokenSettings(parseStoredTokenSettings(before?.terms), resolveLegacyFields(fields)),
+    legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], fields),
   };
   return {
     facts: [{ type: 'userStored', ...stored }],
@@ -100,5 +100,7 @@ async function resolvePasswordHash(call: Call, fields: Pick<UserInput, 'password
 
 export function readUser(call: Call, name: string): { readonly reply: { readonly data: JsonObject } } {
   const { role } = users.require(call.state, name);
-  return { reply: { data: formatTermsWithLegacyNames(restoreTokenTerms(role.terms), role.legacyFieldNames) } };
+  return {
+    reply: { data: formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.terms), role.legacyFieldNames) },
+  };
 }

@@ -1,10 +1,10 @@
 import { setTimeout } from 'node:timers/promises';
-import type { NewCluster } from '@lockstep/server/main';
-import { type Api, openApi } from '../api.ts';
-import { applyPlanStep, buildPlan } from '../declarative/plan.ts';
+import type { FirstStartContext } from '@lockstep/server/main';
+import { type ApiClient, createApiClient } from '../api.ts';
+import { applyPlanStep, buildChangePlan } from '../declarative/plan.ts';
 import { readClusterFile } from '../declarative/read-file.ts';
-import { CliError, localError } from '../failure.ts';
-import { readSettings } from '../settings.ts';
+import { CliError, createLocalError } from '../failure.ts';
+import { resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** Delay before retrying, for example while a database starts or the file is being corrected. */
@@ -19,12 +19,12 @@ const leaderPollMs = 1_000;
  */
 export async function applyOnFirstStart(
   file: string,
-  { address, rootToken, log }: NewCluster,
+  { address, rootToken, log }: FirstStartContext,
   terminal: Terminal,
 ): Promise<void> {
   const environment = { VAULT_TOKEN: rootToken.revealText() };
   // TLS verification is unnecessary, because this process owns the listener.
-  const api = openApi(readSettings({ address, tlsSkipVerify: true }, { ...terminal, environment }));
+  const api = createApiClient(resolveClientSettings({ address, tlsSkipVerify: true }, { ...terminal, environment }));
   for (;;) {
     try {
       const { data: seal } = await api.call('read', 'sys/seal-status');
@@ -42,15 +42,19 @@ export async function applyOnFirstStart(
 
 /** Applies the file and revokes the root token. Returns false as soon as this node is not the leader. */
 async function applyAsLeader(
-  api: Api,
-  { file, log, terminal }: { readonly file: string; readonly log: NewCluster['log']; readonly terminal: Terminal },
+  api: ApiClient,
+  {
+    file,
+    log,
+    terminal,
+  }: { readonly file: string; readonly log: FirstStartContext['log']; readonly terminal: Terminal },
 ): Promise<boolean> {
   const isLeader = async (): Promise<boolean> => (await api.call('read', 'sys/leader')).data?.['is_self'] === true;
   if (!(await isLeader())) return false;
   const declared = readClusterFile(file, terminal.environment);
   if (!declared.some(({ path }) => path.startsWith('sys/auth/')))
-    throw localError(`${file}: auth must have a login method, because the root token is revoked after setup`);
-  for (const step of await buildPlan(api, declared, { prunes: false })) {
+    throw createLocalError(`${file}: auth must have a login method, because the root token is revoked after setup`);
+  for (const step of await buildChangePlan(api, declared, { prunes: false })) {
     if (!(await isLeader())) return false;
     await applyPlanStep(api, step);
     log.info('declared', { path: step.path });
@@ -60,7 +64,7 @@ async function applyAsLeader(
 }
 
 /** Returns whether the root token is revoked, which means that the setup has finished. */
-async function isRootTokenRevoked(api: Api): Promise<boolean> {
+async function isRootTokenRevoked(api: ApiClient): Promise<boolean> {
   try {
     await api.call('read', 'auth/token/lookup-self');
     return false;

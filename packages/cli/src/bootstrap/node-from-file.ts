@@ -1,8 +1,8 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject } from '../api.ts';
-import { readText } from '../declarative/read-file.ts';
+import { readTextFile } from '../declarative/read-file.ts';
 import { parseStrictYaml } from '../declarative/strict-yaml.ts';
-import { localError } from '../failure.ts';
+import { createLocalError } from '../failure.ts';
 
 const ports = { http: 8200, peer: 8201, grpc: 8202 } as const;
 
@@ -21,9 +21,9 @@ export function readNodeConfigFromClusterFile(
   hostname: string,
 ): JsonObject {
   const refuse = (name: string, rule: string): never => {
-    throw localError(`${file}: ${name} ${rule}`);
+    throw createLocalError(`${file}: ${name} ${rule}`);
   };
-  const content: unknown = parseStrictYaml(file, readText(file)).document.toJS();
+  const content: unknown = parseStrictYaml(file, readTextFile(file)).document.toJS();
   const cluster = isObject(content) ? content['cluster'] : undefined;
   if (!isObject(cluster)) return refuse('cluster', 'must list the nodes: nodes: { node-1: node-1.example.com, … }');
   const { nodes, secret_file: secretFile, ...common } = cluster;

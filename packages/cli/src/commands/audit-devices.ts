@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { isObject } from '../api.ts';
-import { command, type Connect } from '../command.ts';
+import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts';
 
 /** Builds the Vault-compatible `audit enable`, `audit disable` and `audit list` commands. */
-export function auditDeviceCommands(connect: Connect): readonly Command[] {
+export function buildAuditDeviceCommands(connect: SessionFactory): readonly Command[] {
   return [enableCommand(connect), disableCommand(connect), listCommand(connect)];
 }
 
@@ -15,7 +15,7 @@ interface EnableOptions {
   readonly local?: boolean;
 }
 
-function enableCommand(connect: Connect): Command {
+function enableCommand(connect: SessionFactory): Command {
   return command('enable', 'enable an audit device on every node, if their configuration allows it', [
     'lockstep audit enable file file_path=/var/log/lockstep/devices/second.log',
     'lockstep audit enable -path=siem socket address=siem.example.com:514',
@@ -38,7 +38,7 @@ function enableCommand(connect: Connect): Command {
     });
 }
 
-function disableCommand(connect: Connect): Command {
+function disableCommand(connect: SessionFactory): Command {
   return command('disable', 'disable an audit device on every node', ['lockstep audit disable siem'])
     .argument('<path>')
     .action(async (input: string, _options: object, self: Command) => {
@@ -50,7 +50,7 @@ function disableCommand(connect: Connect): Command {
     });
 }
 
-function listCommand(connect: Connect): Command {
+function listCommand(connect: SessionFactory): Command {
   return command('list', 'list audit devices', ['lockstep audit list']).action(
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import type { RecordedChainHead } from '@lockstep/audit/verify-trail';
 import type { Command } from 'commander';
 import { isObject } from '../api.ts';
-import { command, type Connect } from '../command.ts';
-import { CliError, localError } from '../failure.ts';
+import { command, type SessionFactory } from '../command.ts';
+import { CliError, createLocalError } from '../failure.ts';
 import { formatJson } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -11,7 +11,7 @@ import type { Terminal } from '../terminal.ts';
  * Builds `audit heads`, which prints the latest hash of each hash-chained audit log. A saved copy can later reveal
  * truncation.
  */
-export function auditHeadsCommand(connect: Connect): Command {
+export function buildAuditHeadsCommand(connect: SessionFactory): Command {
   return command('heads', 'show the latest audit line of each node and device, for use with audit verify --heads', [
     'lockstep audit heads > heads.json',
   ]).action(async (_options: object, self: Command) => {
@@ -20,7 +20,7 @@ export function auditHeadsCommand(connect: Connect): Command {
   });
 }
 
-export interface AuditHeadsOptions {
+export interface AuditChainHeadOptions {
   readonly heads?: string;
   readonly offline?: boolean;
 }
@@ -29,9 +29,9 @@ export interface AuditHeadsOptions {
  * Loads the latest recorded hash of each audit log from a file or the cluster. Warns and returns undefined if the
  * cluster request fails.
  */
-export async function loadAuditHeads(
-  options: AuditHeadsOptions,
-  context: { readonly connect: Connect; readonly terminal: Terminal; readonly self: Command },
+export async function loadAuditChainHeads(
+  options: AuditChainHeadOptions,
+  context: { readonly connect: SessionFactory; readonly terminal: Terminal; readonly self: Command },
 ): Promise<readonly RecordedChainHead[] | undefined> {
   if (options.offline === true) return undefined;
   if (options.heads !== undefined) return parseHeads(readHeadsFile(options.heads), options.heads);
@@ -51,7 +51,7 @@ function readHeadsFile(file: string): unknown {
   try {
     return JSON.parse(readFileSync(file, 'utf8'));
   } catch {
-    throw localError(`${file} can't be read as JSON: lockstep audit heads writes it`);
+    throw createLocalError(`${file} can't be read as JSON: lockstep audit heads writes it`);
   }
 }
 
@@ -59,7 +59,7 @@ function readHeadsFile(file: string): unknown {
 function parseHeads(input: unknown, from: string): readonly RecordedChainHead[] {
   const members = isObject(input) && isObject(input['data']) ? input['data'] : input;
   const heads: unknown = isObject(members) ? members['heads'] : undefined;
-  if (!Array.isArray(heads) || !heads.every(isHead)) throw localError(`${from} contains no audit heads`);
+  if (!Array.isArray(heads) || !heads.every(isHead)) throw createLocalError(`${from} contains no audit heads`);
   return heads;
 }
 

@@ -1,10 +1,10 @@
 import type { AuditQuery } from '@lockstep/audit/query-trail';
 import type { Command } from 'commander';
 import { tryParseDuration } from '@lockstep/contract/duration';
-import { type Api, isObject } from '../api.ts';
-import { command, type Connect } from '../command.ts';
-import { localError } from '../failure.ts';
-import { type GlobalOptions, readFormat } from '../settings.ts';
+import { type ApiClient, isObject } from '../api.ts';
+import { command, type SessionFactory } from '../command.ts';
+import { createLocalError } from '../failure.ts';
+import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { formatValue } from '../output.ts';
 
@@ -21,7 +21,7 @@ interface QueryOptions extends GlobalOptions {
   readonly limit?: string;
 }
 
-export function auditQueryCommand(connect: Connect, terminal: Terminal): Command {
+export function buildAuditQueryCommand(connect: SessionFactory, terminal: Terminal): Command {
   return command('query', 'search audit files, or the audit log of a running node', [
     "lockstep audit query --path 'secret/data/web/*' --operation read --since 24h",
     'lockstep audit query --since 2026-03-01 --until 2026-03-02T12:00:00Z -format=json /var/log/lockstep/audit.log*',
@@ -40,7 +40,7 @@ export function auditQueryCommand(connect: Connect, terminal: Terminal): Command
     .option('--limit <number>', 'the number of recent requests to return when querying a node', '50')
     .action(async (files: readonly string[], _options: object, self: Command) => {
       const options: QueryOptions = self.optsWithGlobals();
-      const asJson = readFormat(options, terminal) === 'json';
+      const asJson = resolveOutputFormat(options, terminal) === 'json';
       const print = (found: AuditMatch): void =>
         terminal.print(asJson ? `${JSON.stringify(found)}\n` : formatMatch(found));
       if (files.length === 0) for (const found of await queryNode(connect(self).api, options)) print(found);
@@ -60,7 +60,7 @@ async function searchFiles(
   const { sortFilesOldestFirst } = await import('@lockstep/audit/read-trail');
   const { formatAuditedAction, queryAuditTrail } = await import('@lockstep/audit/query-trail');
   let unreadable = 0;
-  await withFileErrors(async () => {
+  await translateFileErrors(async () => {
     // Print matches as they are found, because the files may not fit in memory.
     for await (const action of queryAuditTrail(await sortFilesOldestFirst(files), query, () => unreadable++))
       print(formatAuditedAction(action));
@@ -70,10 +70,10 @@ async function searchFiles(
 }
 
 /** Returns the node's most recent matching requests, oldest first. */
-async function queryNode(api: Api, options: QueryOptions): Promise<readonly AuditMatch[]> {
+async function queryNode(api: ApiClient, options: QueryOptions): Promise<readonly AuditMatch[]> {
   const { path, operation, accessor, entity, displayName, since, until } = options;
   const limit = Number(options.limit);
-  if (!Number.isSafeInteger(limit) || limit < 1) throw localError('limit must be a positive integer');
+  if (!Number.isSafeInteger(limit) || limit < 1) throw createLocalError('limit must be a positive integer');
   const filters = { path, operation, accessor, entity_id: entity, display_name: displayName, since, until };
   const input = Object.fromEntries(Object.entries(filters).flatMap(([name, value]) => (value ? [[name, value]] : [])));
   const found: AuditMatch[] = [];
@@ -95,7 +95,7 @@ const pageMax = 200;
 
 function buildQuery({ path, operation, accessor, entity, displayName, since, until }: QueryOptions): AuditQuery {
   if (accessor !== undefined && !accessor.startsWith('hmac-sha256:'))
-    throw localError(
+    throw createLocalError(
       'accessor must be a fingerprint, hmac-sha256:…, which lockstep write sys/audit-hash/file input=… gives',
     );
   return {
@@ -117,7 +117,7 @@ function parseTimeOption(option: string, text: string | undefined): number | und
   const isTimestamp = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/.test(text);
   const ms = isTimestamp ? Date.parse(text) : Number.NaN;
   if (Number.isNaN(ms))
-    throw localError(`${option} must be like 2026-03-01, 2026-03-01T12:00:00Z or 24h, not "${text}"`);
+    throw createLocalError(`${option} must be like 2026-03-01, 2026-03-01T12:00:00Z or 24h, not "${text}"`);
   return ms;
 }
 
@@ -134,11 +134,11 @@ function stripControlCharacters(text: string): string {
 }
 
 /** Runs `read` and converts file system errors to one-line CLI failures. */
-export async function withFileErrors<T>(read: () => Promise<T>): Promise<T> {
+export async function translateFileErrors<T>(read: () => Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (cause) {
-    if (cause instanceof Error && 'code' in cause) throw localError(cause.message);
+    if (cause instanceof Error && 'code' in cause) throw createLocalError(cause.message);
     throw cause;
   }
 }

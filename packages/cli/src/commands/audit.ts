@@ -1,25 +1,29 @@
 import type { AuditTrailReport } from '@lockstep/audit/verify-trail';
 import type { Command } from 'commander';
-import { command, type Connect } from '../command.ts';
-import { exitRemoteError } from '../failure.ts';
+import { command, type SessionFactory } from '../command.ts';
+import { remoteErrorExitCode } from '../failure.ts';
 import { formatJson } from '../output.ts';
-import { type GlobalOptions, readFormat } from '../settings.ts';
+import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
-import { auditDeviceCommands } from './audit-devices.ts';
-import { auditHeadsCommand, type AuditHeadsOptions, loadAuditHeads } from './audit-heads.ts';
-import { auditFilesHelp, auditQueryCommand, withFileErrors } from './audit-query.ts';
+import { buildAuditDeviceCommands } from './audit-devices.ts';
+import { buildAuditHeadsCommand, type AuditChainHeadOptions, loadAuditChainHeads } from './audit-heads.ts';
+import { auditFilesHelp, buildAuditQueryCommand, translateFileErrors } from './audit-query.ts';
 
 /** Builds the `lockstep audit` command, which manages audit devices and verifies and searches their logs. */
-export function auditCommand(connect: Connect, terminal: Terminal, exitWith: (code: number) => void): Command {
+export function buildAuditCommand(
+  connect: SessionFactory,
+  terminal: Terminal,
+  exitWith: (code: number) => void,
+): Command {
   const cmd = command('audit', 'manage audit devices, and verify and search audit logs', []);
-  for (const device of auditDeviceCommands(connect)) cmd.addCommand(device);
+  for (const device of buildAuditDeviceCommands(connect)) cmd.addCommand(device);
   return cmd
-    .addCommand(auditHeadsCommand(connect))
+    .addCommand(buildAuditHeadsCommand(connect))
     .addCommand(verifyCommand(connect, terminal, exitWith))
-    .addCommand(auditQueryCommand(connect, terminal));
+    .addCommand(buildAuditQueryCommand(connect, terminal));
 }
 
-function verifyCommand(connect: Connect, terminal: Terminal, exitWith: (code: number) => void): Command {
+function verifyCommand(connect: SessionFactory, terminal: Terminal, exitWith: (code: number) => void): Command {
   return command('verify', 'detect removed, modified, reordered or truncated lines; exits with 2 if there are any', [
     'lockstep audit verify /var/log/lockstep/audit.log*',
     'lockstep audit verify --heads heads.json /var/log/lockstep/audit.log*',
@@ -27,16 +31,18 @@ function verifyCommand(connect: Connect, terminal: Terminal, exitWith: (code: nu
     .argument('<file...>', auditFilesHelp)
     .option('--heads <file>', 'use saved output of lockstep audit heads instead of querying the cluster')
     .option('--offline', 'verify without heads; a truncated log is not detected')
-    .action(async (files: readonly string[], options: AuditHeadsOptions, self: Command) => {
-      const format = readFormat(self.optsWithGlobals<GlobalOptions>(), terminal);
+    .action(async (files: readonly string[], options: AuditChainHeadOptions, self: Command) => {
+      const format = resolveOutputFormat(self.optsWithGlobals<GlobalOptions>(), terminal);
       // Load the latest recorded hashes before reading the audit files. Otherwise a line written in between would be
       // reported as missing.
-      const heads = await loadAuditHeads(options, { connect, terminal, self });
+      const heads = await loadAuditChainHeads(options, { connect, terminal, self });
       const { sortFilesOldestFirst } = await import('@lockstep/audit/read-trail');
       const { verifyAuditTrail } = await import('@lockstep/audit/verify-trail');
-      const report = await withFileErrors(async () => await verifyAuditTrail(await sortFilesOldestFirst(files), heads));
+      const report = await translateFileErrors(
+        async () => await verifyAuditTrail(await sortFilesOldestFirst(files), heads),
+      );
       terminal.print(format === 'json' ? formatJson(reportToJson(report)) : formatReport(report));
-      if (report.problemCount > 0) exitWith(exitRemoteError);
+      if (report.problemCount > 0) exitWith(remoteErrorExitCode);
     });
 }
 

@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { isObject, getObject } from '../api.ts';
-import { command, type Connect } from '../command.ts';
+import { isObject, getObjectField } from '../api.ts';
+import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts';
 
@@ -11,7 +11,7 @@ const configuration = 'sys/storage/raft/autopilot/configuration';
  * Builds the `lockstep cluster autopilot` command, which shows member health and configures automatic membership
  * changes.
  */
-export function autopilotCommand(connect: Connect): Command {
+export function buildAutopilotCommand(connect: SessionFactory): Command {
   const cmd = command('autopilot', 'show member health, and configure automatic promotion and removal', [
     'lockstep cluster autopilot state',
     'lockstep cluster autopilot config',
@@ -21,7 +21,7 @@ export function autopilotCommand(connect: Connect): Command {
 }
 
 /** Builds the `lockstep operator raft autopilot` command, the Vault-compatible form of `cluster autopilot`. */
-export function raftAutopilotCommand(connect: Connect): Command {
+export function buildRaftAutopilotCommand(connect: SessionFactory): Command {
   const cmd = command('autopilot', 'Vault-compatible autopilot commands', [
     'lockstep operator raft autopilot state',
     'lockstep operator raft autopilot get-config',
@@ -30,7 +30,7 @@ export function raftAutopilotCommand(connect: Connect): Command {
   return cmd.addCommand(state(connect)).addCommand(getConfig(connect)).addCommand(setConfig(connect));
 }
 
-function getConfig(connect: Connect): Command {
+function getConfig(connect: SessionFactory): Command {
   return command('get-config', 'show the settings', ['lockstep operator raft autopilot get-config']).action(
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -49,7 +49,7 @@ const settings: { readonly [option: string]: string } = {
   serverStabilizationTime: 'server_stabilization_time',
 };
 
-function setConfig(connect: Connect): Command {
+function setConfig(connect: SessionFactory): Command {
   const cmd = command('set-config', 'change the given settings', [
     'lockstep operator raft autopilot set-config -server-stabilization-time=30s',
   ]);
@@ -64,7 +64,7 @@ function setConfig(connect: Connect): Command {
   });
 }
 
-function state(connect: Connect): Command {
+function state(connect: SessionFactory): Command {
   return command('state', 'show member health as the leader sees it', [
     'lockstep cluster autopilot state',
     'lockstep cluster autopilot state -format=json',
@@ -76,7 +76,7 @@ function state(connect: Connect): Command {
 }
 
 function formatState(data: JsonObject): string {
-  const servers = Object.values(getObject(data, 'servers') ?? {}).filter(isObject);
+  const servers = Object.values(getObjectField(data, 'servers') ?? {}).filter(isObject);
   const rows = servers.map((server) => [
     formatValue(server['id']),
     formatValue(server['name']),
@@ -94,7 +94,7 @@ The cluster is ${data['healthy'] === true ? '' : 'not '}healthy: ${formatValue(d
 ${pauseReason}`;
 }
 
-function config(connect: Connect): Command {
+function config(connect: SessionFactory): Command {
   return command('config', 'show or change the settings', [
     'lockstep cluster autopilot config',
     'lockstep cluster autopilot config server_stabilization_time=30s',

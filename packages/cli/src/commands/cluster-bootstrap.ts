@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { command } from '../command.ts';
 import { CliError } from '../failure.ts';
 import { formatJson, toSortedRows, formatTable } from '../output.ts';
-import { type GlobalOptions, readFormat } from '../settings.ts';
+import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
 // This command works on a stopped node's data directory and makes no API requests.
@@ -13,7 +13,7 @@ interface BootstrapOptions extends GlobalOptions {
 }
 
 /** Builds the command that bootstraps a cluster in the first node's data directory. */
-export function bootstrapCommand(terminal: Terminal): Command {
+export function buildBootstrapCommand(terminal: Terminal): Command {
   return command(
     'bootstrap',
     "create a new cluster in the first node's data directory; run this before starting the node",
@@ -37,7 +37,7 @@ export function bootstrapCommand(terminal: Terminal): Command {
         ...cluster.advertised,
         data_dir: cluster.dataDirectory,
       };
-      if (readFormat(options, terminal) === 'json') terminal.print(formatJson(summary));
+      if (resolveOutputFormat(options, terminal) === 'json') terminal.print(formatJson(summary));
       else
         terminal.print(
           `${formatTable(toSortedRows(summary))}\n${options.dryRun === true ? 'Nothing was created. A real run generates different ids.' : 'Next: lockstep server with the same --config, then lockstep init.'}\n`,

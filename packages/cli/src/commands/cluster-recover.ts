@@ -3,10 +3,10 @@ import type { JsonObject } from '@lockstep/client/client';
 import type { RecoveryTarget, RecoveryResult } from '@lockstep/server/node/recovery/recover-node';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
-import { CliError, localError } from '../failure.ts';
-import { collectRepeated } from '../option-values.ts';
+import { CliError, createLocalError } from '../failure.ts';
+import { collectRepeatedOption } from '../option-values.ts';
 import { formatGrid, formatJson, type TableRow, formatTable } from '../output.ts';
-import { type GlobalOptions, readFormat } from '../settings.ts';
+import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface RecoverCommandOptions extends GlobalOptions {
@@ -18,14 +18,14 @@ interface RecoverCommandOptions extends GlobalOptions {
 }
 
 /** Builds the `lockstep cluster recover` command, which works offline on a stopped node's data directory. */
-export function recoverCommand(terminal: Terminal): Command {
+export function buildRecoverCommand(terminal: Terminal): Command {
   return command('recover', 'recover from a permanent loss of quorum by making this stopped node the only member', [
     'lockstep cluster recover --config /etc/lockstep/node.json -dry-run',
     'lockstep cluster recover --config /etc/lockstep/node.json -yes-lose-unreplicated-writes',
   ])
     .option('--config <file>', "the node's configuration")
     .option('--dir <directory>', "the node's data directory, if you have no configuration file")
-    .option('--surviving <node>', 'another surviving node, by id or name; can be repeated', collectRepeated)
+    .option('--surviving <node>', 'another surviving node, by id or name; can be repeated', collectRepeatedOption)
     .option('--dry-run', 'only show what is on this disk and what would change')
     .option('--yes-lose-unreplicated-writes', 'confirm that writes held only by the lost nodes are discarded')
     .action(async (_options: object, self: Command) => {
@@ -33,13 +33,15 @@ export function recoverCommand(terminal: Terminal): Command {
       const isConfirmed = options.dryRun !== true && options.yesLoseUnreplicatedWrites === true;
       const recovered = await recover(options, isConfirmed);
       terminal.print(
-        readFormat(options, terminal) === 'json' ? formatJson(recoveryToJson(recovered)) : formatRecovery(recovered),
+        resolveOutputFormat(options, terminal) === 'json'
+          ? formatJson(recoveryToJson(recovered))
+          : formatRecovery(recovered),
       );
       if (isConfirmed) return;
       const [refusal] = recovered.refusals;
-      if (refusal !== undefined) throw localError(`it would be refused: ${refusal}`);
+      if (refusal !== undefined) throw createLocalError(`it would be refused: ${refusal}`);
       if (options.dryRun !== true)
-        throw localError(
+        throw createLocalError(
           'nothing was changed: it needs --yes-lose-unreplicated-writes',
           'First make sure that the other nodes listed above never start again, and that no other survivor has a newer log.',
         );
@@ -75,7 +77,7 @@ async function recover(options: RecoverCommandOptions, isConfirmed: boolean): Pr
 function parseTarget({ config, dir }: RecoverCommandOptions): RecoveryTarget {
   if (config !== undefined && dir === undefined) return { configFile: config };
   if (dir !== undefined && config === undefined) return { directory: dir };
-  throw localError('one of --config and --dir must be given');
+  throw createLocalError('one of --config and --dir must be given');
 }
 
 function recoveryToJson(recovery: RecoveryResult): JsonObject {

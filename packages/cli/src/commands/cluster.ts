@@ -1,40 +1,48 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { type NodeResponse, isObject, getObject, readSource } from '../api.ts';
-import { command, type Connect, type Session } from '../command.ts';
-import { localError } from '../failure.ts';
+import { type NodeResponse, isObject, getObjectField, readFileOrStdin } from '../api.ts';
+import { command, type SessionFactory, type CommandSession } from '../command.ts';
+import { createLocalError } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
 import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
-import { autopilotCommand } from './cluster-autopilot.ts';
-import { bootstrapCommand } from './cluster-bootstrap.ts';
-import { recoverCommand } from './cluster-recover.ts';
+import { buildAutopilotCommand } from './cluster-autopilot.ts';
+import { buildBootstrapCommand } from './cluster-bootstrap.ts';
+import { buildRecoverCommand } from './cluster-recover.ts';
 
 /** Builds the `lockstep cluster` command, which manages cluster membership. */
-export function clusterCommand(connect: Connect, terminal: Terminal): Command {
+export function buildClusterCommand(connect: SessionFactory, terminal: Terminal): Command {
   const cmd = command('cluster', 'manage cluster members', [
     'lockstep cluster members',
     'lockstep cluster invite -field=token > token',
     'lockstep cluster remove node-3 -dry-run',
   ]);
   for (const item of [
-    bootstrapCommand(terminal),
+    buildBootstrapCommand(terminal),
     members(connect),
     invite(connect),
     invites(connect),
     revoke(connect),
     join(connect),
-    membershipChangeCommand(connect, { name: 'promote', summary: 'promote a learner to voter', done: 'is a voter' }),
-    membershipChangeCommand(connect, { name: 'demote', summary: 'demote a voter to learner', done: 'is a learner' }),
-    membershipChangeCommand(connect, {
+    buildMembershipChangeCommand(connect, {
+      name: 'promote',
+      summary: 'promote a learner to voter',
+      done: 'is a voter',
+    }),
+    buildMembershipChangeCommand(connect, {
+      name: 'demote',
+      summary: 'demote a voter to learner',
+      done: 'is a learner',
+    }),
+    buildMembershipChangeCommand(connect, {
       name: 'remove',
       summary: 'remove a node permanently',
       done: 'is no longer a member',
     }),
     transfer(connect),
     leave(connect),
-    autopilotCommand(connect),
-    recoverCommand(terminal),
+    buildAutopilotCommand(connect),
+    buildRecoverCommand(terminal),
   ])
     cmd.addCommand(item);
   return cmd;
@@ -42,7 +50,7 @@ export function clusterCommand(connect: Connect, terminal: Terminal): Command {
 
 const dryRun = ['--dry-run', 'only show the effect on quorum, and whether the change would be refused'] as const;
 
-function members(connect: Connect): Command {
+function members(connect: SessionFactory): Command {
   return command('members', 'list the members, their status and the quorum', [
     'lockstep cluster members',
     'lockstep cluster members -format=json',
@@ -72,7 +80,7 @@ Membership ${formatValue(data['membership_index'])}${data['is_joint'] === true ?
 
 /** Returns a response's quorum state, with the voter and learner lists replaced by counts. */
 function getQuorum(data: JsonObject, name: string): JsonObject {
-  const state = getObject(data, name) ?? {};
+  const state = getObjectField(data, name) ?? {};
   const { voters, learners } = state;
   const count = (value: Json | undefined): Json => (Array.isArray(value) ? value.length : (value ?? 0));
   return { ...state, voters: count(voters), learners: count(learners) };
@@ -86,7 +94,7 @@ interface InviteOptions {
   readonly field?: string;
 }
 
-function invite(connect: Connect): Command {
+function invite(connect: SessionFactory): Command {
   return command('invite', 'create a join token for one node; it is shown only once', [
     'lockstep cluster invite -field=token > token',
     'lockstep cluster invite -ttl=15m -note="node-4, rack 2"',
@@ -109,7 +117,7 @@ function invite(connect: Connect): Command {
     });
 }
 
-function invites(connect: Connect): Command {
+function invites(connect: SessionFactory): Command {
   return command('invites', 'list invitations, including used ones', [
     'lockstep cluster invites',
     'lockstep cluster invites -format=json',
@@ -120,7 +128,7 @@ function invites(connect: Connect): Command {
       terminal.print(formatJson(response.body));
       return;
     }
-    const info = getObject(response.data ?? {}, 'key_info') ?? {};
+    const info = getObjectField(response.data ?? {}, 'key_info') ?? {};
     const rows = Object.entries(info).map(([id, value]) => {
       const invitation = isObject(value) ? value : {};
       const use = invitation['used_by'] === '' ? 'nobody' : formatValue(invitation['used_by']);
@@ -130,7 +138,7 @@ function invites(connect: Connect): Command {
   });
 }
 
-function revoke(connect: Connect): Command {
+function revoke(connect: SessionFactory): Command {
   return command('revoke-invite', 'revoke an invitation', ['lockstep cluster revoke-invite 0123456789abcdef'])
     .argument('<id>', 'the id from lockstep cluster invites')
     .action(async (id: string, _options: object, self: Command) => {
@@ -140,7 +148,7 @@ function revoke(connect: Connect): Command {
     });
 }
 
-function join(connect: Connect): Command {
+function join(connect: SessionFactory): Command {
   return command('join', 'send a join token to a node that has not joined a cluster yet', [
     'lockstep cluster join token -address=https://node-4.example.com:8200 -tls-skip-verify',
     'lockstep cluster join - < token',
@@ -149,8 +157,8 @@ function join(connect: Connect): Command {
     .option('--dry-run', 'only check that the members in the token are reachable and belong to the cluster')
     .action(async (file: string, options: { readonly dryRun?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const token = (await readSource(file, () => terminal.readStdin())).trim();
-      if (token === '') throw localError('no token was given');
+      const token = (await readFileOrStdin(file, () => terminal.readStdin())).trim();
+      if (token === '') throw createLocalError('no token was given');
       const response = await api.call('write', 'sys/cluster/join', { token, dry_run: options.dryRun === true });
       printResponse(terminal, response, { format, done: 'Success! The node is a member.' });
     });
@@ -175,8 +183,8 @@ function changeFields(options: ChangeOptions): JsonObject {
 }
 
 /** Builds a `promote`, `demote` or `remove` command. */
-export function membershipChangeCommand(
-  connect: Connect,
+export function buildMembershipChangeCommand(
+  connect: SessionFactory,
   spec: { readonly name: string; readonly summary: string; readonly done: string; readonly route?: string },
 ): Command {
   const route = spec.route ?? spec.name;
@@ -191,7 +199,7 @@ export function membershipChangeCommand(
     });
 }
 
-function leave(connect: Connect): Command {
+function leave(connect: SessionFactory): Command {
   return addChangeOptions(
     command('leave', 'have the addressed node transfer leadership and leave the cluster permanently', [
       'lockstep cluster leave -address=https://node-3.example.com:8200',
@@ -204,7 +212,7 @@ function leave(connect: Connect): Command {
   });
 }
 
-function transfer(connect: Connect): Command {
+function transfer(connect: SessionFactory): Command {
   return command('transfer', 'transfer leadership to a voter (default: the most up-to-date one)', [
     'lockstep cluster transfer',
     'lockstep cluster transfer node-2',
@@ -223,7 +231,7 @@ function transfer(connect: Connect): Command {
 }
 
 /** Prints a change's effect on the quorum. A dry run exits with 2 if the change would be rejected. */
-function printPlan({ terminal, format, exitWith }: Session, response: NodeResponse, done: string): void {
+function printPlan({ terminal, format, exitWith }: CommandSession, response: NodeResponse, done: string): void {
   const data = response.data ?? {};
   const isDryRun = data['dry_run'] === true;
   if (data['allowed'] === false) exitWith(2);
@@ -233,7 +241,9 @@ function printPlan({ terminal, format, exitWith }: Session, response: NodeRespon
   }
   if (!isDryRun) terminal.print(`${done}\n\n`);
   const names = ['voters', 'learners', 'quorum', 'reachable', 'failures_tolerated', 'failures_left'];
-  const states = ['before', 'after', 'quorum_after_promotion'].filter((name) => getObject(data, name) !== undefined);
+  const states = ['before', 'after', 'quorum_after_promotion'].filter(
+    (name) => getObjectField(data, name) !== undefined,
+  );
   const quorums = states.map((name) => getQuorum(data, name));
   const heading = ['', ...states.map((name) => (name === 'quorum_after_promotion' ? 'once caught up' : name))];
   const rows = names.map((name) => [

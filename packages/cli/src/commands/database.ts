@@ -1,12 +1,12 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { command, type Connect } from '../command.ts';
+import { command, type SessionFactory } from '../command.ts';
 import { formatJson } from '../output.ts';
 
 const exitCheckFailed = 2;
 
 /** Builds the `lockstep database` command, which tests a role against the real database. */
-export function databaseCommand(connect: Connect, exitWith: (code: number) => void): Command {
+export function buildDatabaseCommand(connect: SessionFactory, exitWith: (code: number) => void): Command {
   const database = command('database', 'test database credentials', ['lockstep database try postgresql app']);
   database.addCommand(
     command('try', 'test a role on the real database: create an account, log in, renew it and drop it', [

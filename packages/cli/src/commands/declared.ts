@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
-import { command, type Connect, type Session } from '../command.ts';
+import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { formatFieldChange } from '../declarative/change-text.ts';
 import { exportClusterFile } from '../declarative/export.ts';
-import { applyPlanStep, buildPlan, type PlanStep } from '../declarative/plan.ts';
+import { applyPlanStep, buildChangePlan, type PlanStep } from '../declarative/plan.ts';
 import { readClusterFile } from '../declarative/read-file.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
-import { isSensitive } from '../declarative/sensitive.ts';
-import { exitRemoteError, CliError, localError } from '../failure.ts';
+import { isSensitiveField } from '../declarative/sensitive.ts';
+import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { formatJson } from '../output.ts';
 
 interface FileOptions {
@@ -17,7 +17,7 @@ interface FileOptions {
 const exitDrifted = 2;
 
 /** Builds the cluster file commands: `plan`, `apply`, `drift`, `export` and `schema`. */
-export function clusterFileCommands(connect: Connect): readonly Command[] {
+export function buildClusterFileCommands(connect: SessionFactory): readonly Command[] {
   const make = (name: string, summary: string): Command =>
     command(name, summary, [`lockstep ${name} -f cluster.yaml`, `lockstep ${name} -f cluster.yaml --prune`])
       .requiredOption('-f, --file <file>', 'the cluster file, in YAML')
@@ -36,7 +36,7 @@ export function clusterFileCommands(connect: Connect): readonly Command[] {
         const steps = await planFile(session, options).catch((error: unknown) => {
           // `lockstep drift` exits with 2 when the cluster differs from the file, so report server errors with exit
           // code 1 instead.
-          throw error instanceof CliError ? localError(error.message, error.hint) : error;
+          throw error instanceof CliError ? createLocalError(error.message, error.hint) : error;
         });
         printPlan(session, steps);
         if (steps.length > 0) session.exitWith(exitDrifted);
@@ -47,7 +47,7 @@ export function clusterFileCommands(connect: Connect): readonly Command[] {
         const session = connect(self);
         const steps = await planFile(session, options);
         printPlan(session, steps);
-        await applySteps(session, steps);
+        await applyPlanSteps(session, steps);
         await verifyChanges(session, steps);
       },
     ),
@@ -66,15 +66,15 @@ export function clusterFileCommands(connect: Connect): readonly Command[] {
   ];
 }
 
-async function planFile({ api, terminal }: Session, { file, prune }: FileOptions): Promise<readonly PlanStep[]> {
-  return await buildPlan(api, readClusterFile(file, terminal.environment), { prunes: prune === true });
+async function planFile({ api, terminal }: CommandSession, { file, prune }: FileOptions): Promise<readonly PlanStep[]> {
+  return await buildChangePlan(api, readClusterFile(file, terminal.environment), { prunes: prune === true });
 }
 
 const done = { create: 'created', change: 'changed', delete: 'deleted' } as const;
 
 /** Applies the steps in order. After a failure, running `apply` again continues with the remaining changes. */
-export async function applySteps(
-  { api, terminal }: Pick<Session, 'api' | 'terminal'>,
+export async function applyPlanSteps(
+  { api, terminal }: Pick<CommandSession, 'api' | 'terminal'>,
   steps: readonly PlanStep[],
 ): Promise<void> {
   for (const step of steps) {
@@ -86,29 +86,29 @@ export async function applySteps(
 /**
  * Throws if a changed resource still differs. A write can succeed without effect, for example on an immutable field.
  */
-async function verifyChanges({ api }: Session, steps: readonly PlanStep[]): Promise<void> {
+async function verifyChanges({ api }: CommandSession, steps: readonly PlanStep[]): Promise<void> {
   const changed = steps.flatMap(({ kind, declared }) =>
     kind === 'change' && declared !== undefined ? [declared] : [],
   );
-  const lines = (await buildPlan(api, changed, { prunes: false })).map(
+  const lines = (await buildChangePlan(api, changed, { prunes: false })).map(
     ({ declared, path, differences }) =>
       `${declared?.place}: ${path} still differs in ${differences.map(({ field }) => field).join(', ')}`,
   );
   if (lines.length === 0) return;
   const hint = 'Everything else was applied. These fields are fixed, or stored in another form: see lockstep plan.';
-  throw new CliError(exitRemoteError, lines.join('\n'), hint);
+  throw new CliError(remoteErrorExitCode, lines.join('\n'), hint);
 }
 
 const signs = { create: '+', change: '~', delete: '-' } as const;
 
 /** Prints the plan. Sensitive fields are listed without their values. */
-function printPlan({ terminal, format }: Session, steps: readonly PlanStep[]): void {
+function printPlan({ terminal, format }: CommandSession, steps: readonly PlanStep[]): void {
   const rows = steps.map(({ path, declared, kind, differences }) => ({
     path,
     change: kind,
     fields: differences.map(({ field, now, wanted: desired }) => {
       if (declared?.kind === 'secret' || declared?.hidden.has(field) === true) return { field };
-      if (isSensitive(field, desired) || isSensitive(field, now)) return { field };
+      if (isSensitiveField(field, desired) || isSensitiveField(field, now)) return { field };
       return { field, now: now ?? null, wanted: desired };
     }),
   }));

@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
-import { openApi } from '../api.ts';
+import { createApiClient } from '../api.ts';
 import { command } from '../command.ts';
-import { buildPlan } from '../declarative/plan.ts';
+import { buildChangePlan } from '../declarative/plan.ts';
 import { readClusterFile } from '../declarative/read-file.ts';
-import { CliError, localError } from '../failure.ts';
+import { CliError, createLocalError } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
-import { readSettings } from '../settings.ts';
+import { resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
-import { applySteps } from './declared.ts';
+import { applyPlanSteps } from './declared.ts';
 
 interface DevOptions {
   readonly nodes: number;
@@ -22,7 +22,7 @@ interface DevOptions {
 const nodesMax = 9;
 
 /** Builds the `lockstep dev` command. Server code is imported lazily so that other commands start faster. */
-export function devCommand(terminal: Terminal): Command {
+export function buildDevCommand(terminal: Terminal): Command {
   return command('dev', 'run a local development cluster', [
     'lockstep dev',
     'lockstep dev --nodes 3 --dir ./data --base-port 8200',
@@ -37,8 +37,9 @@ export function devCommand(terminal: Terminal): Command {
     .option('-f, --file <file>', 'apply this cluster file')
     .option('--json <file>', 'write the addresses and root token to a file, for scripts')
     .action(async (options: DevOptions) => {
-      if (options.nodes < 1 || options.nodes > nodesMax) throw localError(`nodes must be from 1 to ${nodesMax}`);
-      if (options.basePort < 1 || options.basePort > 65_000) throw localError('base-port must be from 1 to 65000');
+      if (options.nodes < 1 || options.nodes > nodesMax) throw createLocalError(`nodes must be from 1 to ${nodesMax}`);
+      if (options.basePort < 1 || options.basePort > 65_000)
+        throw createLocalError('base-port must be from 1 to 65000');
       const declared = options.file === undefined ? [] : readClusterFile(options.file, terminal.environment);
       const { runDev } = await import('@lockstep/dev-cluster/dev');
       const { describeStartFailure } = await import('@lockstep/server/node/start-failure');
@@ -50,15 +51,15 @@ export function devCommand(terminal: Terminal): Command {
         hasPostgresql: options.postgresql,
         jsonFile: options.json,
         setUp: async ({ address, caFile, token }) => {
-          const api = openApi(
-            readSettings({ address, caCert: caFile }, { ...terminal, environment: { VAULT_TOKEN: token } }),
+          const api = createApiClient(
+            resolveClientSettings({ address, caCert: caFile }, { ...terminal, environment: { VAULT_TOKEN: token } }),
           );
-          await applySteps({ api, terminal }, await buildPlan(api, declared, { prunes: false }));
+          await applyPlanSteps({ api, terminal }, await buildChangePlan(api, declared, { prunes: false }));
         },
       });
       await running.catch((error: unknown) => {
         if (error instanceof CliError) throw error;
-        throw localError(`the cluster did not start: ${describeStartFailure(error).message}`);
+        throw createLocalError(`the cluster did not start: ${describeStartFailure(error).message}`);
       });
     });
 }

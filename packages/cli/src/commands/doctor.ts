@@ -1,9 +1,9 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { type Api, isObject } from '../api.ts';
-import { command, type Connect } from '../command.ts';
+import { type ApiClient, isObject } from '../api.ts';
+import { command, type SessionFactory } from '../command.ts';
 import { diagnoseCluster } from '../doctor/cluster.ts';
-import { type Finding, problemFinding } from '../doctor/finding.ts';
+import { type DoctorFinding, createProblemFinding } from '../doctor/finding.ts';
 import { diagnoseLocalFiles } from '../doctor/machine.ts';
 import { probeNode, diagnoseNode } from '../doctor/node.ts';
 import { CliError } from '../failure.ts';
@@ -12,7 +12,7 @@ import { formatJson, formatValue } from '../output.ts';
 const exitProblem = 2;
 
 /** Builds the `lockstep doctor` command, which reports current and upcoming problems and suggests a fix for each. */
-export function doctorCommand(connect: Connect): Command {
+export function buildDoctorCommand(connect: SessionFactory): Command {
   return command('doctor', 'check the cluster for current and upcoming problems; exits with 2 if it finds a problem', [
     'lockstep doctor',
     'lockstep doctor --config /etc/lockstep/node.json',
@@ -32,7 +32,7 @@ export function doctorCommand(connect: Connect): Command {
  * Runs the cluster checks and returns their findings. Starts with `sys/health`, which works even without a token or a
  * quorum.
  */
-async function checkCluster(api: Api): Promise<readonly Finding[]> {
+async function checkCluster(api: ApiClient): Promise<readonly DoctorFinding[]> {
   const read = async (path: string): Promise<JsonObject> => (await api.call('read', path)).data ?? {};
   const now = new Date();
   const initialNode = await probeNode(api, { name: 'the node', address: api.address });
@@ -60,11 +60,11 @@ async function checkCluster(api: Api): Promise<readonly Finding[]> {
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     const fix = error.hint ?? 'run lockstep status on each node; docs/operations/recovery.md covers a lost quorum';
-    const failed = problemFinding(`the cluster can't be checked: ${error.message.replaceAll(/\s+/g, ' ')}`, fix);
+    const failed = createProblemFinding(`the cluster can't be checked: ${error.message.replaceAll(/\s+/g, ' ')}`, fix);
     return [...findings.filter(({ level }) => level !== 'ok'), failed];
   }
 }
 
-function formatFinding({ level, message, fix }: Finding): string {
+function formatFinding({ level, message, fix }: DoctorFinding): string {
   return `${level.padEnd(9)}${message}\n${fix === undefined ? '' : `         → ${fix}\n`}`;
 }

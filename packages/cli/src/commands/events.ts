@@ -1,8 +1,8 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
-import type { Api } from '../api.ts';
-import { command, type Connect } from '../command.ts';
-import { exitRemoteError, CliError, localError } from '../failure.ts';
+import type { ApiClient } from '../api.ts';
+import { command, type SessionFactory } from '../command.ts';
+import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** Delay between reconnection attempts. With `retriesMax` attempts, this allows enough time for a node to restart. */
@@ -16,7 +16,7 @@ interface Options {
 }
 
 /** Builds the `lockstep events` command, which streams cluster events. */
-export function eventsCommand(connect: Connect): Command {
+export function buildEventsCommand(connect: SessionFactory): Command {
   return command('events', 'subscribe to events: changed secrets, expiring certificates, stuck leases', []).addCommand(
     command('subscribe', 'print events as they happen, one line of JSON each', [
       "lockstep events subscribe 'kv*'",
@@ -35,7 +35,7 @@ export function eventsCommand(connect: Connect): Command {
 }
 
 async function subscribe(
-  { api, terminal, types }: { readonly api: Api; readonly terminal: Terminal; readonly types: string },
+  { api, terminal, types }: { readonly api: ApiClient; readonly terminal: Terminal; readonly types: string },
   { path, after = '', count }: Options,
 ): Promise<void> {
   let remaining = count === undefined ? Number.POSITIVE_INFINITY : parseCount(count);
@@ -59,11 +59,11 @@ async function subscribe(
     if (ended.kind === 'ended') {
       // WebSocket close code 1008 (policy violation): the token is no longer valid, or missed events are no longer
       // retained.
-      if (ended.code === 1008 || ended.code === 1003) throw new CliError(exitRemoteError, ended.reason);
+      if (ended.code === 1008 || ended.code === 1003) throw new CliError(remoteErrorExitCode, ended.reason);
       position = ended.position === '' ? position : ended.position;
       tries = 0;
       terminal.printError(`disconnected from the node (${ended.reason || ended.code}); resuming after ${position}\n`);
-    } else if (position === '' || tries === retriesMax) throw new CliError(exitRemoteError, ended.message);
+    } else if (position === '' || tries === retriesMax) throw new CliError(remoteErrorExitCode, ended.message);
     tries += 1;
     await setTimeout(retryDelayMs);
   }
@@ -79,6 +79,6 @@ function handleReconnectError(
 }
 
 function parseCount(text: string): number {
-  if (!/^[1-9]\d{0,8}$/.test(text)) throw localError(`--count must be a number greater than 0, not "${text}"`);
+  if (!/^[1-9]\d{0,8}$/.test(text)) throw createLocalError(`--count must be a number greater than 0, not "${text}"`);
   return Number(text);
 }

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { command, type Connect } from '../command.ts';
+import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { printResponse, printKeys } from '../output.ts';
 
@@ -8,7 +8,7 @@ interface FieldOption {
 }
 
 /** Builds `read`, `write`, `patch`, `list`, `scan` and `delete`, which work on any API path. */
-export function genericCommands(connect: Connect): readonly Command[] {
+export function buildGenericCommands(connect: SessionFactory): readonly Command[] {
   const read = command('read', 'read any path', [
     'lockstep read pki/roles/web',
     'lockstep read -field=ttl auth/token/lookup-self',
@@ -50,7 +50,7 @@ export function genericCommands(connect: Connect): readonly Command[] {
   return [read, write, patch(connect), ...listCommands(connect), remove];
 }
 
-function listCommands(connect: Connect): readonly Command[] {
+function listCommands(connect: SessionFactory): readonly Command[] {
   const listing = (operation: 'list' | 'scan', summary: string, examples: readonly string[]): Command =>
     command(operation, summary, examples)
       .argument('<path>')
@@ -72,7 +72,7 @@ function listCommands(connect: Connect): readonly Command[] {
   ];
 }
 
-function patch(connect: Connect): Command {
+function patch(connect: SessionFactory): Command {
   return command('patch', 'change some fields of any path', ['lockstep patch pki/roles/web ttl=1h'])
     .argument('<path>')
     .argument('<key=value...>', 'fields; key=@file, key=- (stdin), @file.json')

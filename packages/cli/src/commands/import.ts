@@ -1,21 +1,21 @@
 import { type Command, Option } from 'commander';
-import { readSource } from '../api.ts';
+import { readFileOrStdin } from '../api.ts';
 import { command } from '../command.ts';
-import { exitRemoteError, CliError, localError } from '../failure.ts';
+import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { readSuppliedSecrets } from '../import/supplied-secrets.ts';
 import { importIdentity } from '../import/identity.ts';
 import { reportSkippedSettings } from '../import/skipped-settings.ts';
-import { concurrencyDefault, concurrencyMax } from '../import/limits.ts';
-import { forwardMounts, importMounts } from '../import/mounts.ts';
-import { type Migration, withErrorReporting } from '../import/migration.ts';
+import { importConcurrencyDefault, importConcurrencyMax } from '../import/limits.ts';
+import { forwardMountsToSourceVault, importMounts } from '../import/mounts.ts';
+import { type MigrationContext, runAndReportFailure } from '../import/migration.ts';
 import { importObjects } from '../import/objects.ts';
 import { importPolicies } from '../import/policies.ts';
-import { checkUsedPaths } from '../import/used-paths.ts';
+import { reportUnsupportedPathsInAuditLog } from '../import/used-paths.ts';
 import { reportTargetOnlyPaths, switchOverMount } from '../import/switch-over.ts';
 import { ImportReport } from '../import/report.ts';
 import { ResponseError, createClientFromSettings } from '../import/migration-client.ts';
 import { formatJson } from '../output.ts';
-import { type GlobalOptions, readFormat, readSettings } from '../settings.ts';
+import { type GlobalOptions, resolveOutputFormat, resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface ImportOptions extends GlobalOptions {
@@ -36,7 +36,7 @@ interface ImportOptions extends GlobalOptions {
 }
 
 /** Builds the `lockstep import vault` command, which copies data from a Vault or OpenBao server. */
-export function importCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
+export function buildImportCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   const vault = command(
     'vault',
     'import data from Vault or OpenBao; the source is only read, and existing data is not overwritten by default',
@@ -63,68 +63,69 @@ export function importCommand(terminal: Terminal, exitWith: (code: number) => vo
     .option('--trust-timestamps', 'treat versions with the same number and timestamp as equal, without reading them')
     .option('--json', 'print the report as JSON')
     .addOption(
-      new Option('--parallel <number>', 'the number of concurrent requests').default(String(concurrencyDefault)),
+      new Option('--parallel <number>', 'the number of concurrent requests').default(String(importConcurrencyDefault)),
     )
     .addHelpText('after', '\nSet the destination with LOCKSTEP_ADDR or --address, and its token with LOCKSTEP_TOKEN.')
     .action(async (_options: object, self: Command) => {
       const options: ImportOptions = self.optsWithGlobals();
       const migration = await createMigration(options, terminal);
       await runImport(migration, options, terminal).catch((error: unknown) => {
-        throw error instanceof ResponseError ? new CliError(exitRemoteError, error.message) : error;
+        throw error instanceof ResponseError ? new CliError(remoteErrorExitCode, error.message) : error;
       });
-      const isJson = options.json === true || readFormat(options, terminal) === 'json';
+      const isJson = options.json === true || resolveOutputFormat(options, terminal) === 'json';
       const { report, isDryRun } = migration;
       terminal.print(isJson ? formatJson(report.asJson(isDryRun)) : report.asText(isDryRun));
-      if (!report.isConsistent) exitWith(exitRemoteError);
+      if (!report.isConsistent) exitWith(remoteErrorExitCode);
     });
   return command('import', 'import data from another server', []).addCommand(vault);
 }
 
 function singleMount(path: string, previous: string | undefined): string {
-  if (previous !== undefined) throw localError('--mount may be given only once');
+  if (previous !== undefined) throw createLocalError('--mount may be given only once');
   return path;
 }
 
-async function runImport(migration: Migration, options: ImportOptions, terminal: Terminal): Promise<void> {
+async function runImport(migration: MigrationContext, options: ImportOptions, terminal: Terminal): Promise<void> {
   if (options.switch === true) {
-    if (options.mount === undefined || migration.isDryRun) throw localError('--switch needs --mount, and no --dry-run');
+    if (options.mount === undefined || migration.isDryRun)
+      throw createLocalError('--switch needs --mount, and no --dry-run');
     await switchOverMount(migration, options.mount, (line) => terminal.printError(`${line}\n`));
-  } else if (options.forward === true) await forwardMounts(migration, options.mount);
+  } else if (options.forward === true) await forwardMountsToSourceVault(migration, options.mount);
   else {
     if (options.mount === undefined) await importPolicies(migration);
     await importMounts(migration, options.mount);
     if (options.mount === undefined) {
-      await withErrorReporting(migration.report, 'auth/token/roles', () =>
+      await runAndReportFailure(migration.report, 'auth/token/roles', () =>
         importObjects(migration, 'auth/token/', { path: 'roles', is: 'many' }),
       );
       await importIdentity(migration);
       await reportSkippedSettings(migration);
     } else if (migration.isDryRun) await reportTargetOnlyPaths(migration, options.mount);
   }
-  if (options.used !== undefined) await checkUsedPaths(migration, options.used);
+  if (options.used !== undefined) await reportUnsupportedPathsInAuditLog(migration, options.used);
 }
 
-async function createMigration(options: ImportOptions, terminal: Terminal): Promise<Migration> {
+async function createMigration(options: ImportOptions, terminal: Terminal): Promise<MigrationContext> {
   const parallel = Number(options.parallel);
-  if (!Number.isInteger(parallel) || parallel < 1 || parallel > concurrencyMax)
-    throw localError(`--parallel must be from 1 to ${concurrencyMax}, not "${options.parallel}"`);
+  if (!Number.isInteger(parallel) || parallel < 1 || parallel > importConcurrencyMax)
+    throw createLocalError(`--parallel must be from 1 to ${importConcurrencyMax}, not "${options.parallel}"`);
   const { VAULT_ADDR, VAULT_TOKEN, VAULT_CACERT, ...environment } = terminal.environment;
   // In this command, VAULT_ADDR, VAULT_TOKEN and VAULT_CACERT describe the Vault server to import from, not the
   // Lockstep cluster.
-  const settings = readSettings(options, { ...terminal, environment });
+  const settings = resolveClientSettings(options, { ...terminal, environment });
   const address = options.from ?? VAULT_ADDR;
-  if (address === undefined) throw localError('no source Vault is specified', 'Set VAULT_ADDR or --from.');
+  if (address === undefined) throw createLocalError('no source Vault is specified', 'Set VAULT_ADDR or --from.');
   const token =
     options.fromTokenFile === undefined
       ? VAULT_TOKEN
-      : (await readSource(options.fromTokenFile, terminal.readStdin)).trim();
+      : (await readFileOrStdin(options.fromTokenFile, terminal.readStdin)).trim();
   const caFile = options.fromCaCert ?? VAULT_CACERT;
   const from = createClientFromSettings({ ...settings, address, token, caFile, serverName: undefined }, 'VAULT_TOKEN');
   // The header makes Lockstep store the writes itself, even if it currently forwards the mount's requests to the source
   // Vault.
   const to = createClientFromSettings(settings, 'LOCKSTEP_TOKEN', { 'X-Vault-No-Request-Forwarding': 'true' });
   if (from.address === to.address)
-    throw localError(`the source and the destination are both ${to.address}`, 'Set LOCKSTEP_ADDR or --address.');
+    throw createLocalError(`the source and the destination are both ${to.address}`, 'Set LOCKSTEP_ADDR or --address.');
   return {
     from,
     to,

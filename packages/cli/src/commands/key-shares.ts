@@ -1,14 +1,14 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { command, type Connect, type Session } from '../command.ts';
-import { localError } from '../failure.ts';
+import { command, type SessionFactory, type CommandSession } from '../command.ts';
+import { createLocalError } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
 import { formatJson, printResponse, toSortedRows, formatTable } from '../output.ts';
 import { readPgpKeys } from './pgp-key-files.ts';
 import { readKeyShare } from './seal.ts';
 
 /** Builds `rekey` and `generate-root`, which require a threshold of key shares. */
-export function keyShareCommands(connect: Connect): readonly Command[] {
+export function buildKeyShareCommands(connect: SessionFactory): readonly Command[] {
   return [rekey(connect), generateRoot(connect)];
 }
 
@@ -35,7 +35,7 @@ const keyArgument = [
   'a key share in hex or base64; - reads stdin; omit it to be prompted (arguments stay in the shell history)',
 ] as const;
 
-function rekey(connect: Connect): Command {
+function rekey(connect: SessionFactory): Command {
   return command('rekey', 'generate new key shares; requires a threshold of the current shares', [
     'lockstep rekey -init -key-shares=5 -key-threshold=3 -verify',
     'lockstep rekey -nonce=$NONCE',
@@ -92,7 +92,7 @@ interface GenerateRootOptions extends StepOptions {
   readonly pgpKey?: string;
 }
 
-function generateRoot(connect: Connect): Command {
+function generateRoot(connect: SessionFactory): Command {
   const at = 'sys/generate-root';
   return command('generate-root', 'generate a new root token; requires a threshold of key shares', [
     'lockstep generate-root -init',
@@ -125,19 +125,22 @@ function generateRoot(connect: Connect): Command {
 function decodeRootToken(encoded: string, otp: string): string {
   const bytes = Buffer.from(encoded, 'base64');
   if (bytes.length === 0 || bytes.length !== Buffer.byteLength(otp))
-    throw localError('-otp must be as long as the token: give what -init printed');
+    throw createLocalError('-otp must be as long as the token: give what -init printed');
   const password = Buffer.from(otp);
   return Buffer.from(bytes.map((byte, at) => byte ^ (password[at] ?? 0))).toString();
 }
 
-async function fetchCurrentNonce({ api }: Session, path: string): Promise<string> {
+async function fetchCurrentNonce({ api }: CommandSession, path: string): Promise<string> {
   const nonce = (await api.call('read', path)).data?.['nonce'];
   if (typeof nonce !== 'string' || nonce === '')
-    throw localError('no operation is in progress', 'Start one with -init.');
+    throw createLocalError('no operation is in progress', 'Start one with -init.');
   return nonce;
 }
 
-function printStep({ terminal, format }: Session, response: Awaited<ReturnType<Session['api']['call']>>): void {
+function printStep(
+  { terminal, format }: CommandSession,
+  response: Awaited<ReturnType<CommandSession['api']['call']>>,
+): void {
   if (response.data === undefined)
     return printResponse(terminal, response, { format, done: 'Success! Canceled the operation.' });
   if (format === 'json') return terminal.print(formatJson(response.data));

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
-import { command, type Connect } from '../command.ts';
+import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { printResponse } from '../output.ts';
 
 /** Builds `rotate` and `key-status` for the encryption keyring, and `step-down`. */
-export function keyringCommands(connect: Connect): readonly Command[] {
+export function buildKeyringCommands(connect: SessionFactory): readonly Command[] {
   return [rotate(connect), keyStatus(connect), stepDown(connect)];
 }
 
-function rotate(connect: Connect): Command {
+function rotate(connect: SessionFactory): Command {
   const cmd = command('rotate', 'rotate the encryption key; existing data stays readable', [
     'lockstep rotate',
     'lockstep rotate config',
@@ -21,7 +21,7 @@ function rotate(connect: Connect): Command {
   return cmd.addCommand(rotateConfig(connect));
 }
 
-function rotateConfig(connect: Connect): Command {
+function rotateConfig(connect: SessionFactory): Command {
   return command('config', 'show or change the automatic key rotation settings', [
     'lockstep rotate config',
     'lockstep rotate config interval=2160h max_operations=1000000000 enabled=true',
@@ -37,7 +37,7 @@ function rotateConfig(connect: Connect): Command {
     });
 }
 
-function keyStatus(connect: Connect): Command {
+function keyStatus(connect: SessionFactory): Command {
   return command('key-status', 'show the status of the active encryption key', ['lockstep key-status']).action(
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -46,7 +46,7 @@ function keyStatus(connect: Connect): Command {
   );
 }
 
-function stepDown(connect: Connect): Command {
+function stepDown(connect: SessionFactory): Command {
   return command('step-down', 'have the node give up leadership, if it is the leader', ['lockstep step-down']).action(
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);

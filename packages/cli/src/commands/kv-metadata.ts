@@ -1,12 +1,12 @@
 import type { Json } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { isObject } from '../api.ts';
-import { command, type Connect } from '../command.ts';
+import { command, type SessionFactory } from '../command.ts';
 import { formatJson, printResponse, toSortedRows, formatTable } from '../output.ts';
-import { parsePairs, collectRepeated, parseWholeNumber } from '../option-values.ts';
-import { resolveKvV2Path, kvSubcommand, type MountOption } from './kv-path.ts';
+import { parseKeyValueOptions, collectRepeatedOption, parseWholeNumber } from '../option-values.ts';
+import { resolveKvV2Path, createKvSubcommand, type KvMountOption } from './kv-path.ts';
 
-interface PutOptions extends MountOption {
+interface PutOptions extends KvMountOption {
   readonly maxVersions?: number;
   readonly casRequired?: string;
   readonly deleteVersionAfter?: string;
@@ -14,16 +14,16 @@ interface PutOptions extends MountOption {
 }
 
 /** Builds the `lockstep kv metadata` command, which manages a secret's versions and settings. */
-export function kvMetadataCommand(connect: Connect): Command {
+export function buildKvMetadataCommand(connect: SessionFactory): Command {
   return command('metadata', "manage a secret's versions and settings", [])
     .addCommand(get(connect))
     .addCommand(put(connect))
     .addCommand(remove(connect));
 }
 
-function get(connect: Connect): Command {
-  return kvSubcommand('get', 'show versions and settings', ['lockstep kv metadata get secret/app/db']).action(
-    async (path: string, options: MountOption, self: Command) => {
+function get(connect: SessionFactory): Command {
+  return createKvSubcommand('get', 'show versions and settings', ['lockstep kv metadata get secret/app/db']).action(
+    async (path: string, options: KvMountOption, self: Command) => {
       const session = connect(self);
       const response = await session.api.call('read', await resolveKvV2Path(session, 'metadata', path, options));
       if (session.format === 'json' || response.data === undefined) {
@@ -39,14 +39,14 @@ function get(connect: Connect): Command {
   );
 }
 
-function put(connect: Connect): Command {
-  return kvSubcommand('put', 'change settings', [
+function put(connect: SessionFactory): Command {
+  return createKvSubcommand('put', 'change settings', [
     'lockstep kv metadata put -max-versions=5 -custom-metadata=owner=ops secret/app/db',
   ])
     .option('--max-versions <number>', 'versions to keep', parseWholeNumber)
     .option('--cas-required <true|false>', 'require check-and-set on every write')
     .option('--delete-version-after <duration>', 'delete each version after this duration')
-    .option('--custom-metadata <key=value>', 'can be repeated', collectRepeated)
+    .option('--custom-metadata <key=value>', 'can be repeated', collectRepeatedOption)
     .action(async (path: string, options: PutOptions, self: Command) => {
       const session = connect(self);
       const response = await session.api.call(
@@ -63,14 +63,14 @@ function buildFields(options: PutOptions): { [name: string]: Json } {
     ...(options.maxVersions === undefined ? {} : { max_versions: options.maxVersions }),
     ...(options.casRequired === undefined ? {} : { cas_required: options.casRequired }),
     ...(options.deleteVersionAfter === undefined ? {} : { delete_version_after: options.deleteVersionAfter }),
-    ...(options.customMetadata === undefined ? {} : { custom_metadata: parsePairs(options.customMetadata) }),
+    ...(options.customMetadata === undefined ? {} : { custom_metadata: parseKeyValueOptions(options.customMetadata) }),
   };
 }
 
-function remove(connect: Connect): Command {
-  return kvSubcommand('delete', 'permanently delete a secret and all its versions', [
+function remove(connect: SessionFactory): Command {
+  return createKvSubcommand('delete', 'permanently delete a secret and all its versions', [
     'lockstep kv metadata delete secret/app/db',
-  ]).action(async (path: string, options: MountOption, self: Command) => {
+  ]).action(async (path: string, options: KvMountOption, self: Command) => {
     const session = connect(self);
     const response = await session.api.call('delete', await resolveKvV2Path(session, 'metadata', path, options));
     printResponse(session.terminal, response, {

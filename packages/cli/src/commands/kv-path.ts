@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
-import { command, type Session } from '../command.ts';
-import { getObject } from '../api.ts';
-import { CliError, localError } from '../failure.ts';
+import { command, type CommandSession } from '../command.ts';
+import { getObjectField } from '../api.ts';
+import { CliError, createLocalError } from '../failure.ts';
 
-export interface MountOption {
+export interface KvMountOption {
   readonly mount?: string;
 }
 
-export function kvSubcommand(name: string, summary: string, examples: readonly string[]): Command {
+export function createKvSubcommand(name: string, summary: string, examples: readonly string[]): Command {
   return command(name, summary, examples)
     .argument('<path>', 'includes the mount path, unless --mount is set')
     .option('--mount <path>', 'where the engine is mounted');
@@ -22,7 +22,11 @@ export interface KvLocation {
 }
 
 /** Looks up the secret's mount path, which may contain slashes, and its KV version. */
-export async function resolveKvLocation(session: Session, path: string, { mount }: MountOption): Promise<KvLocation> {
+export async function resolveKvLocation(
+  session: CommandSession,
+  path: string,
+  { mount }: KvMountOption,
+): Promise<KvLocation> {
   const fullPath = trimSlashes(path);
   const found = await lookupMount(session, mount === undefined ? fullPath : `${trimSlashes(mount)}/${fullPath}`);
   const mountPath = mount === undefined ? found.mount : trimSlashes(mount);
@@ -35,10 +39,10 @@ export async function resolveKvLocation(session: Session, path: string, { mount 
 
 /** Returns the API path of a KV version 2 operation. Throws for a version 1 mount. */
 export async function resolveKvV2Path(
-  session: Session,
+  session: CommandSession,
   kind: string,
   path: string,
-  option: MountOption,
+  option: KvMountOption,
 ): Promise<string> {
   const location = await resolveKvLocation(session, path, option);
   requireKvV2(location);
@@ -47,19 +51,19 @@ export async function resolveKvV2Path(
 
 export function requireKvV2(location: KvLocation): void {
   if (!location.hasVersions)
-    throw localError(
+    throw createLocalError(
       'the secrets there have no versions (kv version 1)',
       'Enable versioning with lockstep kv enable-versioning <mount>.',
     );
 }
 
-async function lookupMount({ api }: Session, path: string): Promise<{ mount: string; hasVersions: boolean }> {
+async function lookupMount({ api }: CommandSession, path: string): Promise<{ mount: string; hasVersions: boolean }> {
   const fallback = { mount: path.split('/', 1)[0] ?? path, hasVersions: true };
   try {
     const { data } = await api.call('read', `sys/internal/ui/mounts/${path}`);
     const mount = data?.['path'];
     if (data === undefined || typeof mount !== 'string' || !`${path}/`.startsWith(mount)) return fallback;
-    return { mount: trimSlashes(mount), hasVersions: getObject(data, 'options')?.['version'] === '2' };
+    return { mount: trimSlashes(mount), hasVersions: getObjectField(data, 'options')?.['version'] === '2' };
   } catch (error) {
     // A token may have access to a secret but not to the mount lookup. Assume that the first segment is the mount.
     if (error instanceof CliError && !error.message.startsWith('cannot connect')) return fallback;

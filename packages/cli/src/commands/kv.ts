@@ -1,16 +1,16 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { Command } from 'commander';
-import { type NodeResponse, getObject } from '../api.ts';
-import { command, type Connect, type Session } from '../command.ts';
+import { type NodeResponse, getObjectField } from '../api.ts';
+import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { CliError } from '../failure.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { formatJson, printResponse, printField, printKeys, toSortedRows, formatTable } from '../output.ts';
 import { parseVersionList, parseWholeNumber } from '../option-values.ts';
-import { kvMetadataCommand } from './kv-metadata.ts';
-import { resolveKvV2Path, resolveKvLocation, kvSubcommand, type MountOption, requireKvV2 } from './kv-path.ts';
+import { buildKvMetadataCommand } from './kv-metadata.ts';
+import { resolveKvV2Path, resolveKvLocation, createKvSubcommand, type KvMountOption, requireKvV2 } from './kv-path.ts';
 
 /** Builds the `lockstep kv` command, which reads and writes secrets in KV version 1 and 2 mounts. */
-export function kvCommand(connect: Connect): Command {
+export function buildKvCommand(connect: SessionFactory): Command {
   return command('kv', 'read and write key/value secrets', [
     'lockstep kv put secret/app/db user=app password=@password.txt',
     'lockstep kv get -field=password secret/app/db',
@@ -23,12 +23,12 @@ export function kvCommand(connect: Connect): Command {
     .addCommand(remove(connect))
     .addCommand(versionsCommand(connect, 'undelete', 'restore deleted versions'))
     .addCommand(versionsCommand(connect, 'destroy', 'permanently remove the data of versions'))
-    .addCommand(kvMetadataCommand(connect))
+    .addCommand(buildKvMetadataCommand(connect))
     .addCommand(enableVersioning(connect));
 }
 
-function put(connect: Connect): Command {
-  return kvSubcommand('put', 'write a new version', [
+function put(connect: SessionFactory): Command {
+  return createKvSubcommand('put', 'write a new version', [
     'lockstep kv put secret/app/db user=app password=-',
     'lockstep kv put -cas=0 secret/new @value.json',
   ])
@@ -39,7 +39,7 @@ function put(connect: Connect): Command {
       async (
         path: string,
         args: string[],
-        options: MountOption & { readonly cas?: number; readonly field?: string },
+        options: KvMountOption & { readonly cas?: number; readonly field?: string },
         self: Command,
       ) => {
         const session = connect(self);
@@ -55,11 +55,11 @@ function put(connect: Connect): Command {
     );
 }
 
-function patch(connect: Connect): Command {
-  return kvSubcommand('patch', 'merge into the newest version', ['lockstep kv patch secret/app/db password=new'])
+function patch(connect: SessionFactory): Command {
+  return createKvSubcommand('patch', 'merge into the newest version', ['lockstep kv patch secret/app/db password=new'])
     .argument('<key=value...>', 'fields to set')
     .option('--cas <version>', 'only if this is the newest version', parseWholeNumber)
-    .action(async (path: string, args: string[], options: MountOption & { readonly cas?: number }, self: Command) => {
+    .action(async (path: string, args: string[], options: KvMountOption & { readonly cas?: number }, self: Command) => {
       const session = connect(self);
       const data = await parseKeyValues(args, session.terminal.readStdin);
       const body = options.cas === undefined ? { data } : { data, options: { cas: options.cas } };
@@ -68,8 +68,8 @@ function patch(connect: Connect): Command {
     });
 }
 
-function get(connect: Connect): Command {
-  return kvSubcommand('get', 'read a version', [
+function get(connect: SessionFactory): Command {
+  return createKvSubcommand('get', 'read a version', [
     'lockstep kv get secret/app/db',
     'lockstep kv get -version=2 -field=password secret/app/db',
   ])
@@ -78,7 +78,7 @@ function get(connect: Connect): Command {
     .action(
       async (
         path: string,
-        options: MountOption & { readonly version?: number; readonly field?: string },
+        options: KvMountOption & { readonly version?: number; readonly field?: string },
         self: Command,
       ) => {
         const session = connect(self);
@@ -93,9 +93,9 @@ function get(connect: Connect): Command {
 }
 
 /** Prints the metadata and the data in separate sections, as Vault does. */
-function printSecret({ terminal, format }: Session, response: NodeResponse, field: string | undefined): void {
-  const secret = response.data === undefined ? undefined : getObject(response.data, 'data');
-  const metadata = response.data === undefined ? undefined : getObject(response.data, 'metadata');
+function printSecret({ terminal, format }: CommandSession, response: NodeResponse, field: string | undefined): void {
+  const secret = response.data === undefined ? undefined : getObjectField(response.data, 'data');
+  const metadata = response.data === undefined ? undefined : getObjectField(response.data, 'metadata');
   if (field !== undefined) printField(terminal, secret, field);
   else if (format === 'json') terminal.print(formatJson(response.body));
   else if (secret === undefined)
@@ -107,10 +107,13 @@ function formatSection(title: string, data: JsonObject): string {
   return `====== ${title} ======\n${formatTable(toSortedRows(data))}`;
 }
 
-function list(connect: Connect): Command {
-  return kvSubcommand('list', 'list names below a path', ['lockstep kv list secret/app', 'lockstep kv list -r secret'])
+function list(connect: SessionFactory): Command {
+  return createKvSubcommand('list', 'list names below a path', [
+    'lockstep kv list secret/app',
+    'lockstep kv list -r secret',
+  ])
     .option('-r, --recursive', 'list recursively (requires the scan capability)')
-    .action(async (path: string, options: MountOption & { readonly recursive?: boolean }, self: Command) => {
+    .action(async (path: string, options: KvMountOption & { readonly recursive?: boolean }, self: Command) => {
       const session = connect(self);
       const location = await resolveKvLocation(session, path, options);
       const operation = options.recursive === true ? 'scan' : 'list';
@@ -118,13 +121,13 @@ function list(connect: Connect): Command {
     });
 }
 
-function remove(connect: Connect): Command {
-  return kvSubcommand('delete', 'mark versions as deleted (default: the latest)', [
+function remove(connect: SessionFactory): Command {
+  return createKvSubcommand('delete', 'mark versions as deleted (default: the latest)', [
     'lockstep kv delete secret/app/db',
     'lockstep kv delete -versions=1,2 secret/app/db',
   ])
     .option('--versions <numbers>', 'separated by commas', parseVersionList)
-    .action(async (path: string, options: MountOption & { readonly versions?: readonly number[] }, self: Command) => {
+    .action(async (path: string, options: KvMountOption & { readonly versions?: readonly number[] }, self: Command) => {
       const session = connect(self);
       const done = `Success! Data deleted (if it existed) at: ${path}`;
       const response =
@@ -137,10 +140,10 @@ function remove(connect: Connect): Command {
     });
 }
 
-function versionsCommand(connect: Connect, name: 'undelete' | 'destroy', summary: string): Command {
-  return kvSubcommand(name, summary, [`lockstep kv ${name} -versions=1,2 secret/app/db`])
+function versionsCommand(connect: SessionFactory, name: 'undelete' | 'destroy', summary: string): Command {
+  return createKvSubcommand(name, summary, [`lockstep kv ${name} -versions=1,2 secret/app/db`])
     .requiredOption('--versions <numbers>', 'separated by commas', parseVersionList)
-    .action(async (path: string, options: MountOption & { readonly versions: readonly number[] }, self: Command) => {
+    .action(async (path: string, options: KvMountOption & { readonly versions: readonly number[] }, self: Command) => {
       const session = connect(self);
       const response = await session.api.call('write', await resolveKvV2Path(session, name, path, options), {
         versions: options.versions,
@@ -149,7 +152,7 @@ function versionsCommand(connect: Connect, name: 'undelete' | 'destroy', summary
     });
 }
 
-function enableVersioning(connect: Connect): Command {
+function enableVersioning(connect: SessionFactory): Command {
   return command('enable-versioning', 'enable versioning (kv version 2); existing values become version 1', [
     'lockstep kv enable-versioning team/kv',
   ])

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { command, type Connect } from '../command.ts';
-import { localError } from '../failure.ts';
+import { command, type SessionFactory } from '../command.ts';
+import { createLocalError } from '../failure.ts';
 import { printResponse, printKeys } from '../output.ts';
 
 interface RevokeOptions {
@@ -10,7 +10,7 @@ interface RevokeOptions {
 }
 
 /** Builds the `lockstep lease` command, which inspects, renews and revokes leases. */
-export function leaseCommand(connect: Connect): Command {
+export function buildLeaseCommand(connect: SessionFactory): Command {
   return command('lease', 'manage leases', [
     'lockstep lease lookup database/creds/web/4pSj…',
     'lockstep lease renew -increment=1h database/creds/web/4pSj…',
@@ -24,7 +24,7 @@ export function leaseCommand(connect: Connect): Command {
     .addCommand(resume(connect));
 }
 
-function lookup(connect: Connect): Command {
+function lookup(connect: SessionFactory): Command {
   return command('lookup', 'show a lease', ['lockstep lease lookup database/creds/web/4pSj…'])
     .argument('<lease-id>')
     .action(async (id: string, _options: object, self: Command) => {
@@ -33,7 +33,7 @@ function lookup(connect: Connect): Command {
     });
 }
 
-function list(connect: Connect): Command {
+function list(connect: SessionFactory): Command {
   return command('list', 'list leases below a path', ['lockstep lease list database/creds/'])
     .argument('[prefix]')
     .action(async (prefix: string | undefined, _options: object, self: Command) => {
@@ -43,7 +43,7 @@ function list(connect: Connect): Command {
     });
 }
 
-function renew(connect: Connect): Command {
+function renew(connect: SessionFactory): Command {
   return command('renew', 'renew a lease', ['lockstep lease renew -increment=1h database/creds/web/4pSj…'])
     .argument('<lease-id>')
     .option('--increment <duration>', 'the requested time to live')
@@ -59,7 +59,7 @@ function renew(connect: Connect): Command {
     });
 }
 
-function revoke(connect: Connect): Command {
+function revoke(connect: SessionFactory): Command {
   return command('revoke', 'revoke a lease', [
     'lockstep lease revoke database/creds/web/4pSj…',
     'lockstep lease revoke -prefix database/creds/web',
@@ -71,7 +71,7 @@ function revoke(connect: Connect): Command {
     .option('--sync', 'wait until revocation completes')
     .action(async (id: string, options: RevokeOptions, self: Command) => {
       if (options.force === true && options.prefix !== true)
-        throw localError('--force requires --prefix: it deletes all leases below a path');
+        throw createLocalError('--force requires --prefix: it deletes all leases below a path');
       const { api, format, terminal } = connect(self);
       const sync = { sync: options.sync === true };
       const kind = options.force === true ? 'force' : 'prefix';
@@ -84,7 +84,7 @@ function revoke(connect: Connect): Command {
     });
 }
 
-function stuck(connect: Connect): Command {
+function stuck(connect: SessionFactory): Command {
   return command('stuck', 'list leases whose revocation is failing, with the errors', [
     'lockstep lease stuck -format=json',
   ]).action(async (_options: object, self: Command) => {
@@ -93,7 +93,7 @@ function stuck(connect: Connect): Command {
   });
 }
 
-function resume(connect: Connect): Command {
+function resume(connect: SessionFactory): Command {
   return command('resume', 'after a restore or recovery: allow this cluster to change external systems again', [
     'lockstep lease resume -dry-run',
     'lockstep lease resume',

@@ -1,11 +1,11 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { NodeResponse } from '../api.ts';
-import type { Session } from '../command.ts';
-import { localError } from '../failure.ts';
+import type { CommandSession } from '../command.ts';
+import { createLocalError } from '../failure.ts';
 
 /** The input to a login method, including the command line's `key=value` fields. */
 export interface LoginInput {
-  readonly session: Session;
+  readonly session: CommandSession;
   /** The auth method's mount path, without `auth/`. */
   readonly mount: string;
   readonly fields: JsonObject;
@@ -13,11 +13,15 @@ export interface LoginInput {
 export function getLoginField({ fields }: LoginInput, name: string): string | undefined {
   const value = fields[name];
   if (value === undefined) return undefined;
-  if (typeof value !== 'string') throw localError(`${name} must be given once`);
+  if (typeof value !== 'string') throw createLocalError(`${name} must be given once`);
   return value;
 }
 
 /** Sends a request to the auth mount without the current token, which may be stale. */
-export async function postLogin({ session, mount }: LoginInput, path: string, data: JsonObject): Promise<NodeResponse> {
+export async function sendLoginRequest(
+  { session, mount }: LoginInput,
+  path: string,
+  data: JsonObject,
+): Promise<NodeResponse> {
   return await session.api.withToken(undefined).call('write', `auth/${mount}/${path}`, data);
 }

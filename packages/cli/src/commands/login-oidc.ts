@@ -4,8 +4,8 @@ import { setTimeout as startTimer } from 'node:timers';
 import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import type { NodeResponse } from '../api.ts';
-import { CliError, localError } from '../failure.ts';
-import { type LoginInput, postLogin, getLoginField } from './login-input.ts';
+import { CliError, createLocalError } from '../failure.ts';
+import { type LoginInput, sendLoginRequest, getLoginField } from './login-input.ts';
 
 /** Time allowed for logging in at the provider. Matches the server's timeout. */
 const waitMsMax = 300_000;
@@ -21,18 +21,18 @@ export async function loginWithOidc(input: LoginInput): Promise<NodeResponse> {
   const mode = getLoginField(input, 'callbackmode') ?? 'client';
   if (mode === 'client') return await loginWithLocalCallback(input);
   if (mode !== 'direct' && mode !== 'device')
-    throw localError(`callbackmode must be client, direct or device, not "${mode}"`);
+    throw createLocalError(`callbackmode must be client, direct or device, not "${mode}"`);
   const directCallbackUrl = `${input.session.api.address.replace(/\/+$/, '')}/v1/auth/${input.mount}${callbackPath}`;
   const nonce = newNonce();
   const { state, poll_interval: interval } = await startAuthorization(input, {
     redirectUri: mode === 'direct' ? directCallbackUrl : '',
     nonce,
   });
-  if (typeof state !== 'string') throw localError(`the role is not for callbackmode=${mode}`);
+  if (typeof state !== 'string') throw createLocalError(`the role is not for callbackmode=${mode}`);
   const until = performance.now() + waitMsMax;
   while (performance.now() < until) {
     try {
-      return await postLogin(input, 'oidc/poll', { state, client_nonce: nonce });
+      return await sendLoginRequest(input, 'oidc/poll', { state, client_nonce: nonce });
     } catch (error) {
       if (!(error instanceof CliError) || !error.message.includes('authorization_pending')) throw error;
     }
@@ -68,10 +68,13 @@ async function startAuthorization(
   { redirectUri, nonce }: { readonly redirectUri: string; readonly nonce: string },
 ): Promise<JsonObject> {
   const request = { role: getLoginField(input, 'role') ?? '', redirect_uri: redirectUri, client_nonce: nonce };
-  const { data = {} } = await postLogin(input, 'oidc/auth_url', request);
+  const { data = {} } = await sendLoginRequest(input, 'oidc/auth_url', request);
   const { auth_url: url, user_code: code } = data;
   if (typeof url !== 'string' || url === '')
-    throw localError('the node returned no authorization URL', 'Is the role allowed to log in from this machine?');
+    throw createLocalError(
+      'the node returned no authorization URL',
+      'Is the role allowed to log in from this machine?',
+    );
   await showAuthUrl(input, url, typeof code === 'string' ? code : undefined);
   return data;
 }
@@ -80,7 +83,7 @@ function getPort(input: LoginInput, name: string, defaultPort: number): number {
   const provided = getLoginField(input, name);
   if (provided === undefined) return defaultPort;
   if (!/^\d{1,5}$/.test(provided) || Number(provided) > 65_535)
-    throw localError(`${name} must be a port, not "${provided}"`);
+    throw createLocalError(`${name} must be a port, not "${provided}"`);
   return Number(provided);
 }
 
@@ -110,7 +113,10 @@ async function listen(host: string, port: number): Promise<Listener> {
   await new Promise<void>((resolve, reject) => {
     server.once('error', (cause: NodeJS.ErrnoException) =>
       reject(
-        localError(`cannot listen on ${host}:${port} (${cause.code ?? 'unusable'})`, 'Choose another with port=…'),
+        createLocalError(
+          `cannot listen on ${host}:${port} (${cause.code ?? 'unusable'})`,
+          'Choose another with port=…',
+        ),
       ),
     );
     server.listen(port, host, resolve);
@@ -127,7 +133,7 @@ async function listen(host: string, port: number): Promise<Listener> {
 }
 
 function timeoutFailure(): CliError {
-  return localError('timed out waiting for the OIDC provider');
+  return createLocalError('timed out waiting for the OIDC provider');
 }
 
 function waitForCallback(server: Server): Promise<{ readonly [name: string]: string }> {

@@ -2,12 +2,12 @@ import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import type { NodeResponse } from '../api.ts';
-import { command, type Connect, type Session } from '../command.ts';
-import { exitRemoteError, CliError, localError } from '../failure.ts';
+import { command, type SessionFactory, type CommandSession } from '../command.ts';
+import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { formatDuration } from '../declarative/duration.ts';
 import { formatJson, printResponse, printField, formatTable } from '../output.ts';
-import { tokenFilePath } from '../settings.ts';
+import { getTokenFilePath } from '../settings.ts';
 import { loginMethods } from './login-methods.ts';
 
 interface LoginOptions {
@@ -20,7 +20,7 @@ interface LoginOptions {
 }
 
 /** Builds the `lockstep login` command, which obtains or verifies a token and stores it for later commands. */
-export function loginCommand(connect: Connect): Command {
+export function buildLoginCommand(connect: SessionFactory): Command {
   return command('login', 'log in, and store the token in ~/.vault-token for later commands', [
     'lockstep login',
     'lockstep login - < token.txt',
@@ -56,44 +56,48 @@ interface LoginResult {
   readonly show: (options: LoginOptions) => void;
 }
 
-async function logIn(session: Session, input: readonly string[], { method, path }: LoginOptions): Promise<LoginResult> {
+async function logIn(
+  session: CommandSession,
+  input: readonly string[],
+  { method, path }: LoginOptions,
+): Promise<LoginResult> {
   const handler = Object.hasOwn(loginMethods, method) ? loginMethods[method] : undefined;
   if (handler === undefined)
-    throw localError(`method must be one of token, ${Object.keys(loginMethods).join(', ')}, not "${method}"`);
+    throw createLocalError(`method must be one of token, ${Object.keys(loginMethods).join(', ')}, not "${method}"`);
   const mount = (path ?? method).replace(/^\/*(auth\/)?|\/+$/g, '');
   const fields = await parseKeyValues(input, session.terminal.readStdin);
   const response = await handler({ session, mount, fields });
   const token = response.auth?.['client_token'];
   if (typeof token !== 'string' || token === '')
-    throw new CliError(exitRemoteError, 'the login response contains no token');
+    throw new CliError(remoteErrorExitCode, 'the login response contains no token');
   const { terminal, format } = session;
   return { token, show: ({ field }) => printResponse(terminal, response, { format, field, done: '' }) };
 }
 
-async function verifyToken(session: Session, [input, ...more]: readonly string[]): Promise<LoginResult> {
-  if (more.length > 0) throw localError('give one token', 'Other methods are named by --method.');
+async function verifyToken(session: CommandSession, [input, ...more]: readonly string[]): Promise<LoginResult> {
+  if (more.length > 0) throw createLocalError('give one token', 'Other methods are named by --method.');
   const presented = await readToken(input, session.terminal);
   const response = await session.api.withToken(presented).call('read', 'auth/token/lookup-self');
   const token = response.data?.['id'];
   if (typeof token !== 'string' || token === '')
-    throw new CliError(exitRemoteError, 'the lookup response contains no token, so nothing was stored');
+    throw new CliError(remoteErrorExitCode, 'the lookup response contains no token, so nothing was stored');
   return { token, show: (options) => printLogin(session, response, options) };
 }
 
-async function readToken(input: string | undefined, terminal: Session['terminal']): Promise<string> {
+async function readToken(input: string | undefined, terminal: CommandSession['terminal']): Promise<string> {
   if (input !== undefined && input !== '-') return input.trim();
   const typed =
     input === undefined && terminal.askHidden !== undefined
       ? await terminal.askHidden('Token (will be hidden): ')
       : await terminal.readStdin();
   if (typed.trim() === '')
-    throw localError('no token was given', 'Type it when asked for, or send it: lockstep login - < token.txt');
+    throw createLocalError('no token was given', 'Type it when asked for, or send it: lockstep login - < token.txt');
   return typed.trim();
 }
 
 /** Atomically replaces the token file with one that only its owner can read. */
-function storeToken({ terminal }: Session, token: string): void {
-  const file = tokenFilePath(terminal.homeDirectory);
+function storeToken({ terminal }: CommandSession, token: string): void {
+  const file = getTokenFilePath(terminal.homeDirectory);
   const temporaryFile = `${file}.${process.pid}`;
   try {
     writeFileSync(temporaryFile, token, { mode: 0o600, flag: 'wx' });
@@ -101,7 +105,7 @@ function storeToken({ terminal }: Session, token: string): void {
   } catch (cause) {
     rmSync(temporaryFile, { force: true });
     const code = cause instanceof Error && 'code' in cause ? String(cause.code) : 'unwritable';
-    throw localError(`cannot write the file ${file} (${code})`, 'Use --no-store, or set LOCKSTEP_TOKEN.');
+    throw createLocalError(`cannot write the file ${file} (${code})`, 'Use --no-store, or set LOCKSTEP_TOKEN.');
   }
   const overridingVariable = ['LOCKSTEP_TOKEN', 'VAULT_TOKEN'].find(
     (name) => (terminal.environment[name] ?? '') !== '',
@@ -110,7 +114,7 @@ function storeToken({ terminal }: Session, token: string): void {
     terminal.printError(`WARNING! ${overridingVariable} is set: later commands use it instead of the stored token.\n`);
 }
 
-function printLogin({ terminal, format }: Session, response: NodeResponse, { field }: LoginOptions): void {
+function printLogin({ terminal, format }: CommandSession, response: NodeResponse, { field }: LoginOptions): void {
   const fields = loginFields(response.data ?? {});
   if (field !== undefined) printField(terminal, fields, field);
   else if (format === 'json') terminal.print(formatJson(response.body));

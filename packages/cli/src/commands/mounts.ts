@@ -1,7 +1,7 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { type Command, Option } from 'commander';
 import { isObject } from '../api.ts';
-import { command, type Connect } from '../command.ts';
+import { command, type SessionFactory } from '../command.ts';
 import { formatDuration } from '../declarative/duration.ts';
 import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts';
 
@@ -39,16 +39,16 @@ const auth: MountCategory = {
 };
 
 /** Builds the `lockstep secrets` command, which manages secrets engine mounts. */
-export function secretsCommand(connect: Connect): Command {
+export function buildSecretsCommand(connect: SessionFactory): Command {
   return mountsCommand(connect, secrets, 'manage secrets engines');
 }
 
 /** Builds the `lockstep auth` command, which manages auth method mounts. */
-export function authCommand(connect: Connect): Command {
+export function buildAuthCommand(connect: SessionFactory): Command {
   return mountsCommand(connect, auth, 'manage auth methods');
 }
 
-function mountsCommand(connect: Connect, category: MountCategory, summary: string): Command {
+function mountsCommand(connect: SessionFactory, category: MountCategory, summary: string): Command {
   const examples = category.examples.enable.map((item) => `lockstep ${category.command} enable ${item}`);
   return command(category.command, summary, examples)
     .addCommand(enable(connect, category))
@@ -58,7 +58,7 @@ function mountsCommand(connect: Connect, category: MountCategory, summary: strin
     .addCommand(list(connect, category));
 }
 
-function enable(connect: Connect, category: MountCategory): Command {
+function enable(connect: SessionFactory, category: MountCategory): Command {
   const examples = category.examples.enable.map((item) => `lockstep ${category.command} enable ${item}`);
   return addVersionOption(
     category,
@@ -89,7 +89,7 @@ function enable(connect: Connect, category: MountCategory): Command {
     });
 }
 
-function tune(connect: Connect, category: MountCategory): Command {
+function tune(connect: SessionFactory, category: MountCategory): Command {
   const example = `lockstep ${category.command} tune -max-lease-ttl=87600h ${category.examples.at}`;
   return addVersionOption(
     category,
@@ -131,7 +131,7 @@ function buildTtlConfig(options: EnableOptions): { readonly [name: string]: stri
   };
 }
 
-function disable(connect: Connect, category: MountCategory): Command {
+function disable(connect: SessionFactory, category: MountCategory): Command {
   const example = `lockstep ${category.command} disable ${category.examples.at}`;
   return command('disable', 'disable a mount and delete all its data', [example])
     .argument('<path>')
@@ -145,7 +145,7 @@ function disable(connect: Connect, category: MountCategory): Command {
     });
 }
 
-function list(connect: Connect, category: MountCategory): Command {
+function list(connect: SessionFactory, category: MountCategory): Command {
   return command('list', 'list mounts', [`lockstep ${category.command} list -detailed`])
     .option('--detailed', 'include TTLs, options and versions')
     .action(async ({ detailed }: { readonly detailed?: boolean }, self: Command) => {
@@ -186,7 +186,7 @@ function formatTtl(config: Json | undefined, name: string): string {
   return seconds === undefined || seconds === 0 ? 'system' : formatDuration(seconds);
 }
 
-function moveCommand(connect: Connect, category: MountCategory): Command {
+function moveCommand(connect: SessionFactory, category: MountCategory): Command {
   const example = `lockstep ${category.command} move ${category.examples.at}/ other/`;
   return command('move', 'move a mount to another path, and revoke the leases from the old path', [example])
     .argument('<from>')

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { localError } from '../failure.ts';
+import { createLocalError } from '../failure.ts';
 
 /**
  * Reads PGP public keys from a comma-separated list of binary, ASCII-armored or base64 files. Returns them in base64.
@@ -12,7 +12,7 @@ function read(file: string): Buffer {
   try {
     return readFileSync(file);
   } catch {
-    throw localError(`the PGP key ${file} can't be read: gpg --export NAME > ${file} writes one`);
+    throw createLocalError(`the PGP key ${file} can't be read: gpg --export NAME > ${file} writes one`);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { JsonObject, Operation } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { command, type Connect } from '../command.ts';
+import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { printResponse, printKeys } from '../output.ts';
 
@@ -10,7 +10,7 @@ interface PkiOptions {
 }
 
 /** Builds the `lockstep pki` command, which manages certificates. Extra `key=value` arguments are passed to the API. */
-export function pkiCommand(connect: Connect): Command {
+export function buildPkiCommand(connect: SessionFactory): Command {
   return command('pki', 'issue and manage certificates', [
     'lockstep secrets enable -max-lease-ttl=87600h pki',
     'lockstep pki generate-root "Example CA" key_type=ec ttl=87600h',
@@ -40,7 +40,7 @@ function pkiSubcommand(name: string, summary: string, examples: readonly string[
   return command(name, summary, examples).option('--mount <path>', 'where the engine is mounted', 'pki');
 }
 
-function generateRoot(connect: Connect): Command {
+function generateRoot(connect: SessionFactory): Command {
   return pkiSubcommand('generate-root', 'generate a self-signed root CA', [
     'lockstep secrets tune -max-lease-ttl=87600h pki',
     'lockstep pki generate-root "Example CA" key_type=ec ttl=87600h',
@@ -56,7 +56,7 @@ function generateRoot(connect: Connect): Command {
     });
 }
 
-function role(connect: Connect): Command {
+function role(connect: SessionFactory): Command {
   const put = pkiSubcommand('put', 'create or replace a role', [
     'lockstep pki role put web allow_any_name=true key_type=ec max_ttl=72h',
   ])
@@ -99,7 +99,7 @@ function role(connect: Connect): Command {
     );
 }
 
-function issue(connect: Connect): Command {
+function issue(connect: SessionFactory): Command {
   return pkiSubcommand('issue', 'issue a certificate with a new private key', [
     'lockstep pki issue web common_name=a.example.com ttl=24h',
     'lockstep pki issue -format=json web common_name=a.example.com > a.json',
@@ -118,7 +118,7 @@ function issue(connect: Connect): Command {
     });
 }
 
-function sign(connect: Connect): Command {
+function sign(connect: SessionFactory): Command {
   return pkiSubcommand('sign', 'sign a certificate signing request (CSR)', [
     'lockstep pki sign web csr=@a.csr common_name=a.example.com',
   ])
@@ -136,7 +136,7 @@ function sign(connect: Connect): Command {
     });
 }
 
-function revoke(connect: Connect): Command {
+function revoke(connect: SessionFactory): Command {
   return pkiSubcommand('revoke', 'revoke a certificate', ['lockstep pki revoke 3a:01:…'])
     .argument('<serial>')
     .action(async (serial: string, options: PkiOptions, self: Command) => {
@@ -157,7 +157,10 @@ interface ResourceCommandSpec {
   readonly path: (argument: string) => string;
 }
 
-function resourceCommand(connect: Connect, { name, summary, argument, operation, path }: ResourceCommandSpec): Command {
+function resourceCommand(
+  connect: SessionFactory,
+  { name, summary, argument, operation, path }: ResourceCommandSpec,
+): Command {
   return pkiSubcommand(name, summary)
     .argument(`<${argument}>`)
     .option('--field <name>', 'print only this field')
@@ -174,14 +177,14 @@ interface FixedPathCommandSpec {
   readonly path: string;
 }
 
-function listCommand(connect: Connect, { name, summary, path }: FixedPathCommandSpec): Command {
+function listCommand(connect: SessionFactory, { name, summary, path }: FixedPathCommandSpec): Command {
   return pkiSubcommand(name, summary).action(async (options: PkiOptions, self: Command) => {
     const { api, format, terminal } = connect(self);
     printKeys(terminal, await api.call('list', `${options.mount}/${path}`), format);
   });
 }
 
-function pemCommand(connect: Connect, { name, summary, path }: FixedPathCommandSpec): Command {
+function pemCommand(connect: SessionFactory, { name, summary, path }: FixedPathCommandSpec): Command {
   return pkiSubcommand(name, summary).action(async (options: PkiOptions, self: Command) => {
     const { api, format, terminal } = connect(self);
     printResponse(terminal, await api.call('read', `${options.mount}/${path}`), { format, done: '' });

@@ -11,12 +11,12 @@ import { type ConformanceSubject, createConformanceChecks } from '@lockstep/data
 import { openPlugin, type PluginDatabaseKind } from '@lockstep/database-plugin/open-plugin';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
-import { exitLocalError, localError } from '../failure.ts';
+import { localErrorExitCode, createLocalError } from '../failure.ts';
 import { formatJson } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** Builds the `lockstep plugin` command, which creates and tests database plugins without a server. */
-export function pluginCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
+export function buildPluginCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   const plugin = command('plugin', 'create and test database plugins', [
     'lockstep plugin new ledger',
     'lockstep plugin check ledger',
@@ -31,7 +31,7 @@ export function pluginCommand(terminal: Terminal, exitWith: (code: number) => vo
       .argument('<folder>')
       .action(async (folder: string) => {
         const passes = await check(folder, terminal);
-        if (!passes) exitWith(exitLocalError);
+        if (!passes) exitWith(localErrorExitCode);
       }),
   );
   return plugin;
@@ -43,7 +43,7 @@ const example = createRequire(import.meta.url)
   .replace(/\.js$/, '.ts');
 
 function scaffoldPlugin(folder: string): string {
-  if (existsSync(folder)) throw localError(`${folder} already exists`);
+  if (existsSync(folder)) throw createLocalError(`${folder} already exists`);
   mkdirSync(folder, { recursive: true });
   const write = (name: string, text: string): void => writeFileSync(join(folder, name), text);
   write('plugin.ts', readFileSync(example, 'utf8'));
@@ -112,7 +112,7 @@ function loadSubject(kind: PluginDatabaseKind, path: string): ConformanceSubject
   const statements = (name: string): readonly string[] => {
     const list = input[name];
     if (Array.isArray(list)) return list.map(String);
-    throw localError(`${path}: ${name} must be a list of statements`);
+    throw createLocalError(`${path}: ${name} must be a list of statements`);
   };
   return {
     kind,
@@ -132,15 +132,15 @@ function readJsonObject(path: string): { readonly [name: string]: unknown } {
     const input: unknown = JSON.parse(text);
     if (isObject(input)) return input;
   } catch (cause) {
-    throw localError(`${path}: ${cause instanceof Error ? cause.message : String(cause)}`);
+    throw createLocalError(`${path}: ${cause instanceof Error ? cause.message : String(cause)}`);
   }
-  throw localError(`${path}: must be an object`);
+  throw createLocalError(`${path}: must be an object`);
 }
 
 function read(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {
-    throw localError(`cannot read ${path}`);
+    throw createLocalError(`cannot read ${path}`);
   }
 }

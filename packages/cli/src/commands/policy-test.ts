@@ -3,9 +3,9 @@ import { basename, dirname, extname, join } from 'node:path';
 import type { PolicyTestResult, PolicySource } from '@lockstep/policy/expectations';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
-import { exitLocalError, localError } from '../failure.ts';
+import { localErrorExitCode, createLocalError } from '../failure.ts';
 import { formatJson } from '../output.ts';
-import { type GlobalOptions, readFormat } from '../settings.ts';
+import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface FileOutcome extends PolicyTestResult {
@@ -13,7 +13,7 @@ interface FileOutcome extends PolicyTestResult {
 }
 
 /** Builds the `lockstep policy test` command, which checks policy files against expectations without a server. */
-export function policyTestCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
+export function buildPolicyTestCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   return command('test', 'test policy files against expectations, without a server', [
     'lockstep policy test web.test.hcl',
     'lockstep policy test -format=json policies/*.test.hcl',
@@ -27,9 +27,11 @@ export function policyTestCommand(terminal: Terminal, exitWith: (code: number) =
       const passed = outcomes.length - failed;
       const asJson = { passed, failed, outcomes: outcomes.map((outcome) => ({ ...outcome })) };
       terminal.print(
-        readFormat(options, terminal) === 'json' ? formatJson(asJson) : formatOutcomes(outcomes, { passed, failed }),
+        resolveOutputFormat(options, terminal) === 'json'
+          ? formatJson(asJson)
+          : formatOutcomes(outcomes, { passed, failed }),
       );
-      if (failed > 0) exitWith(exitLocalError);
+      if (failed > 0) exitWith(localErrorExitCode);
     });
 }
 
@@ -50,7 +52,7 @@ function readText(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (cause) {
-    throw localError(
+    throw createLocalError(
       `cannot read ${file} (${cause instanceof Error && 'code' in cause ? String(cause.code) : 'unreadable'})`,
     );
   }
@@ -61,7 +63,7 @@ function withFileContext<T>(file: string, read: () => T): T {
     return read();
   } catch (cause) {
     if (cause instanceof Error && 'code' in cause)
-      throw localError(`${file}: ${cause.message.replace(/^policy: /, '')}`);
+      throw createLocalError(`${file}: ${cause.message.replace(/^policy: /, '')}`);
     throw cause;
   }
 }

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
-import { isObject, readSource } from '../api.ts';
-import { command, type Connect } from '../command.ts';
+import { isObject, readFileOrStdin } from '../api.ts';
+import { command, type SessionFactory } from '../command.ts';
 import { formatGrid, formatJson, printResponse, printKeys, formatValue, formatTable } from '../output.ts';
 
 /** Builds the `lockstep policy` command, which manages ACL policies. */
-export function policyCommand(connect: Connect, test: Command): Command {
+export function buildPolicyCommand(connect: SessionFactory, test: Command): Command {
   const write = command('write', 'create or replace a policy', [
     'lockstep policy write web web.hcl',
     'cat web.hcl | lockstep policy write web -',
@@ -14,7 +14,7 @@ export function policyCommand(connect: Connect, test: Command): Command {
     .argument('<file>', 'HCL or JSON; - reads stdin')
     .action(async (name: string, file: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const policy = await readSource(file, terminal.readStdin);
+      const policy = await readFileOrStdin(file, terminal.readStdin);
       const response = await api.call('write', `sys/policies/acl/${name}`, { policy });
       printResponse(terminal, response, { format, done: `Success! Uploaded policy: ${name}` });
     });

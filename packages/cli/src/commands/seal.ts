@@ -1,18 +1,18 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { type NodeResponse, isObject } from '../api.ts';
-import { command, type Connect, type Session } from '../command.ts';
-import { exitRemoteError, CliError, localError } from '../failure.ts';
+import { command, type SessionFactory, type CommandSession } from '../command.ts';
+import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { formatGrid, formatJson, printResponse, type TableRow, formatValue, formatTable } from '../output.ts';
 import { parseWholeNumber } from '../option-values.ts';
 import { readPgpKeys } from './pgp-key-files.ts';
 
 /** Builds `status`, `init`, `unseal` and `seal`. */
-export function sealCommands(connect: Connect): readonly Command[] {
+export function buildSealCommands(connect: SessionFactory): readonly Command[] {
   return [status(connect), init(connect), unseal(connect), seal(connect)];
 }
 
-function status(connect: Connect): Command {
+function status(connect: SessionFactory): Command {
   return command('status', "show the node's seal status and leader; exits with 2 if it is sealed", [
     'lockstep status',
     'lockstep status -format=json',
@@ -22,7 +22,7 @@ function status(connect: Connect): Command {
     const leader = data['sealed'] === false ? await fetchLeader(session) : {};
     if (session.format === 'json') session.terminal.print(formatJson({ ...data, ...leader }));
     else session.terminal.print(formatTable(statusRows(data, leader)));
-    if (data['sealed'] !== false) session.exitWith(exitRemoteError);
+    if (data['sealed'] !== false) session.exitWith(remoteErrorExitCode);
   });
 }
 
@@ -32,7 +32,7 @@ function rethrowAsLocalFailure(error: unknown): never {
 }
 
 /** Reads `sys/leader`. A failure yields an empty address, so that the rest of the status is still printed. */
-async function fetchLeader({ api }: Session): Promise<JsonObject> {
+async function fetchLeader({ api }: CommandSession): Promise<JsonObject> {
   try {
     return (await api.call('read', 'sys/leader')).data ?? {};
   } catch (error) {
@@ -79,7 +79,7 @@ interface InitOptions {
   readonly status?: boolean;
 }
 
-function init(connect: Connect): Command {
+function init(connect: SessionFactory): Command {
   return command('init', 'initialize a new cluster: generate the root key and its shares', [
     'lockstep init',
     'lockstep init -key-shares=1 -key-threshold=1 -format=json > keys.json',
@@ -173,7 +173,7 @@ Next: lockstep unseal, ${keyThreshold} times on each node.
 `;
 }
 
-function unseal(connect: Connect): Command {
+function unseal(connect: SessionFactory): Command {
   return command('unseal', 'submit one key share to unseal the node', [
     'lockstep unseal',
     'lockstep unseal - < share.txt',
@@ -196,17 +196,17 @@ function unseal(connect: Connect): Command {
 }
 
 /** Reads a key share from the argument, a hidden prompt or stdin. */
-export async function readKeyShare(input: string | undefined, terminal: Session['terminal']): Promise<string> {
+export async function readKeyShare(input: string | undefined, terminal: CommandSession['terminal']): Promise<string> {
   if (input !== undefined && input !== '-') return input.trim();
   if (input === undefined && terminal.askHidden !== undefined)
     return (await terminal.askHidden('Unseal Key (will be hidden): ')).trim();
   const share = (await terminal.readStdin()).trim();
   if (share === '')
-    throw localError('no key was given', 'Type it when asked for, or send it: lockstep unseal - < share.txt');
+    throw createLocalError('no key was given', 'Type it when asked for, or send it: lockstep unseal - < share.txt');
   return share;
 }
 
-function seal(connect: Connect): Command {
+function seal(connect: SessionFactory): Command {
   const cmd = command(
     'seal',
     "seal the node, discarding its keys from memory; subcommands manage the cluster's seals",
@@ -218,7 +218,7 @@ function seal(connect: Connect): Command {
   return cmd.addCommand(sealList(connect)).addCommand(sealAdd(connect)).addCommand(sealRemove(connect));
 }
 
-function sealList(connect: Connect): Command {
+function sealList(connect: SessionFactory): Command {
   return command('list', 'list the seals; any one of them can unseal the cluster', ['lockstep seal list']).action(
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -232,7 +232,7 @@ function sealList(connect: Connect): Command {
   );
 }
 
-function sealAdd(connect: Connect): Command {
+function sealAdd(connect: SessionFactory): Command {
   return command('add', "add a seal from the node's configuration, or switch an existing seal to a new key", [
     'lockstep seal add awskms',
     'lockstep seal add shamir -key-shares=5 -key-threshold=3',
@@ -250,7 +250,7 @@ function sealAdd(connect: Connect): Command {
     });
 }
 
-function sealRemove(connect: Connect): Command {
+function sealRemove(connect: SessionFactory): Command {
   return command('remove', 'remove a seal from the cluster', ['lockstep seal remove awskms'])
     .argument('<name>', 'the name from lockstep seal list')
     .action(async (name: string, _options: object, self: Command) => {

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
 import { type Command, Option } from 'commander';
 import { command } from '../command.ts';
-import { CliError, localError } from '../failure.ts';
+import { CliError, createLocalError } from '../failure.ts';
 import { applyOnFirstStart } from '../bootstrap/first-start.ts';
 import { readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
 import { formatJson } from '../output.ts';
@@ -17,7 +17,7 @@ interface ServerOptions {
 }
 
 /** Builds the `lockstep server` command, which runs one node. */
-export function serverCommand(terminal: Terminal): Command {
+export function buildServerCommand(terminal: Terminal): Command {
   return command('server', 'run one node', [
     'lockstep server --config /etc/lockstep/node.json',
     'lockstep server --config /etc/lockstep/node.json --join-token-file /run/join-token',
@@ -48,6 +48,7 @@ export function serverCommand(terminal: Terminal): Command {
 }
 
 function loadConfigSource({ file, node }: ServerOptions): { readonly file: string; readonly content: JsonObject } {
-  if (file === undefined) throw localError('specify a node configuration with --config, or a cluster file with -f');
+  if (file === undefined)
+    throw createLocalError('specify a node configuration with --config, or a cluster file with -f');
   return { file, content: readNodeConfigFromClusterFile(file, node, hostname()) };
 }

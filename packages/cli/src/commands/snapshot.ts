@@ -3,20 +3,20 @@ import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import type { Command } from 'commander';
-import type { Api } from '../api.ts';
-import { command, type Connect, type Session } from '../command.ts';
-import { exitRemoteError, localError } from '../failure.ts';
-import { collectRepeated, parseWholeNumber } from '../option-values.ts';
+import type { ApiClient } from '../api.ts';
+import { command, type SessionFactory, type CommandSession } from '../command.ts';
+import { remoteErrorExitCode, createLocalError } from '../failure.ts';
+import { collectRepeatedOption, parseWholeNumber } from '../option-values.ts';
 import { formatJson, type TableRow, toSortedRows, formatTable } from '../output.ts';
-import { type OutputFormat, type GlobalOptions, readFormat, readSettings } from '../settings.ts';
+import { type OutputFormat, type GlobalOptions, resolveOutputFormat, resolveClientSettings } from '../settings.ts';
 import {
-  type BucketOptions,
+  type S3BucketOptions,
   openBackupLocation,
-  snapshotRoute,
+  snapshotApiPath,
   downloadVerifiedSnapshot,
-  withStoreErrors,
-  withBucketOptions,
-  withLocalCopy,
+  translateBackupStoreErrors,
+  addS3BucketOptions,
+  withDownloadedSnapshot,
   withSnapshotFile,
 } from '../snapshots/snapshot-store.ts';
 import { type UnsealMethod, withRestoredNode } from '../snapshots/temporary-node.ts';
@@ -26,7 +26,7 @@ import type { Terminal } from '../terminal.ts';
 /**
  * Builds the `lockstep snapshot` command, which saves, verifies and restores encrypted snapshots of the cluster state.
  */
-export function snapshotCommand(connect: Connect, terminal: Terminal): Command {
+export function buildSnapshotCommand(connect: SessionFactory, terminal: Terminal): Command {
   const cmd = command('snapshot', 'save, verify and restore encrypted snapshots of the cluster state', [
     'lockstep snapshot save backup.snapshot',
     'lockstep snapshot inspect backup.snapshot',
@@ -44,14 +44,14 @@ export function snapshotCommand(connect: Connect, terminal: Terminal): Command {
   return cmd;
 }
 
-function save(connect: Connect): Command {
+function save(connect: SessionFactory): Command {
   return command('save', 'save a snapshot and verify the written file', ['lockstep snapshot save backup.snapshot'])
     .argument('<file>', 'the output file; must not exist yet')
     .action(async (file: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const { writeNewFileAtomically } = await import('@lockstep/server/features/snapshots/stores/directory-store');
       let saved: InspectedSnapshot | undefined;
-      await withStoreErrors(async () => {
+      await translateBackupStoreErrors(async () => {
         await writeNewFileAtomically(file, async (write) => {
           saved = await downloadVerifiedSnapshot(api, write);
         });
@@ -60,12 +60,12 @@ function save(connect: Connect): Command {
     });
 }
 
-interface BackupOptions extends BucketOptions {
+interface BackupOptions extends S3BucketOptions {
   readonly last: number;
   readonly testRestore?: string;
 }
 
-function backup(connect: Connect, terminal: Terminal): Command {
+function backup(connect: SessionFactory, terminal: Terminal): Command {
   const cmd = command(
     'backup',
     'save a snapshot to a directory or bucket and delete the oldest ones; for scheduled backups',
@@ -82,8 +82,8 @@ function backup(connect: Connect, terminal: Terminal): Command {
       14,
     )
     .option('--test-restore <config>', 'test the snapshot as snapshot test does, before deleting any');
-  return withBucketOptions(cmd).action(async (location: string, options: BackupOptions, self: Command) => {
-    if (options.last < 1) throw localError('last must be at least 1');
+  return addS3BucketOptions(cmd).action(async (location: string, options: BackupOptions, self: Command) => {
+    if (options.last < 1) throw createLocalError('last must be at least 1');
     const { api } = connect(self);
     const { abandonedUploadAgeMs } = await import('@lockstep/server/features/snapshots/stores/limits');
     const { markBackupVerified, formatBackupName, pruneBackups } = await import(
@@ -91,7 +91,7 @@ function backup(connect: Connect, terminal: Terminal): Command {
     );
     const store = await openBackupLocation(terminal, location, options);
     const name = formatBackupName(new Date());
-    await withStoreErrors(async () => {
+    await translateBackupStoreErrors(async () => {
       await store.add(name, async (write) => {
         await downloadVerifiedSnapshot(api, write);
       });
@@ -101,11 +101,11 @@ function backup(connect: Connect, terminal: Terminal): Command {
     if (configFile !== undefined) {
       // Download the snapshot from the backup store, so that the trial restore checks the copy that was actually
       // stored.
-      await withLocalCopy(store, name, async (file) => await testRestore(terminal, file, configFile));
-      await withStoreErrors(async () => await markBackupVerified(store, name));
+      await withDownloadedSnapshot(store, name, async (file) => await testRestore(terminal, file, configFile));
+      await translateBackupStoreErrors(async () => await markBackupVerified(store, name));
       terminal.print('verified: it was restored, opened, and served\n');
     }
-    const removed = await withStoreErrors(async () => {
+    const removed = await translateBackupStoreErrors(async () => {
       await store.removeIncomplete(Date.now() - abandonedUploadAgeMs);
       return await pruneBackups(store, options.last, name);
     });
@@ -117,11 +117,11 @@ function list(terminal: Terminal): Command {
   const cmd = command('list', 'list the snapshots that snapshot backup saved in a directory or bucket', [
     'lockstep snapshot list s3://backups/lockstep',
   ]).argument('<location>', 'a folder, or s3://bucket/prefix');
-  return withBucketOptions(cmd).action(async (location: string, options: BucketOptions, self: Command) => {
-    const format = readFormat(self.optsWithGlobals<GlobalOptions>(), terminal);
+  return addS3BucketOptions(cmd).action(async (location: string, options: S3BucketOptions, self: Command) => {
+    const format = resolveOutputFormat(self.optsWithGlobals<GlobalOptions>(), terminal);
     const { listBackups } = await import('@lockstep/server/features/snapshots/stores/retention');
     const store = await openBackupLocation(terminal, location, options);
-    const stored = await withStoreErrors(async () => await listBackups(store));
+    const stored = await translateBackupStoreErrors(async () => await listBackups(store));
     const rows = stored.map(
       ({ name, bytes, isVerified }): TableRow => [name, `${bytes} bytes${isVerified ? ', verified' : ''}`],
     );
@@ -139,8 +139,8 @@ function testCommand(terminal: Terminal): Command {
   )
     .argument('<file>', fileArgument)
     .requiredOption('--config <file>', 'a node configuration with an auto-unseal seal; key shares are not supported');
-  return withBucketOptions(cmd).action(
-    async (location: string, options: BucketOptions & { readonly config: string }) => {
+  return addS3BucketOptions(cmd).action(
+    async (location: string, options: S3BucketOptions & { readonly config: string }) => {
       await withSnapshotFile({ terminal, at: location, options }, async (file) => {
         await inspectFile(file, location);
         await testRestore(terminal, file, options.config);
@@ -159,17 +159,17 @@ function inspect(terminal: Terminal): Command {
     'lockstep snapshot inspect backup.snapshot',
     'lockstep snapshot inspect -format=json backup.snapshot',
   ]).argument('<file>', fileArgument);
-  return withBucketOptions(cmd).action(async (location: string, options: BucketOptions, self: Command) => {
+  return addS3BucketOptions(cmd).action(async (location: string, options: S3BucketOptions, self: Command) => {
     const global: GlobalOptions = self.optsWithGlobals();
     const metadata = await withSnapshotFile(
       { terminal, at: location, options },
       async (file) => await inspectFile(file, location),
     );
-    printSnapshot(terminal, metadata, readFormat(global, terminal));
+    printSnapshot(terminal, metadata, resolveOutputFormat(global, terminal));
   });
 }
 
-interface RestoreOptions extends BucketOptions {
+interface RestoreOptions extends S3BucketOptions {
   readonly force?: boolean;
   readonly verify?: boolean;
   readonly path?: readonly string[];
@@ -178,7 +178,7 @@ interface RestoreOptions extends BucketOptions {
   readonly overwrite?: boolean;
 }
 
-function restore(connect: Connect): Command {
+function restore(connect: SessionFactory): Command {
   const cmd = command('restore', 'restore the whole cluster state, or individual paths, from a snapshot', [
     'lockstep snapshot restore backup.snapshot',
     'lockstep snapshot restore -force old-cluster.snapshot',
@@ -196,7 +196,7 @@ function restore(connect: Connect): Command {
     .option(
       '--path <path>',
       'restore only this secret, policy or role; a trailing slash includes everything below it',
-      collectRepeated,
+      collectRepeatedOption,
     )
     .option(
       '--config <file>',
@@ -204,31 +204,31 @@ function restore(connect: Connect): Command {
     )
     .option('--dry-run', 'with --path: only show what would be written')
     .option('--overwrite', 'with --path: replace unversioned values that have changed');
-  return withBucketOptions(cmd).action(async (location: string, options: RestoreOptions, self: Command) => {
+  return addS3BucketOptions(cmd).action(async (location: string, options: RestoreOptions, self: Command) => {
     const session = connect(self);
     const { terminal } = session;
     if (options.verify === true && options.force !== true)
-      throw localError('--verify requires --force', 'Other restores always verify the snapshot.');
+      throw createLocalError('--verify requires --force', 'Other restores always verify the snapshot.');
     await withSnapshotFile({ terminal, at: location, options }, async (file) => {
       // Validate the file before uploading it.
       const { file_bytes: bytes } = await inspectFile(file, location);
       if (options.path !== undefined)
         return await restoreSelectedPaths(session, { file, options, self, paths: options.path });
       if ([options.config, options.dryRun, options.overwrite].some((input) => input !== undefined))
-        throw localError('--config, --dry-run and --overwrite require --path', 'Nothing was changed.');
+        throw createLocalError('--config, --dry-run and --overwrite require --path', 'Nothing was changed.');
       await restoreFull(session, { file, bytes: Number(bytes) }, options);
     });
   });
 }
 
 async function restoreFull(
-  { api, format, terminal }: Session,
+  { api, format, terminal }: CommandSession,
   { file, bytes }: { readonly file: string; readonly bytes: number },
   { force = false, verify = false }: RestoreOptions,
 ): Promise<void> {
   const headers = verify ? { 'X-Lockstep-Verified-Snapshot': await verifyFile(terminal, file) } : {};
   const leader = await connectToLeader(api);
-  const response = await leader.upload(force ? `${snapshotRoute}-force` : snapshotRoute, {
+  const response = await leader.upload(force ? `${snapshotApiPath}-force` : snapshotApiPath, {
     bytes,
     data: createReadStream(file),
     headers,
@@ -244,12 +244,12 @@ async function verifyFile(terminal: Terminal, file: string): Promise<string> {
   try {
     return await verifySnapshotWithShares(() => createReadStream(file), createShareReader(terminal));
   } catch (error) {
-    throw error instanceof LockstepError ? localError(error.message, 'Nothing was changed.') : error;
+    throw error instanceof LockstepError ? createLocalError(error.message, 'Nothing was changed.') : error;
   }
 }
 
 async function restoreSelectedPaths(
-  { terminal, format, exitWith }: Session,
+  { terminal, format, exitWith }: CommandSession,
   request: {
     readonly file: string;
     readonly options: RestoreOptions;
@@ -258,17 +258,17 @@ async function restoreSelectedPaths(
   },
 ): Promise<void> {
   const { force, config, dryRun: isDryRun = false, overwrite: overwrites = false } = request.options;
-  if (force === true) throw localError("--force replaces the whole state and can't be combined with --path");
+  if (force === true) throw createLocalError("--force replaces the whole state and can't be combined with --path");
   const opener: UnsealMethod =
     config === undefined
       ? { by: 'shares', nextShare: createShareReader(terminal) }
       : { by: 'seals', configFile: config };
-  const settings = readSettings(request.self.optsWithGlobals<GlobalOptions>(), terminal);
+  const settings = resolveClientSettings(request.self.optsWithGlobals<GlobalOptions>(), terminal);
   const report = await restorePaths(terminal, settings, { ...request, opener, isDryRun, overwrites });
   terminal.print(
     format === 'json' ? formatJson(report.asJson(isDryRun)) : report.asText(isDryRun, ['To restore', 'Restored']),
   );
-  if (!report.isConsistent || !report.isAllMoved) exitWith(exitRemoteError);
+  if (!report.isConsistent || !report.isAllMoved) exitWith(remoteErrorExitCode);
 }
 
 /** Returns a function that reads the next key share from a hidden prompt or stdin. */
@@ -280,7 +280,7 @@ function createShareReader(terminal: Terminal): (input: number, needed: number) 
     lines ??= (await terminal.readStdin()).split(/\s+/).filter((line) => line !== '');
     const next = lines.shift();
     if (next === undefined)
-      throw localError(
+      throw createLocalError(
         `the snapshot requires ${needed} key shares`,
         'Pass them on standard input, one per line, or use --config for auto-unseal.',
       );
@@ -297,7 +297,7 @@ Every node is sealed now. Unseal each with the keys of the cluster that the file
 /**
  * Returns a client for the leader, which must run the restore. Falls back to the current node if no leader is known.
  */
-async function connectToLeader(api: Api): Promise<Api> {
+async function connectToLeader(api: ApiClient): Promise<ApiClient> {
   const { data = {} } = await api.call('read', 'sys/leader');
   const address = data['leader_address'];
   return data['is_self'] === true || typeof address !== 'string' || address === '' ? api : api.at(address);
@@ -310,7 +310,7 @@ async function inspectFile(file: string, location: string): Promise<JsonObject> 
     return snapshotToJson(await inspectSnapshotFile(file));
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    throw localError(`${location} can't be used: ${error.message}`);
+    throw createLocalError(`${location} can't be used: ${error.message}`);
   }
 }
 

@@ -1,9 +1,9 @@
 import type { Json } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { command, type Connect } from '../command.ts';
-import { localError } from '../failure.ts';
+import { command, type SessionFactory } from '../command.ts';
+import { createLocalError } from '../failure.ts';
 import { formatJson, printResponse } from '../output.ts';
-import { parsePairs, collectRepeated, parseWholeNumber } from '../option-values.ts';
+import { parseKeyValueOptions, collectRepeatedOption, parseWholeNumber } from '../option-values.ts';
 
 interface CreateOptions {
   readonly policy?: readonly string[];
@@ -30,7 +30,7 @@ interface TokenSelectorOptions {
 }
 
 /** Builds the `lockstep token` command, which creates, inspects, renews and revokes tokens. */
-export function tokenCommand(connect: Connect): Command {
+export function buildTokenCommand(connect: SessionFactory): Command {
   return command('token', 'manage tokens', [
     'lockstep token create -policy=web -ttl=8h',
     'lockstep token lookup',
@@ -43,18 +43,18 @@ export function tokenCommand(connect: Connect): Command {
     .addCommand(revoke(connect));
 }
 
-function create(connect: Connect): Command {
+function create(connect: SessionFactory): Command {
   return command('create', 'issue a token', [
     'lockstep token create -policy=web -policy=metrics -ttl=8h',
     'lockstep token create -field=token -policy=web',
   ])
-    .option('--policy <name>', 'can be repeated', collectRepeated)
+    .option('--policy <name>', 'can be repeated', collectRepeatedOption)
     .option('--ttl <duration>', "the token's time to live")
     .option('--explicit-max-ttl <duration>', "a maximum lifetime that renewals can't exceed")
     .option('--period <duration>', 'create a periodic token, renewable indefinitely for this period')
     .option('--display-name <name>', 'shown in the audit trail')
     .option('--use-limit <number>', 'the maximum number of uses', parseWholeNumber)
-    .option('--metadata <key=value>', 'can be repeated', collectRepeated)
+    .option('--metadata <key=value>', 'can be repeated', collectRepeatedOption)
     .option('--renewable <true|false>')
     .option('--type <service|batch>')
     .option('--orphan', 'create a token with no parent, which can outlive yours')
@@ -81,7 +81,7 @@ function createFields(options: CreateOptions): { [name: string]: Json } {
     period: options.period,
     display_name: options.displayName,
     num_uses: options.useLimit,
-    meta: options.metadata === undefined ? undefined : parsePairs(options.metadata),
+    meta: options.metadata === undefined ? undefined : parseKeyValueOptions(options.metadata),
     renewable: options.renewable,
     type: options.type,
     no_default_policy: options.defaultPolicy ? undefined : true,
@@ -93,7 +93,7 @@ function createFields(options: CreateOptions): { [name: string]: Json } {
   );
 }
 
-function capabilities(connect: Connect): Command {
+function capabilities(connect: SessionFactory): Command {
   return command('capabilities', "show a token's capabilities on a path (default: your token)", [
     'lockstep token capabilities secret/data/web',
     'lockstep token capabilities hvs.… secret/data/web',
@@ -116,7 +116,7 @@ function capabilities(connect: Connect): Command {
     });
 }
 
-function lookup(connect: Connect): Command {
+function lookup(connect: SessionFactory): Command {
   return command('lookup', 'show a token (default: your token)', [
     'lockstep token lookup',
     'lockstep token lookup -accessor hvs.acc…',
@@ -136,7 +136,7 @@ function lookup(connect: Connect): Command {
     });
 }
 
-function renew(connect: Connect): Command {
+function renew(connect: SessionFactory): Command {
   return command('renew', 'renew a token (default: your token)', ['lockstep token renew -increment=8h'])
     .argument('[token]')
     .option('--accessor', 'treat the argument as an accessor')
@@ -154,7 +154,7 @@ function renew(connect: Connect): Command {
     });
 }
 
-function revoke(connect: Connect): Command {
+function revoke(connect: SessionFactory): Command {
   return command('revoke', 'revoke a token, its child tokens and their leases', [
     'lockstep token revoke hvs.…',
     'lockstep token revoke -accessor hvs.acc…',
@@ -165,7 +165,8 @@ function revoke(connect: Connect): Command {
     .option('--self', 'revoke your own token')
     .action(async (input: string | undefined, options: TokenSelectorOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      if ((input === undefined) !== (options.self === true)) throw localError('give a token, or --self for your own');
+      if ((input === undefined) !== (options.self === true))
+        throw createLocalError('give a token, or --self for your own');
       const target = input === '-' ? (await terminal.readStdin()).trim() : input;
       const response =
         target === undefined

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
-import type { NodeResponse, Api } from '../api.ts';
-import { command, type Connect } from '../command.ts';
+import type { NodeResponse, ApiClient } from '../api.ts';
+import { command, type SessionFactory } from '../command.ts';
 import { printResponse } from '../output.ts';
 
 /** Builds the `lockstep unwrap` command, which retrieves the response stored under a wrapping token. */
-export function unwrapCommand(connect: Connect): Command {
+export function buildUnwrapCommand(connect: SessionFactory): Command {
   return command('unwrap', 'unwrap a response with its single-use wrapping token', [
     'lockstep unwrap hvs.…',
     'lockstep unwrap -field=secret_id hvs.…',
@@ -20,7 +20,7 @@ export function unwrapCommand(connect: Connect): Command {
 }
 
 /** Unwraps a response. Authenticates with the wrapping token if the client has no token. */
-async function unwrap(api: Api, token: string): Promise<NodeResponse> {
+async function unwrap(api: ApiClient, token: string): Promise<NodeResponse> {
   return api.hasToken
     ? await api.call('write', 'sys/wrapping/unwrap', { token })
     : await api.withToken(token).call('write', 'sys/wrapping/unwrap');

@@ -1,13 +1,13 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { isObject } from '../api.ts';
-import { command, type Connect } from '../command.ts';
+import { command, type SessionFactory } from '../command.ts';
 import { formatGrid, formatJson, formatValue } from '../output.ts';
 
 const path = 'sys/cluster/upgrade';
 
 /** Builds the `lockstep upgrade` command, which checks or finishes a rolling upgrade. */
-export function upgradeCommand(connect: Connect): Command {
+export function buildUpgradeCommand(connect: SessionFactory): Command {
   const cmd = command('upgrade', 'check or finish a rolling upgrade', [
     'lockstep upgrade status',
     'lockstep upgrade finish',
@@ -15,7 +15,7 @@ export function upgradeCommand(connect: Connect): Command {
   return cmd.addCommand(status(connect)).addCommand(finish(connect));
 }
 
-function status(connect: Connect): Command {
+function status(connect: SessionFactory): Command {
   return command('status', "show each node's build and the cluster's active data format version", [
     'lockstep upgrade status',
     'lockstep upgrade status -format=json',
@@ -26,7 +26,7 @@ function status(connect: Connect): Command {
   });
 }
 
-function finish(connect: Connect): Command {
+function finish(connect: SessionFactory): Command {
   return command('finish', "enable the new version's features; you can't downgrade afterwards", [
     'lockstep upgrade finish -dry-run',
     'lockstep upgrade finish',

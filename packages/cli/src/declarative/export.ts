@@ -1,13 +1,13 @@
 import { X509Certificate } from 'node:crypto';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { stringify } from 'yaml';
-import { type Api, isObject } from '../api.ts';
+import { type ApiClient, isObject } from '../api.ts';
 import { formatValue } from '../output.ts';
-import { identityHandler } from './kinds/identity.ts';
+import { identityResourceHandler } from './kinds/identity.ts';
 import { readIfExists } from './kinds/resource-handler.ts';
-import { objectHandler } from './kinds/objects.ts';
+import { genericResourceHandler } from './kinds/objects.ts';
 import { builtInPolicies, listLeafNames, listUserMounts } from './list-resources.ts';
-import { isSensitive } from './sensitive.ts';
+import { isSensitiveField } from './sensitive.ts';
 import { type WritablePath, listWritablePaths } from './writable-paths.ts';
 
 const heading = `# The cluster's configuration, for \`lockstep apply\`.
@@ -15,7 +15,7 @@ const heading = `# The cluster's configuration, for \`lockstep apply\`.
 `;
 
 /** Returns the current configuration as a YAML cluster file. Applying it to the same cluster changes nothing. */
-export async function exportClusterFile(api: Api): Promise<string> {
+export async function exportClusterFile(api: ApiClient): Promise<string> {
   const mounts = await listUserMounts(api, 'sys/mounts');
   const content: { readonly [section: string]: JsonObject } = {
     mounts: mapMounts(mounts, mountFields),
@@ -48,7 +48,7 @@ function mountFields({ type, description, options, config }: JsonObject): JsonOb
 /** Removes credentials from an audit device's options, which may include an `Authorization` header. */
 function withoutCredentials(options: Json | undefined): JsonObject {
   return Object.fromEntries(
-    Object.entries(isObject(options) ? options : {}).filter(([name, value]) => !isSensitive(name, value)),
+    Object.entries(isObject(options) ? options : {}).filter(([name, value]) => !isSensitiveField(name, value)),
   );
 }
 
@@ -63,7 +63,7 @@ function omitEmpty(fields: JsonObject, empty: readonly Json[] = []): JsonObject 
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => !isEmpty(value)));
 }
 
-async function exportPolicies(api: Api): Promise<JsonObject> {
+async function exportPolicies(api: ApiClient): Promise<JsonObject> {
   const texts: [string, Json][] = [];
   for (const name of await listLeafNames(api, 'sys/policies/acl')) {
     if (builtInPolicies.has(name)) continue;
@@ -73,7 +73,7 @@ async function exportPolicies(api: Api): Promise<JsonObject> {
 }
 
 /** Exports each mount's default CA, with an `issuer` field if another mount signed it. */
-async function exportCas(api: Api, mounts: readonly string[]): Promise<JsonObject> {
+async function exportCas(api: ApiClient, mounts: readonly string[]): Promise<JsonObject> {
   const certificates = new Map<string, X509Certificate>();
   for (const mount of mounts) {
     const issuer = await readIfExists(api, `${mount}/issuer/default`);
@@ -110,13 +110,13 @@ function keyAndLifetime({ publicKey, validFrom, validTo }: X509Certificate): Jso
 }
 
 /** Exports resources that can be read back as written, such as roles, configurations and quotas. */
-async function exportObjects(api: Api): Promise<JsonObject> {
+async function exportObjects(api: ApiClient): Promise<JsonObject> {
   const all: [string, JsonObject][] = [];
   for (const path of await listWritablePaths(api)) {
     const { folder, isFolder } = path;
     const names = isFolder ? (await listLeafNames(api, folder)).map((name) => `${folder}/${name}`) : [folder];
     for (const name of names) {
-      const current = await objectHandler.read(api, emptyResource(name));
+      const current = await genericResourceHandler.read(api, emptyResource(name));
       const fields = current === undefined ? {} : getWritableFields(current, path);
       if (Object.keys(fields).length > 0) all.push([name, fields]);
     }
@@ -124,7 +124,7 @@ async function exportObjects(api: Api): Promise<JsonObject> {
   return Object.fromEntries(all);
 }
 
-function emptyResource(path: string): Parameters<typeof objectHandler.read>[1] {
+function emptyResource(path: string): Parameters<typeof genericResourceHandler.read>[1] {
   return { kind: 'object', path, data: {}, hidden: new Set(), place: path };
 }
 
@@ -144,10 +144,10 @@ function getWritableFields(current: JsonObject, { fields }: WritablePath): JsonO
 /**
  * Exports groups and their member entities. Entities outside any group are omitted, because logging in recreates them.
  */
-async function exportGroups(api: Api): Promise<JsonObject> {
+async function exportGroups(api: ApiClient): Promise<JsonObject> {
   const all: { [name: string]: JsonObject } = {};
   const read = async (path: string): Promise<JsonObject> =>
-    (await identityHandler.read(api, { ...emptyResource(path), data: { members: [] } })) ?? {};
+    (await identityResourceHandler.read(api, { ...emptyResource(path), data: { members: [] } })) ?? {};
   for (const name of await listLeafNames(api, 'identity/group/name')) {
     const { type, policies: allowed, metadata, aliases, members } = await read(`identity/group/name/${name}`);
     all[`groups/${name}`] = omitEmpty({ type, policies: allowed, metadata, aliases, members });

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type Api, isObject } from '../api.ts';
+import { type ApiClient, isObject } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
 
@@ -11,7 +11,7 @@ export const builtInPolicies: ReadonlySet<string> = new Set(['root', 'default'])
  * Returns the entries of `sys/mounts`, `sys/auth` or `sys/audit` except built-ins, keyed by path without the trailing
  * slash.
  */
-export async function listUserMounts(api: Api, table: string): Promise<{ readonly [path: string]: JsonObject }> {
+export async function listUserMounts(api: ApiClient, table: string): Promise<{ readonly [path: string]: JsonObject }> {
   const { data = {} } = await api.call('read', table);
   return Object.fromEntries(
     Object.entries(data).flatMap(([path, mount]) =>
@@ -21,12 +21,12 @@ export async function listUserMounts(api: Api, table: string): Promise<{ readonl
 }
 
 /** Lists the names under a path, excluding subfolders. */
-export async function listLeafNames(api: Api, folder: string): Promise<readonly string[]> {
+export async function listLeafNames(api: ApiClient, folder: string): Promise<readonly string[]> {
   return (await listEntries(api, folder)).filter((name) => !name.endsWith('/'));
 }
 
 /** Lists the names and subfolders under a path. Returns an empty list if the path is missing or cannot be listed. */
-export async function listEntries(api: Api, folder: string): Promise<readonly string[]> {
+export async function listEntries(api: ApiClient, folder: string): Promise<readonly string[]> {
   try {
     const keys = (await api.call('list', folder)).data?.['keys'];
     return Array.isArray(keys) ? keys.map(formatValue) : [];

@@ -1,11 +1,11 @@
-import type { Api } from '../api.ts';
+import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { type FieldDifference, diffFields, diffFieldsExactly } from './compare.ts';
-import { caHandler } from './kinds/certificate-authorities.ts';
-import { identityHandler } from './kinds/identity.ts';
+import { caResourceHandler } from './kinds/certificate-authorities.ts';
+import { identityResourceHandler } from './kinds/identity.ts';
 import type { ResourceHandler } from './kinds/resource-handler.ts';
-import { auditDeviceHandler, mountHandler } from './kinds/mounts.ts';
-import { objectHandler, secretHandler } from './kinds/objects.ts';
+import { auditDeviceHandler, mountResourceHandler } from './kinds/mounts.ts';
+import { genericResourceHandler, kvSecretResourceHandler } from './kinds/objects.ts';
 import type { DeclaredResource } from './read-file.ts';
 import { findUndeclaredPaths } from './undeclared.ts';
 
@@ -18,21 +18,21 @@ export interface PlanStep {
 }
 
 const handlers: { readonly [K in DeclaredResource['kind']]: ResourceHandler } = {
-  mount: mountHandler,
+  mount: mountResourceHandler,
   audit: auditDeviceHandler,
-  policy: objectHandler,
-  object: objectHandler,
-  authority: caHandler,
-  identity: identityHandler,
-  secret: secretHandler,
+  policy: genericResourceHandler,
+  object: genericResourceHandler,
+  authority: caResourceHandler,
+  identity: identityResourceHandler,
+  secret: kvSecretResourceHandler,
 };
 
 /**
  * Compares the declared resources with the cluster, without changing it. With `prunes`, appends deletions of undeclared
  * resources.
  */
-export async function buildPlan(
-  api: Api,
+export async function buildChangePlan(
+  api: ApiClient,
   declared: readonly DeclaredResource[],
   options: { readonly prunes: boolean },
 ): Promise<readonly PlanStep[]> {
@@ -51,7 +51,7 @@ export async function buildPlan(
   return [...steps, ...undeclaredPaths.map((path): PlanStep => ({ path, kind: 'delete', differences: [] }))];
 }
 
-async function planResource(api: Api, declared: DeclaredResource, isNew: boolean): Promise<PlanStep | undefined> {
+async function planResource(api: ApiClient, declared: DeclaredResource, isNew: boolean): Promise<PlanStep | undefined> {
   const { path, data } = declared;
   const { read, comparableFields: compared } = handlers[declared.kind];
   const current = isNew ? undefined : await withSourceLocation(declared, async () => await read(api, declared));
@@ -62,7 +62,7 @@ async function planResource(api: Api, declared: DeclaredResource, isNew: boolean
 }
 
 /** Creates, updates or deletes the step's resource. */
-export async function applyPlanStep(api: Api, { path, declared }: PlanStep): Promise<void> {
+export async function applyPlanStep(api: ApiClient, { path, declared }: PlanStep): Promise<void> {
   if (declared === undefined) return void (await api.call('delete', path));
   const { read, write: make } = handlers[declared.kind];
   await withSourceLocation(declared, async () => await make(api, declared, await read(api, declared)));

@@ -3,9 +3,9 @@ import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { isMap, isScalar, type Node } from 'yaml';
 import { isObject } from '../api.ts';
-import { localError } from '../failure.ts';
+import { createLocalError } from '../failure.ts';
 import { parseStrictYaml } from './strict-yaml.ts';
-import { type ValueSources, resolveFieldValues } from './values.ts';
+import { type ValueReferenceSources, resolveFieldValues } from './values.ts';
 
 /** A resource declared in a cluster file, with its API path and desired fields. */
 export interface DeclaredResource {
@@ -34,26 +34,29 @@ export const clusterFileSections = {
 type Section = keyof typeof clusterFileSections;
 
 /** Parses a cluster file into resources in dependency order. Throws with the line number if the content is invalid. */
-export function readClusterFile(file: string, environment: ValueSources['environment']): readonly DeclaredResource[] {
-  const { document, placeOf } = parseStrictYaml(file, readText(file));
+export function readClusterFile(
+  file: string,
+  environment: ValueReferenceSources['environment'],
+): readonly DeclaredResource[] {
+  const { document, placeOf } = parseStrictYaml(file, readTextFile(file));
   if (!isMap(document.contents))
-    throw localError(`${file} must have sections: ${Object.keys(clusterFileSections).join(', ')}`);
+    throw createLocalError(`${file} must have sections: ${Object.keys(clusterFileSections).join(', ')}`);
   const bySection: { [S in Section]?: readonly DeclaredResource[] } = {};
   for (const { key, value } of document.contents.items) {
     const section = String(key);
     // The `cluster` section lists nodes rather than resources. Only `lockstep server -f` reads it.
     if (section === 'cluster') continue;
     if (!isSection(section))
-      throw localError(
+      throw createLocalError(
         `${placeOf(key)}: there is no section "${section}"; there are ${Object.keys(clusterFileSections).join(', ')}`,
       );
-    if (!isMap(value)) throw localError(`${placeOf(key)}: ${section} must have ${clusterFileSections[section]}`);
+    if (!isMap(value)) throw createLocalError(`${placeOf(key)}: ${section} must have ${clusterFileSections[section]}`);
     bySection[section] = value.items.map((item) =>
       parseResource(section, {
         name: normalizeName(item.key, placeOf(item.key)),
         given: (item.value as Node | null)?.toJS(document),
         place: placeOf(item.key),
-        references: { environment, readText: (path) => readText(resolve(dirname(file), path)) },
+        references: { environment, readText: (path) => readTextFile(resolve(dirname(file), path)) },
       }),
     );
   }
@@ -63,7 +66,7 @@ export function readClusterFile(file: string, environment: ValueSources['environ
 /** Removes redundant slashes from a resource name, so that `--prune` recognizes it in the server's listings. */
 function normalizeName(key: unknown, place: string): string {
   if (isScalar(key) && typeof key.value === 'symbol')
-    throw localError(`${place}: << merges fields, not whole sections`);
+    throw createLocalError(`${place}: << merges fields, not whole sections`);
   return String(key)
     .split('/')
     .filter((segment) => segment !== '')
@@ -104,7 +107,7 @@ function sortIssuersFirst(authorities: readonly DeclaredResource[]): readonly De
   for (let left = authorities; left.length > 0; ) {
     const next = left.filter((item) => !hasPendingIssuer(item, left));
     const [first] = left;
-    if (next.length === 0) throw localError(`${first?.place}: ${first?.path} has a circular issuer chain`);
+    if (next.length === 0) throw createLocalError(`${first?.place}: ${first?.path} has a circular issuer chain`);
     ordered.push(...next);
     left = left.filter((item) => !next.includes(item));
   }
@@ -115,38 +118,38 @@ interface Item {
   readonly name: string;
   readonly given: unknown;
   readonly place: string;
-  readonly references: ValueSources;
+  readonly references: ValueReferenceSources;
 }
 
 function parseResource(section: Section, { name, given: input, place, references }: Item): DeclaredResource {
   const hidden = new Set<string>();
   if (section === 'policies') {
-    if (typeof input !== 'string') throw localError(`${place}: policy ${name} must be text`);
+    if (typeof input !== 'string') throw createLocalError(`${place}: policy ${name} must be text`);
     return { kind: 'policy', path: `sys/policies/acl/${name}`, data: { policy: input }, hidden, place };
   }
-  if (!isObject(input)) throw localError(`${place}: ${name} must have fields`);
+  if (!isObject(input)) throw createLocalError(`${place}: ${name} must have fields`);
   if (section === 'secrets' || section === 'objects') {
     const values = resolveFieldValues(input, { place, references, isSecret: section === 'secrets' });
     return { kind: section === 'secrets' ? 'secret' : 'object', path: name, ...values, place };
   }
   if (section === 'pki') {
-    if (typeof input['common_name'] !== 'string') throw localError(`${place}: ${name} must have a common_name`);
+    if (typeof input['common_name'] !== 'string') throw createLocalError(`${place}: ${name} must have a common_name`);
     return { kind: 'authority', path: name, data: input, hidden, place };
   }
   if (section === 'identity') {
     const [, kind, rest] = /^(entities|groups)\/(.+)$/.exec(name) ?? [];
-    if (kind === undefined) throw localError(`${place}: ${name} must be entities/NAME or groups/NAME`);
+    if (kind === undefined) throw createLocalError(`${place}: ${name} must be entities/NAME or groups/NAME`);
     const path = `identity/${kind === 'groups' ? 'group' : 'entity'}/name/${rest}`;
     return { kind: 'identity', path, data: input, hidden, place };
   }
-  if (typeof input['type'] !== 'string') throw localError(`${place}: ${name} must have a type`);
+  if (typeof input['type'] !== 'string') throw createLocalError(`${place}: ${name} must have a type`);
   return { kind: section === 'audit' ? 'audit' : 'mount', path: `sys/${section}/${name}`, data: input, hidden, place };
 }
 
-export function readText(file: string): string {
+export function readTextFile(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (cause) {
-    throw localError(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
+    throw createLocalError(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
   }
 }

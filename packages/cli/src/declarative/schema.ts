@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { type Api, isObject } from '../api.ts';
+import { type ApiClient, isObject } from '../api.ts';
 import { formatValue } from '../output.ts';
 import { getNestedObject, type WritablePath, listWritablePaths } from './writable-paths.ts';
 
@@ -16,7 +16,7 @@ const reference = {
 };
 
 /** Builds a JSON Schema (draft 7) for cluster files from the cluster's OpenAPI document. */
-export async function buildClusterFileSchema(api: Api): Promise<JsonObject> {
+export async function buildClusterFileSchema(api: ApiClient): Promise<JsonObject> {
   const paths = await listWritablePaths(api);
   const mountSchema = (properties: JsonObject): JsonObject => ({
     type: 'object',

@@ -9,9 +9,9 @@ const sensitiveText = /:(?!\{\{)[^\s:@/]+@|(?:password|secret)=(?!\{\{)|PRIVATE 
  * Returns whether a field looks like a credential. `lockstep plan` hides such values, because its output often ends up
  * in CI logs.
  */
-export function isSensitive(field: string, value: Json | undefined): boolean {
+export function isSensitiveField(field: string, value: Json | undefined): boolean {
   if (typeof value === 'boolean' || value === undefined || value === null) return false;
   if (sensitiveName.test(field)) return true;
   if (typeof value !== 'object') return sensitiveText.test(String(value));
-  return Object.entries(value).some(([name, inner]) => isSensitive(name, inner));
+  return Object.entries(value).some(([name, inner]) => isSensitiveField(name, inner));
 }

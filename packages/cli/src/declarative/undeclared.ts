@@ -1,4 +1,4 @@
-import type { Api } from '../api.ts';
+import type { ApiClient } from '../api.ts';
 import { formatValue } from '../output.ts';
 import { builtInPolicies, listEntries, listLeafNames, listUserMounts } from './list-resources.ts';
 import type { DeclaredResource } from './read-file.ts';
@@ -21,7 +21,10 @@ const irreplaceable: { readonly [type: string]: readonly string[] } = {
  * Returns the paths that `--prune` deletes, in deletion order. Only folders with a declared resource are considered: a
  * file without policies prunes no policies. Entities, secrets and keys are never included.
  */
-export async function findUndeclaredPaths(api: Api, declared: readonly DeclaredResource[]): Promise<readonly string[]> {
+export async function findUndeclaredPaths(
+  api: ApiClient,
+  declared: readonly DeclaredResource[],
+): Promise<readonly string[]> {
   // The server stores the names of policies, users and some roles in lower case.
   const named = new Set(declared.flatMap(({ path }) => [path, path.replace(/[^/]+$/, (name) => name.toLowerCase())]));
   const folders = new Set(declared.flatMap((item) => getPrunableFolder(item)));
@@ -57,7 +60,7 @@ function isMountTable(folder: string): boolean {
   return ['sys/mounts', 'sys/auth', 'sys/audit'].includes(folder);
 }
 
-async function listPrunable(api: Api, folder: string): Promise<readonly string[]> {
+async function listPrunable(api: ApiClient, folder: string): Promise<readonly string[]> {
   if (folder === 'sys/mounts') return await mountsWithoutSecrets(api);
   if (isMountTable(folder)) return Object.keys(await listUserMounts(api, folder));
   if (!(await isPrunableFolder(api, folder))) return [];
@@ -65,7 +68,7 @@ async function listPrunable(api: Api, folder: string): Promise<readonly string[]
   return folder === 'sys/policies/acl' ? names.filter((name) => !builtInPolicies.has(name)) : names;
 }
 
-async function mountsWithoutSecrets(api: Api): Promise<readonly string[]> {
+async function mountsWithoutSecrets(api: ApiClient): Promise<readonly string[]> {
   const found: string[] = [];
   for (const [path, { type }] of Object.entries(await listUserMounts(api, 'sys/mounts'))) {
     const lists = await Promise.all(
@@ -77,7 +80,7 @@ async function mountsWithoutSecrets(api: Api): Promise<readonly string[]> {
 }
 
 /** Returns false for a mount's root, for folders of secrets or keys, and for mounts that do not exist yet. */
-async function isPrunableFolder(api: Api, folder: string): Promise<boolean> {
+async function isPrunableFolder(api: ApiClient, folder: string): Promise<boolean> {
   if (/^(sys|identity|auth\/token)\//.test(folder)) return true;
   const isAuth = folder.startsWith('auth/');
   const within = isAuth ? folder.slice('auth/'.length) : folder;

@@ -1,17 +1,17 @@
 import { randomBytes } from 'node:crypto';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { isObject } from '../api.ts';
-import { localError } from '../failure.ts';
+import { createLocalError } from '../failure.ts';
 
 /** Sources for the `env` and `file` references in a cluster file. */
-export interface ValueSources {
+export interface ValueReferenceSources {
   readonly environment: { readonly [name: string]: string | undefined };
   readonly readText: (file: string) => string;
 }
 
 interface ValueContext {
   readonly place: string;
-  readonly references: ValueSources;
+  readonly references: ValueReferenceSources;
   /**
    * Whether the resource is a KV secret. In a secret, a map value must be an `env`, `file` or `generate` reference;
    * other resources may also contain plain maps.
@@ -24,7 +24,7 @@ interface ValueContext {
  * value yet.
  */
 const generated = '\0generated';
-const [drawnMin, drawnMax] = [8, 1024];
+const [generatedLengthMin, generatedLengthMax] = [8, 1024];
 
 /**
  * Resolves `env`, `file` and `generate` references. Returns the values and the names of the fields that used a
@@ -51,16 +51,16 @@ function resolveReference(
   const { env, file, generate } = input;
   const isReference = Object.keys(input).length === 1;
   if (isReference && typeof file === 'string') return references.readText(file).replace(/\n$/, '');
-  if (isReference && typeof generate === 'number' && generate >= drawnMin && generate <= drawnMax)
+  if (isReference && typeof generate === 'number' && generate >= generatedLengthMin && generate <= generatedLengthMax)
     return generated + randomBytes(generate).toString('base64url').slice(0, generate);
   if (isReference && typeof env === 'string') {
     const found = references.environment[env];
     if (found !== undefined) return found;
-    throw localError(`${place}: ${name} requires the environment variable ${env}, which is not set`);
+    throw createLocalError(`${place}: ${name} requires the environment variable ${env}, which is not set`);
   }
   if (!isSecret && generate === undefined) return undefined;
-  throw localError(
-    `${place}: ${name} must be a value, { env: NAME }, { file: PATH } or { generate: LENGTH } with ${drawnMin} to ${drawnMax}`,
+  throw createLocalError(
+    `${place}: ${name} must be a value, { env: NAME }, { file: PATH } or { generate: LENGTH } with ${generatedLengthMin} to ${generatedLengthMax}`,
   );
 }
 

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type Api, isObject } from '../api.ts';
+import { type ApiClient, isObject } from '../api.ts';
 
 /** An API path that can be both read and written, according to the cluster's OpenAPI document. */
 export interface WritablePath {
@@ -26,7 +26,7 @@ const excludedPaths = [
 const configuration = /\/config(\/[\w-]+)?$/;
 const collectionItem = /^(?<folder>[^{}]+)\/\{\w+\}$/;
 
-export async function listWritablePaths(api: Api): Promise<readonly WritablePath[]> {
+export async function listWritablePaths(api: ApiClient): Promise<readonly WritablePath[]> {
   const { data = {} } = await api.call('read', 'sys/internal/specs/openapi');
   return Object.entries(getNestedObject(data, 'paths')).flatMap(([template, path]) => {
     const at = template.slice(1);

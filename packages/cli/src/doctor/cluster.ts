@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { isObject, getObject } from '../api.ts';
+import { isObject, getObjectField } from '../api.ts';
 import { formatValue } from '../output.ts';
-import { type Finding, okFinding, problemFinding, warningFinding } from './finding.ts';
+import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 
 /** The API responses that `doctor` uses for its cluster-wide checks. */
 export interface ClusterState {
@@ -17,9 +17,9 @@ export interface ClusterState {
   readonly audit: JsonObject;
 }
 
-export function diagnoseCluster(state: ClusterState): readonly Finding[] {
+export function diagnoseCluster(state: ClusterState): readonly DoctorFinding[] {
   return [
-    quorumFinding(getObject(state.members, 'quorum') ?? {}),
+    quorumFinding(getObjectField(state.members, 'quorum') ?? {}),
     ...upgradeFindings(state.upgrade),
     ...sealFindings(state.seals),
     ...leaseFindings(state.leases),
@@ -27,35 +27,38 @@ export function diagnoseCluster(state: ClusterState): readonly Finding[] {
   ];
 }
 
-function quorumFinding(quorum: JsonObject): Finding {
+function quorumFinding(quorum: JsonObject): DoctorFinding {
   const voters = Array.isArray(quorum['voters']) ? quorum['voters'].length : 0;
   const left = Number(quorum['failures_left']);
   if (Number(quorum['failures_tolerated']) === 0)
-    return warningFinding(
+    return createWarningFinding(
       `the cluster can't tolerate a failure (voters: ${voters}); three voters tolerate one`,
       'lockstep cluster invite -field=token > join-token   (docs/operations/membership.md)',
     );
-  if (left <= 0) return problemFinding('one more voter failure will stop all writes', 'lockstep cluster members');
-  return okFinding(`${voters} voters, of which ${left} more may fail`);
+  if (left <= 0) return createProblemFinding('one more voter failure will stop all writes', 'lockstep cluster members');
+  return createOkFinding(`${voters} voters, of which ${left} more may fail`);
 }
 
-function upgradeFindings({ can_finish: canFinish, blocked_reason: blockedReason }: JsonObject): readonly Finding[] {
+function upgradeFindings({
+  can_finish: canFinish,
+  blocked_reason: blockedReason,
+}: JsonObject): readonly DoctorFinding[] {
   if (canFinish === true)
     return [
-      warningFinding('all members run the new build, but the upgrade is not finished', 'lockstep upgrade finish'),
+      createWarningFinding('all members run the new build, but the upgrade is not finished', 'lockstep upgrade finish'),
     ];
   return typeof blockedReason === 'string' && blockedReason !== ''
-    ? [warningFinding(`the upgrade can't be finished yet: ${blockedReason}`, 'lockstep upgrade status')]
+    ? [createWarningFinding(`the upgrade can't be finished yet: ${blockedReason}`, 'lockstep upgrade status')]
     : [];
 }
 
-function sealFindings({ seals }: JsonObject): readonly Finding[] {
+function sealFindings({ seals }: JsonObject): readonly DoctorFinding[] {
   const all = Array.isArray(seals) ? seals.filter(isObject) : [];
   const missing = all.filter((seal) => seal['on_this_node'] === false);
   return [
-    okFinding(`the cluster can be unsealed by ${all.map((seal) => formatValue(seal['name'])).join(', or ')}`),
+    createOkFinding(`the cluster can be unsealed by ${all.map((seal) => formatValue(seal['name'])).join(', or ')}`),
     ...missing.map(({ name }) =>
-      warningFinding(
+      createWarningFinding(
         `this node can't use the seal ${formatValue(name)}: its configuration lacks it`,
         'add it to the node’s configuration, and restart the node   (docs/operations/seals.md)',
       ),
@@ -63,10 +66,10 @@ function sealFindings({ seals }: JsonObject): readonly Finding[] {
   ];
 }
 
-function leaseFindings({ lease_count: count }: JsonObject): readonly Finding[] {
+function leaseFindings({ lease_count: count }: JsonObject): readonly DoctorFinding[] {
   return Number(count) > 0
     ? [
-        warningFinding(
+        createWarningFinding(
           `${formatValue(count)} leases have ended, but their revocation is failing`,
           'lockstep read sys/leases',
         ),
@@ -74,11 +77,11 @@ function leaseFindings({ lease_count: count }: JsonObject): readonly Finding[] {
     : [];
 }
 
-function auditFinding(audit: JsonObject): Finding {
+function auditFinding(audit: JsonObject): DoctorFinding {
   const devices = Object.values(audit).filter((device) => isObject(device) && 'type' in device).length;
   return devices > 1
-    ? okFinding(`${devices} audit devices`)
-    : warningFinding(
+    ? createOkFinding(`${devices} audit devices`)
+    : createWarningFinding(
         "only one audit device: requests fail whenever it can't write",
         'add a second device under "audit" in each node’s configuration, and restart the nodes one by one   (docs/operations/audit.md)',
       );

@@ -6,10 +6,10 @@ import { expect, test } from 'vitest';
 import { run } from '../program.ts';
 import { diagnoseCluster, type ClusterState } from './cluster.ts';
 import { diagnoseLocalFiles } from './machine.ts';
-import { diagnoseNode, type NodeState } from './node.ts';
+import { diagnoseNode, type NodeProbeResult } from './node.ts';
 
 const now = new Date('2026-01-01T00:00:00Z');
-const healthy: NodeState = {
+const healthy: NodeProbeResult = {
   name: 'node-1',
   address: 'https://node-1:8200',
   health: { sealed: false, quarantined: false, state: 'ok', disk: 'ok' },

@@ -2,13 +2,13 @@ import { readFileSync, statfsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject } from '../api.ts';
-import { localError, configError } from '../failure.ts';
-import { type Finding, okFinding, problemFinding, warningFinding } from './finding.ts';
+import { createLocalError, createConfigFileError } from '../failure.ts';
+import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 
 const auditBytesMin = 1024 ** 3;
 
 /** Checks the permissions of the files in a node's configuration, and the free space for its audit logs. */
-export function diagnoseLocalFiles(configFile: string): readonly Finding[] {
+export function diagnoseLocalFiles(configFile: string): readonly DoctorFinding[] {
   const config = readConfig(configFile);
   const resolvePath = (path: string): string => resolve(dirname(configFile), path);
   const audits = (Array.isArray(config['audit']) ? config['audit'] : []).filter(isObject);
@@ -18,7 +18,7 @@ export function diagnoseLocalFiles(configFile: string): readonly Finding[] {
   ];
   return found.length > 0
     ? found
-    : [okFinding("this node's files are private, and the audit log has enough disk space")];
+    : [createOkFinding("this node's files are private, and the audit log has enough disk space")];
 }
 
 function readConfig(file: string): JsonObject {
@@ -26,9 +26,9 @@ function readConfig(file: string): JsonObject {
     const config: unknown = JSON.parse(readFileSync(file, 'utf8'));
     if (isObject(config)) return config;
   } catch (cause) {
-    throw configError(file, cause);
+    throw createConfigFileError(file, cause);
   }
-  throw localError(`${file} is not a valid configuration: it must be a JSON object`);
+  throw createLocalError(`${file} is not a valid configuration: it must be a JSON object`);
 }
 
 /** Returns the data directory and all key files in the configuration. */
@@ -42,26 +42,26 @@ function secretFiles(config: JsonObject): readonly string[] {
   return keys(config);
 }
 
-function modeFinding(path: string): readonly Finding[] {
+function modeFinding(path: string): readonly DoctorFinding[] {
   const mode = statSync(path, { throwIfNoEntry: false })?.mode;
-  if (mode === undefined) return [problemFinding(`${path} does not exist`, `ls -l ${dirname(path)}`)];
+  if (mode === undefined) return [createProblemFinding(`${path} does not exist`, `ls -l ${dirname(path)}`)];
   return (mode & 0o077) === 0
     ? []
-    : [warningFinding(`${path} is accessible to other users on this machine`, `chmod go= ${path}`)];
+    : [createWarningFinding(`${path} is accessible to other users on this machine`, `chmod go= ${path}`)];
 }
 
-function spaceFinding(folder: string): readonly Finding[] {
+function spaceFinding(folder: string): readonly DoctorFinding[] {
   try {
     const { bavail, bsize } = statfsSync(folder);
     const free = bavail * bsize;
     if (free >= auditBytesMin) return [];
     return [
-      warningFinding(
+      createWarningFinding(
         `the audit directory ${folder} has ${Math.floor(free / 1024 ** 2)} MiB free`,
         `df -h ${folder}   (docs/operations/audit.md, rotation)`,
       ),
     ];
   } catch {
-    return [problemFinding(`the audit directory ${folder} can't be read`, `ls -ld ${folder}`)];
+    return [createProblemFinding(`the audit directory ${folder} can't be read`, `ls -ld ${folder}`)];
   }
 }

@@ -1,12 +1,12 @@
 import { connect } from 'node:tls';
 import type { JsonObject } from '@lockstep/client/client';
-import type { Api } from '../api.ts';
+import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
-import { type Finding, okFinding, problemFinding, warningFinding } from './finding.ts';
+import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 
 /** A node's state as observed from this machine. */
-export interface NodeState {
+export interface NodeProbeResult {
   readonly name: string;
   readonly address: string;
   /** Response of `sys/health`, or undefined if the request failed. */
@@ -21,66 +21,70 @@ const clockSkewSecondsMax = 5;
 const dayMs = 24 * 3_600_000;
 const expiryWarningMs = 14 * dayMs;
 
-export function diagnoseNode(node: NodeState, now: Date): readonly Finding[] {
+export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorFinding[] {
   const { name, address, health, clockOffSeconds: skew, certificateEnds: expiry } = node;
   if (health === undefined)
     return [
-      problemFinding(
+      createProblemFinding(
         `${name} does not answer at ${address}`,
         `on ${name}: systemctl status lockstep; journalctl -u lockstep`,
       ),
     ];
   if (health['initialized'] === false)
     return [
-      problemFinding(
+      createProblemFinding(
         `${name} is not initialized`,
         'lockstep init   (for a new cluster; to join one, see docs/operations/membership.md)',
       ),
     ];
-  const found: Finding[] = [];
+  const found: DoctorFinding[] = [];
   if (health['removed_from_cluster'] === true)
     found.push(
-      problemFinding(
+      createProblemFinding(
         `${name} is no longer a member`,
         'stop it, and join again with an empty directory   (docs/operations/membership.md)',
       ),
     );
-  if (health['sealed'] === true) found.push(problemFinding(`${name} is sealed`, `lockstep unseal -address=${address}`));
+  if (health['sealed'] === true)
+    found.push(createProblemFinding(`${name} is sealed`, `lockstep unseal -address=${address}`));
   if (health['quarantined'] === true)
     found.push(
-      problemFinding(
+      createProblemFinding(
         `${name} is quarantined: its disk was rolled back`,
         'see "A rolled-back disk" in docs/operations/disk.md',
       ),
     );
   if (health['state'] === 'corrupt')
-    found.push(problemFinding(`${name} has a corrupt state`, `on ${name}: systemctl restart lockstep`));
+    found.push(createProblemFinding(`${name} has a corrupt state`, `on ${name}: systemctl restart lockstep`));
   if (typeof health['disk'] === 'string' && health['disk'] !== 'ok')
     found.push(
-      (health['disk'] === 'low' ? warningFinding : problemFinding)(
+      (health['disk'] === 'low' ? createWarningFinding : createProblemFinding)(
         `${name}: its disk is ${health['disk']}`,
         `on ${name}: df -h; docs/operations/disk.md`,
       ),
     );
   if (Math.abs(skew) > clockSkewSecondsMax)
     found.push(
-      problemFinding(
+      createProblemFinding(
         `${name}: its clock is ${Math.round(skew)} s off from this machine's`,
         `on ${name}: timedatectl set-ntp true`,
       ),
     );
   if (expiry !== undefined && expiry.getTime() - now.getTime() < expiryWarningMs)
     found.push(
-      warningFinding(
+      createWarningFinding(
         `${name}: its TLS certificate expires ${expiry.toISOString()}`,
         `on ${name}: replace tls_cert_file and tls_key_file, then systemctl restart lockstep`,
       ),
     );
-  return found.length > 0 ? found : [okFinding(`${name} serves requests (build ${node.version})`)];
+  return found.length > 0 ? found : [createOkFinding(`${name} serves requests (build ${node.version})`)];
 }
 
 /** Fetches a node's health, clock skew and certificate expiry. Does not throw if the node is unreachable. */
-export async function probeNode(api: Api, { name, address }: Pick<NodeState, 'name' | 'address'>): Promise<NodeState> {
+export async function probeNode(
+  api: ApiClient,
+  { name, address }: Pick<NodeProbeResult, 'name' | 'address'>,
+): Promise<NodeProbeResult> {
   const from = Date.now();
   const [health, certificateEnds] = await Promise.all([fetchHealth(api.at(address)), fetchCertificateExpiry(address)]);
   const middle = (from + Date.now()) / 2_000;
@@ -95,7 +99,7 @@ export async function probeNode(api: Api, { name, address }: Pick<NodeState, 'na
   };
 }
 
-async function fetchHealth(api: Api): Promise<JsonObject | undefined> {
+async function fetchHealth(api: ApiClient): Promise<JsonObject | undefined> {
   try {
     return (await api.call('read', 'sys/health')).body;
   } catch (error) {

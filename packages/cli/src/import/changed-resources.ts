@@ -1,8 +1,8 @@
 import { importIssuers, importTransitKey, importTransitKeys } from './keys.ts';
-import { authObjectKinds, type ObjectKind, engineObjectKinds } from './kinds.ts';
+import { importableObjectsByAuthType, type ImportableObjectKind, importableObjectsByEngineType } from './kinds.ts';
 import { importKvSettings, importKvV1Secret, importKvV2Secret, walkSecrets } from './kv-secrets.ts';
 import { normalizeAuthType, type Mount, getKvVersion } from './mounts.ts';
-import { type Migration, listNames } from './migration.ts';
+import { type MigrationContext, listNames } from './migration.ts';
 import { importObject } from './objects.ts';
 import type { MigrationClient } from './migration-client.ts';
 
@@ -10,7 +10,7 @@ import type { MigrationClient } from './migration-client.ts';
 export interface CopyableResource {
   /** The path shown in the import report. */
   readonly path: string;
-  readonly copy: (migration: Migration) => Promise<void>;
+  readonly copy: (migration: MigrationContext) => Promise<void>;
 }
 
 /**
@@ -52,7 +52,7 @@ function changedPassword(path: string): CopyableResource {
  * Imports a transit key if the target cluster does not have it. An encrypt request can create a key implicitly on the
  * source Vault.
  */
-async function importKeyIfNew(migration: Migration, mount: string, name: string): Promise<void> {
+async function importKeyIfNew(migration: MigrationContext, mount: string, name: string): Promise<void> {
   if ((await migration.to.request('GET', `${mount}keys/${name}`)) === undefined)
     await importTransitKey(migration, mount, name);
 }
@@ -77,6 +77,10 @@ export async function* listResourcePaths(server: MigrationClient, mount: Mount):
     for (const name of await listNames(server, `${mount.path}${kind.path}`)) yield `${kind.path}/${name}`;
 }
 
-function getObjectKinds({ path, type }: Mount): readonly ObjectKind[] {
-  return (path.startsWith('auth/') ? authObjectKinds[normalizeAuthType(type)] : engineObjectKinds[type]) ?? [];
+function getObjectKinds({ path, type }: Mount): readonly ImportableObjectKind[] {
+  return (
+    (path.startsWith('auth/')
+      ? importableObjectsByAuthType[normalizeAuthType(type)]
+      : importableObjectsByEngineType[type]) ?? []
+  );
 }

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject } from '../api.ts';
-import { getObjects, getStrings } from './identity.ts';
+import { getObjectArrayField, getStringArrayField } from './identity.ts';
 import type { Mount } from './mounts.ts';
-import { forEachConcurrently, type Migration, listNames, reportLostRestriction } from './migration.ts';
+import { forEachConcurrently, type MigrationContext, listNames, reportUnenforcedRestriction } from './migration.ts';
 import { isEmpty } from './objects.ts';
-import { type MigrationClient, getString } from './migration-client.ts';
+import { type MigrationClient, getStringField } from './migration-client.ts';
 
 /**
  * The policies, groups and metadata that a user gets by logging in through one entity alias or group alias. IDs are
@@ -19,7 +19,7 @@ interface Access {
 type ById = ReadonlyMap<string, JsonObject>;
 
 /** Reports an auth method's aliases whose policies, groups, metadata or `disabled` flag differ on the target. */
-export async function compareIdentity(migration: Migration, mount: Mount): Promise<void> {
+export async function reportIdentityDifferences(migration: MigrationContext, mount: Mount): Promise<void> {
   const [old, local] = await Promise.all([
     readAccess(migration, migration.from, mount),
     readAccess(migration, migration.to, mount),
@@ -29,12 +29,13 @@ export async function compareIdentity(migration: Migration, mount: Mount): Promi
     const fields = Object.keys({ ...source, ...target }).filter(
       (field) => !isDeepStrictEqual(source[field], target[field]),
     );
-    if (fields.length > 0) reportLostRestriction(migration, path, `${alias} differs here in ${fields.join(', ')}`);
+    if (fields.length > 0)
+      reportUnenforcedRestriction(migration, path, `${alias} differs here in ${fields.join(', ')}`);
   }
 }
 
 async function readAccess(
-  migration: Migration,
+  migration: MigrationContext,
   server: MigrationClient,
   mount: Mount,
 ): Promise<ReadonlyMap<string, Access>> {
@@ -45,20 +46,20 @@ async function readAccess(
   for (const [id, group] of groups) {
     const { alias } = group;
     if (isObject(alias) && alias['mount_accessor'] === accessor)
-      access.set(`group alias "${getString(alias, 'name').toLowerCase()}"`, {
-        path: `identity/group/name/${getString(group, 'name')}`,
+      access.set(`group alias "${getStringField(alias, 'name').toLowerCase()}"`, {
+        path: `identity/group/name/${getStringField(group, 'name')}`,
         attributes: { groups: withAncestors(groups, [id]) },
       });
   }
   for (const entity of (await readAll(migration, server, 'identity/entity/id')).values())
-    for (const alias of getObjects(entity, 'aliases').filter((item) => item['mount_accessor'] === accessor)) {
+    for (const alias of getObjectArrayField(entity, 'aliases').filter((item) => item['mount_accessor'] === accessor)) {
       // Ignore external groups that belong to this auth method, because their membership is recomputed at every login.
-      const memberships = getStrings(entity, 'direct_group_ids').filter((id) => {
+      const memberships = getStringArrayField(entity, 'direct_group_ids').filter((id) => {
         const source = groups.get(id)?.['alias'];
         return !isObject(source) || source['mount_accessor'] !== accessor;
       });
-      access.set(`alias "${getString(alias, 'name').toLowerCase()}"`, {
-        path: `identity/entity/name/${getString(entity, 'name')}`,
+      access.set(`alias "${getStringField(alias, 'name').toLowerCase()}"`, {
+        path: `identity/entity/name/${getStringField(entity, 'name')}`,
         attributes: getAttributes(entity, {
           custom_metadata: alias['custom_metadata'],
           groups: withAncestors(groups, memberships),
@@ -71,9 +72,10 @@ async function readAccess(
 /** Returns the attributes of the groups and of all their ancestors, by name. */
 function withAncestors(groups: ById, ids: readonly string[]): JsonObject {
   const all = new Set(ids);
-  for (const id of all) for (const parent of getStrings(groups.get(id) ?? {}, 'parent_group_ids')) all.add(parent);
+  for (const id of all)
+    for (const parent of getStringArrayField(groups.get(id) ?? {}, 'parent_group_ids')) all.add(parent);
   return Object.fromEntries(
-    [...all].map((id) => [getString(groups.get(id), 'name'), getAttributes(groups.get(id) ?? {})]),
+    [...all].map((id) => [getStringField(groups.get(id), 'name'), getAttributes(groups.get(id) ?? {})]),
   );
 }
 
@@ -83,11 +85,11 @@ function withAncestors(groups: ById, ids: readonly string[]): JsonObject {
  */
 function getAttributes(object: JsonObject, more: JsonObject = {}): JsonObject {
   const { disabled, metadata } = object;
-  const attributes = { disabled, metadata, policies: getStrings(object, 'policies').toSorted(), ...more };
+  const attributes = { disabled, metadata, policies: getStringArrayField(object, 'policies').toSorted(), ...more };
   return Object.fromEntries(Object.entries(attributes).filter(([, value]) => !isEmpty(value)));
 }
 
-async function readAll(migration: Migration, server: MigrationClient, list: string): Promise<ById> {
+async function readAll(migration: MigrationContext, server: MigrationClient, list: string): Promise<ById> {
   const objects = new Map<string, JsonObject>();
   await forEachConcurrently(migration, await listNames(server, list), {
     pathOf: (id) => `${list}/${id}`,

@@ -1,13 +1,13 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { forEachConcurrently, type Migration, listNames, withErrorReporting } from './migration.ts';
-import { putObject } from './objects.ts';
-import { type MigrationClient, getString } from './migration-client.ts';
+import { forEachConcurrently, type MigrationContext, listNames, runAndReportFailure } from './migration.ts';
+import { writeObjectToTarget } from './objects.ts';
+import { type MigrationClient, getStringField } from './migration-client.ts';
 
 const entities = 'identity/entity/name';
 const groups = 'identity/group/name';
 
 /** Imports entities and groups by name. They get new ids on the target. */
-export async function importIdentity(migration: Migration): Promise<void> {
+export async function importIdentity(migration: MigrationContext): Promise<void> {
   const accessors = await readAuthAccessors(migration.to);
   await forEachConcurrently(migration, await listNames(migration.from, entities), {
     pathOf: (name) => `${entities}/${name}`,
@@ -19,7 +19,7 @@ export async function importIdentity(migration: Migration): Promise<void> {
     left = waiting.length;
     const later: string[] = [];
     for (const name of waiting)
-      await withErrorReporting(migration.report, `${groups}/${name}`, async () => {
+      await runAndReportFailure(migration.report, `${groups}/${name}`, async () => {
         if (!(await importGroup(migration, name))) later.push(name);
       });
     waiting = later;
@@ -28,31 +28,40 @@ export async function importIdentity(migration: Migration): Promise<void> {
     migration.report.addFinding(`${groups}/${name}`, 'failed', 'some of its members were not imported');
 }
 
-async function importEntity(migration: Migration, name: string, accessors: ReadonlyMap<string, string>): Promise<void> {
+async function importEntity(
+  migration: MigrationContext,
+  name: string,
+  accessors: ReadonlyMap<string, string>,
+): Promise<void> {
   const path = `${entities}/${name}`;
   const source = await migration.from.request('GET', path);
   if (source === undefined) return;
   const { policies = [], metadata = {}, disabled = false } = source;
-  await putObject(migration, { path, wanted: { policies: policies ?? [], metadata: metadata ?? {}, disabled } });
+  await writeObjectToTarget(migration, {
+    path,
+    wanted: { policies: policies ?? [], metadata: metadata ?? {}, disabled },
+  });
   if (migration.isDryRun) return;
   const target = await migration.to.request('GET', path);
   const known = new Set(
-    getObjects(target, 'aliases').map((alias) => `${getString(alias, 'mount_accessor')} ${getString(alias, 'name')}`),
+    getObjectArrayField(target, 'aliases').map(
+      (alias) => `${getStringField(alias, 'mount_accessor')} ${getStringField(alias, 'name')}`,
+    ),
   );
-  for (const alias of getObjects(source, 'aliases')) {
-    const accessor = accessors.get(getString(alias, 'mount_path'));
+  for (const alias of getObjectArrayField(source, 'aliases')) {
+    const accessor = accessors.get(getStringField(alias, 'mount_path'));
     if (accessor === undefined) {
       migration.report.addFinding(
         path,
         'incomplete',
-        `the auth method ${getString(alias, 'mount_path')} of its alias is not mounted here`,
+        `the auth method ${getStringField(alias, 'mount_path')} of its alias is not mounted here`,
       );
       continue;
     }
     const desired = {
-      name: getString(alias, 'name'),
+      name: getStringField(alias, 'name'),
       mount_accessor: accessor,
-      canonical_id: getString(target, 'id'),
+      canonical_id: getStringField(target, 'id'),
       custom_metadata: alias['custom_metadata'] ?? {},
     };
     if (!known.has(`${accessor} ${desired.name}`)) await migration.to.request('POST', 'identity/entity-alias', desired);
@@ -60,7 +69,7 @@ async function importEntity(migration: Migration, name: string, accessors: Reado
 }
 
 /** Imports a group. Returns false if one of its members does not exist on the target yet. */
-async function importGroup(migration: Migration, name: string): Promise<boolean> {
+async function importGroup(migration: MigrationContext, name: string): Promise<boolean> {
   const path = `${groups}/${name}`;
   const source = await migration.from.request('GET', path);
   if (source === undefined) return true;
@@ -73,8 +82,8 @@ async function importGroup(migration: Migration, name: string): Promise<boolean>
     );
     return true;
   }
-  const members = await mapToTargetIds(migration, 'entity', getStrings(source, 'member_entity_ids'));
-  const inner = await mapToTargetIds(migration, 'group', getStrings(source, 'member_group_ids'));
+  const members = await mapToTargetIds(migration, 'entity', getStringArrayField(source, 'member_entity_ids'));
+  const inner = await mapToTargetIds(migration, 'group', getStringArrayField(source, 'member_group_ids'));
   const desired = {
     policies: policies ?? [],
     metadata: metadata ?? {},
@@ -83,39 +92,39 @@ async function importGroup(migration: Migration, name: string): Promise<boolean>
   };
   const hasAllMembers =
     members.length + inner.length ===
-    getStrings(source, 'member_entity_ids').length + getStrings(source, 'member_group_ids').length;
+    getStringArrayField(source, 'member_entity_ids').length + getStringArrayField(source, 'member_group_ids').length;
   // Missing group members are expected in a dry run, because it creates nothing on the target.
   if (!hasAllMembers && !migration.isDryRun) return false;
-  await putObject(migration, { path, wanted: desired });
+  await writeObjectToTarget(migration, { path, wanted: desired });
   return true;
 }
 
 /** Maps source ids to target ids by name, omitting entries that the target lacks. */
 async function mapToTargetIds(
-  { from, to }: Migration,
+  { from, to }: MigrationContext,
   kind: 'entity' | 'group',
   ids: readonly string[],
 ): Promise<readonly string[]> {
   const found: string[] = [];
   for (const id of ids) {
-    const name = getString(await from.request('GET', `identity/${kind}/id/${id}`), 'name');
+    const name = getStringField(await from.request('GET', `identity/${kind}/id/${id}`), 'name');
     const target = name === '' ? undefined : await to.request('GET', `identity/${kind}/name/${name}`);
-    if (target !== undefined) found.push(getString(target, 'id'));
+    if (target !== undefined) found.push(getStringField(target, 'id'));
   }
   return found;
 }
 
 async function readAuthAccessors(to: MigrationClient): Promise<ReadonlyMap<string, string>> {
   const mounts = Object.entries((await to.request('GET', 'sys/auth')) ?? {});
-  return new Map(mounts.map(([path, info]) => [`auth/${path}`, getString(info as JsonObject, 'accessor')]));
+  return new Map(mounts.map(([path, info]) => [`auth/${path}`, getStringField(info as JsonObject, 'accessor')]));
 }
 
-export function getObjects(object: JsonObject | undefined, name: string): readonly JsonObject[] {
+export function getObjectArrayField(object: JsonObject | undefined, name: string): readonly JsonObject[] {
   const value = object?.[name];
   return Array.isArray(value) ? value.filter((item) => typeof item === 'object' && item !== null) : [];
 }
 
-export function getStrings(object: JsonObject, name: string): readonly string[] {
+export function getStringArrayField(object: JsonObject, name: string): readonly string[] {
   const value = object[name];
   return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : [];
 }

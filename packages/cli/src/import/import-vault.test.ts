@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
-import { type OldVault, openOldVault } from '@lockstep/test/support/old-vault.fixture';
+import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/old-vault.fixture';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
-import { getString } from './migration-client.ts';
+import { getStringField } from './migration-client.ts';
 
 // Imports from a real OpenBao into a real node. Set IMPORTED_SECRETS to change the number of secrets.
 const secrets = Number(process.env['IMPORTED_SECRETS'] ?? 60);
@@ -15,11 +15,11 @@ const roles = 20;
 const withinMs = 300_000 + secrets * 60;
 
 const home = mkdtempSync(join(tmpdir(), 'lockstep-import-'));
-let old: OldVault | undefined;
+let old: OpenBaoDevServer | undefined;
 let node: RealNode;
 
 beforeAll(async () => {
-  [old, node] = await Promise.all([openOldVault(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoDevServer(), openRealNode()]);
   if (old !== undefined) await seedSource(old);
 }, withinMs);
 afterAll(async () => {
@@ -27,7 +27,7 @@ afterAll(async () => {
   rmSync(home, { recursive: true });
 });
 
-async function seedSource({ call }: OldVault): Promise<void> {
+async function seedSource({ call }: OpenBaoDevServer): Promise<void> {
   for (let at = 0; at < secrets; at += 10)
     await Promise.all(
       Array.from({ length: Math.min(10, secrets - at) }, (_, more) =>
@@ -208,7 +208,7 @@ test(
     ]);
     await expectEqualOnBoth('secret/metadata/several', ({ current_version, max_versions, versions }) => {
       const times = Object.entries(versions ?? {}).map(([number, info]) => {
-        return [number, Date.parse(getString(info as JsonObject, 'created_time'))];
+        return [number, Date.parse(getStringField(info as JsonObject, 'created_time'))];
       });
       return [current_version, max_versions, times];
     });

@@ -1,13 +1,13 @@
 import { setTimeout } from 'node:timers/promises';
-import { exitRemoteError, CliError } from '../failure.ts';
-import { journalPollMs } from './limits.ts';
-import { type MigrationClient, getString } from './migration-client.ts';
+import { remoteErrorExitCode, CliError } from '../failure.ts';
+import { writeJournalPollIntervalMs } from './limits.ts';
+import { type MigrationClient, getStringField } from './migration-client.ts';
 
 /**
  * Reads the server's journal of writes that were forwarded to the source Vault, so that the importer can copy those
  * paths again. Paths are buffered until `take` returns them.
  */
-export class JournalReader {
+export class ForwardedWriteJournalReader {
   readonly #server: MigrationClient;
   readonly #path: string;
   readonly #pending = new Set<string>();
@@ -39,7 +39,7 @@ export class JournalReader {
   }
 
   async start(): Promise<void> {
-    this.#cursor = getString(await this.#server.request('POST', this.#path, {}), 'cursor');
+    this.#cursor = getStringField(await this.#server.request('POST', this.#path, {}), 'cursor');
   }
 
   async end(): Promise<void> {
@@ -61,9 +61,9 @@ export class JournalReader {
   async pollDuring(work: Promise<void>): Promise<void> {
     const ended = Promise.allSettled([work]).then(() => true);
     try {
-      while (!(await Promise.race([ended, setTimeout(journalPollMs, false)]))) await this.#poll();
+      while (!(await Promise.race([ended, setTimeout(writeJournalPollIntervalMs, false)]))) await this.#poll();
     } catch (error) {
-      this.#journalError = new CliError(exitRemoteError, error instanceof Error ? error.message : String(error));
+      this.#journalError = new CliError(remoteErrorExitCode, error instanceof Error ? error.message : String(error));
     }
     await work;
     if (this.#journalError !== undefined) throw this.#journalError;
@@ -73,6 +73,6 @@ export class JournalReader {
     const read = await this.#server.request('GET', this.#path, undefined, { cursor: this.#cursor });
     const paths = read?.['paths'];
     for (const path of Array.isArray(paths) ? paths : []) this.#pending.add(String(path));
-    this.#cursor = getString(read, 'cursor');
+    this.#cursor = getStringField(read, 'cursor');
   }
 }

@@ -1,17 +1,17 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { forEachConcurrently, type Migration, listNames, deleteFromTarget } from './migration.ts';
+import { forEachConcurrently, type MigrationContext, listNames, deleteFromTarget } from './migration.ts';
 import { importRevocations } from './revocations.ts';
-import { getString } from './migration-client.ts';
+import { getStringField } from './migration-client.ts';
 
 /** Imports all versions of the transit keys that allow backup, so that existing ciphertexts stay decryptable. */
-export async function importTransitKeys(migration: Migration, mount: string): Promise<void> {
+export async function importTransitKeys(migration: MigrationContext, mount: string): Promise<void> {
   await forEachConcurrently(migration, await listNames(migration.from, `${mount}keys`), {
     pathOf: (name) => `${mount}keys/${name}`,
     move: async (name) => await importTransitKey(migration, mount, name),
   });
 }
 
-export async function importTransitKey(migration: Migration, mount: string, name: string): Promise<void> {
+export async function importTransitKey(migration: MigrationContext, mount: string, name: string): Promise<void> {
   const { from, to, report } = migration;
   const at = `${mount}keys`;
   const path = `${at}/${name}`;
@@ -46,26 +46,26 @@ function getVersionRange({ latest_version, min_decryption_version }: JsonObject)
 }
 
 /** Imports CA certificates. Vault does not export their private keys, so these come from the `--secrets` file. */
-export async function importIssuers(migration: Migration, mount: string): Promise<void> {
+export async function importIssuers(migration: MigrationContext, mount: string): Promise<void> {
   const { from, to, report } = migration;
   const at = `${mount}issuers`;
-  const hadDefault = getString(await to.request('GET', `${mount}config/issuers`), 'default') !== '';
+  const hadDefault = getStringField(await to.request('GET', `${mount}config/issuers`), 'default') !== '';
   const hasKeyHere = new Map<string, boolean>();
   for (const id of await listNames(to, at)) {
     const target = await to.request('GET', `${mount}issuer/${id}`);
-    hasKeyHere.set(getCertificatePem(target), getString(target, 'key_id') !== '');
+    hasKeyHere.set(getCertificatePem(target), getStringField(target, 'key_id') !== '');
   }
   for (const id of await listNames(from, at)) {
     const source = await from.request('GET', `${mount}issuer/${id}`);
     const pem = getCertificatePem(source);
-    const name = getString(source, 'issuer_name');
+    const name = getStringField(source, 'issuer_name');
     const path = `${mount}issuer/${name === '' ? id : name}`;
     migration.onRead?.(path, [pem]);
-    if (hasKeyHere.get(pem) === true || (hasKeyHere.has(pem) && getString(source, 'key_id') === '')) {
+    if (hasKeyHere.get(pem) === true || (hasKeyHere.has(pem) && getStringField(source, 'key_id') === '')) {
       report.count(at, 'same');
       continue;
     }
-    const key = getString(migration.given.get(path), 'private_key');
+    const key = getStringField(migration.given.get(path), 'private_key');
     if (key === '' && (source?.['key_id'] ?? '') !== '')
       report.addFinding(
         path,
@@ -87,8 +87,8 @@ export async function importIssuers(migration: Migration, mount: string): Promis
 }
 
 /** Sets the target's default issuer to the source's. Issuers are matched by certificate, because their ids differ. */
-async function syncDefaultIssuer({ from, to }: Migration, mount: string): Promise<void> {
-  const source = getString(await from.request('GET', `${mount}config/issuers`), 'default');
+async function syncDefaultIssuer({ from, to }: MigrationContext, mount: string): Promise<void> {
+  const source = getStringField(await from.request('GET', `${mount}config/issuers`), 'default');
   if (source === '') return;
   const pem = getCertificatePem(await from.request('GET', `${mount}issuer/${source}`));
   for (const id of await listNames(to, `${mount}issuers`))
@@ -97,5 +97,5 @@ async function syncDefaultIssuer({ from, to }: Migration, mount: string): Promis
 }
 
 function getCertificatePem(issuer: JsonObject | undefined): string {
-  return getString(issuer, 'certificate').trim();
+  return getStringField(issuer, 'certificate').trim();
 }

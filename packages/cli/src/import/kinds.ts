@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 
 /** Describes how to import a kind of role or configuration that is read and written at the same path. */
-export interface ObjectKind {
+export interface ImportableObjectKind {
   /** Path of the collection or single object, relative to the mount. */
   readonly path: string;
   readonly is: 'one' | 'many';
@@ -29,7 +29,7 @@ const requiredIfSet = (field: string, hidden: string) => (read: JsonObject) =>
   (read[field] ?? '') === '' || read[field] === false ? undefined : hidden;
 
 /** Importable objects by auth method type. */
-export const authObjectKinds: { readonly [type: string]: readonly ObjectKind[] } = {
+export const importableObjectsByAuthType: { readonly [type: string]: readonly ImportableObjectKind[] } = {
   approle: [
     {
       path: 'role',
@@ -66,7 +66,7 @@ export const authObjectKinds: { readonly [type: string]: readonly ObjectKind[] }
 };
 
 /** Importable objects by secrets engine type. KV secrets, transit keys and PKI issuers have their own importers. */
-export const engineObjectKinds: { readonly [type: string]: readonly ObjectKind[] } = {
+export const importableObjectsByEngineType: { readonly [type: string]: readonly ImportableObjectKind[] } = {
   pki: [
     { path: 'config/urls', is: 'one' },
     { path: 'config/cluster', is: 'one' },

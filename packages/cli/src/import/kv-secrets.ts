@@ -1,19 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { batchBytesMax } from './limits.ts';
+import { secretImportBatchBytesMax } from './limits.ts';
 import { type ListedSecret, walkVersionedSecrets } from './listed-secrets.ts';
 import {
   forEachConcurrently,
-  type Migration,
+  type MigrationContext,
   listNames,
   deleteFromTarget,
-  reportLostRestriction,
+  reportUnenforcedRestriction,
 } from './migration.ts';
 import { importObject } from './objects.ts';
-import { ResponseError, type MigrationClient, getString } from './migration-client.ts';
+import { ResponseError, type MigrationClient, getStringField } from './migration-client.ts';
 
 /** Imports all secrets of a KV version 1 or 2 mount. `mount` must end with a slash. */
-export async function importKvSecrets(migration: Migration, mount: string, isVersioned: boolean): Promise<void> {
+export async function importKvSecrets(migration: MigrationContext, mount: string, isVersioned: boolean): Promise<void> {
   if (isVersioned) await importKvSettings(migration, mount);
   const secrets = isVersioned ? walkVersionedSecrets(migration, mount) : walkSecrets(migration.from, mount, '');
   await forEachConcurrently<ListedSecret>(migration, secrets, {
@@ -29,7 +29,7 @@ export async function importKvSecrets(migration: Migration, mount: string, isVer
  * Imports a KV mount's configuration, so that `max_versions` applies before the first write. Default settings are
  * replaced even without `--overwrite`.
  */
-export async function importKvSettings(migration: Migration, mount: string): Promise<void> {
+export async function importKvSettings(migration: MigrationContext, mount: string): Promise<void> {
   const path = `${mount}config`;
   const isDefault = isJsonEqual(getSettings((await migration.to.request('GET', path)) ?? {}), getSettings({}));
   await importObject({ ...migration, overwrites: migration.overwrites || isDefault }, path, {
@@ -50,7 +50,7 @@ export async function* walkSecrets(
   }
 }
 
-export async function importKvV1Secret(migration: Migration, mount: string, path: string): Promise<void> {
+export async function importKvV1Secret(migration: MigrationContext, mount: string, path: string): Promise<void> {
   const { from, to, report } = migration;
   const at = `${mount}${path}`;
   const source = await from.request('GET', at);
@@ -79,7 +79,11 @@ interface Version {
  * Imports a secret's settings and versions, preserving numbers and timestamps. Existing versions are compared with the
  * source.
  */
-export async function importKvV2Secret(migration: Migration, mount: string, listed: ListedSecret): Promise<void> {
+export async function importKvV2Secret(
+  migration: MigrationContext,
+  mount: string,
+  listed: ListedSecret,
+): Promise<void> {
   const { from, to, report } = migration;
   const { path } = listed;
   const at = `${mount}metadata/${path}`;
@@ -89,7 +93,7 @@ export async function importKvV2Secret(migration: Migration, mount: string, list
   migration.onRead?.(name, source && [versions, getSettings(source)]);
   if (source === undefined) return await deleteFromTarget(migration, at);
   if (source['metadata_cas_required'] === true)
-    reportLostRestriction(migration, name, 'Lockstep does not support metadata_cas_required', [
+    reportUnenforcedRestriction(migration, name, 'Lockstep does not support metadata_cas_required', [
       'metadata_cas_required',
     ]);
   const target = listed.target === 'absent' ? undefined : (listed.target ?? (await to.request('GET', at)));
@@ -128,7 +132,7 @@ interface SecretLocation {
 
 /** Writes the missing versions in size-limited batches and verifies them by reading them back. */
 async function importVersions(
-  migration: Migration,
+  migration: MigrationContext,
   { mount, path }: SecretLocation,
   metadata: JsonObject,
   missing: readonly Version[],
@@ -160,7 +164,7 @@ async function importVersions(
         `version ${number} is deleted, and can't be read: it is here as destroyed; undelete it there first to keep it`,
       );
     const size = data === undefined ? 0 : JSON.stringify(data).length;
-    if (bytes > 0 && bytes + size > batchBytesMax) await send();
+    if (bytes > 0 && bytes + size > secretImportBatchBytesMax) await send();
     batch[number] = {
       created_time: created,
       deletion_time: deletion,
@@ -174,7 +178,7 @@ async function importVersions(
 
 /** Returns a description of the first conflict between the two version histories, if any. */
 async function findVersionConflict(
-  migration: Migration,
+  migration: MigrationContext,
   location: SecretLocation,
   source: readonly Version[],
   target: JsonObject | undefined,
@@ -251,7 +255,10 @@ function parseVersions(metadata: JsonObject): readonly Version[] {
   return Object.entries((metadata['versions'] ?? {}) as JsonObject)
     .map(([number, input]) => {
       const version = input as JsonObject;
-      const times = { created: getString(version, 'created_time'), deletion: getString(version, 'deletion_time') };
+      const times = {
+        created: getStringField(version, 'created_time'),
+        deletion: getStringField(version, 'deletion_time'),
+      };
       return { number: Number(number), ...times, isDestroyed: version['destroyed'] === true };
     })
     .sort((a, b) => a.number - b.number);

@@ -2,45 +2,45 @@
  * Default number of concurrent requests that the importer sends to each server, low enough to leave capacity for other
  * clients.
  */
-export const concurrencyDefault = 16;
-export const concurrencyMax = 64;
+export const importConcurrencyDefault = 16;
+export const importConcurrencyMax = 64;
 /** Maximum bytes of secret data per import request, safely below the server's size limit. */
-export const batchBytesMax = 1_000_000;
+export const secretImportBatchBytesMax = 1_000_000;
 /** Maximum attempts per request, with exponential backoff, to outlast a leader change or a busy Vault. */
-export const attemptsMax = 6;
-export const initialBackoffMs = 200;
-export const responseTimeoutMs = 60_000;
+export const importRequestAttemptsMax = 6;
+export const importRetryInitialBackoffMs = 200;
+export const importResponseTimeoutMs = 60_000;
 /**
  * Time to wait, after pausing new writes to a mount, for writes already forwarded to the source Vault to finish. A
  * write that finishes after Lockstep takes over the mount fails with HTTP 409.
  */
-export const writeDrainMs = 1_500;
+export const inFlightWriteDrainMs = 1_500;
 /**
  * Maximum time for which client writes are paused while Lockstep takes over a mount from the source Vault. It is
  * shorter than the 20 s that a paused write can wait, so no write fails if the importer crashes.
  */
-export const holdSeconds = 15;
+export const switchoverWritePauseSeconds = 15;
 /**
  * Interval at which the importer polls the server's journal of forwarded writes. The journal retains 4,096 writes, so
  * this supports 20,000 writes per second.
  */
-export const journalPollMs = 200;
+export const writeJournalPollIntervalMs = 200;
 /**
  * The importer repeatedly copies paths that clients have changed. Once a round has at most this many paths, it pauses
  * client writes to copy the rest.
  */
-export const heldPathsMax = 64;
+export const pendingPathsBeforeWritePauseMax = 64;
 /**
  * Maximum number of times the importer recopies paths that clients changed during the import. Applies separately before
  * and after client writes are paused.
  */
-export const catchUpRoundsMax = 10;
+export const importCatchUpRoundsMax = 10;
 /** Page size for listing secrets with their metadata. */
-export const listPageSize = 500;
+export const secretListPageSize = 500;
 /** Maximum findings listed in a report. Further findings are only counted. */
-export const findingsMax = 10_000;
+export const importReportFindingsMax = 10_000;
 /** Maximum distinct paths checked from an audit file. Paths include role names, so there can be many. */
-export const usedPathsMax = 200_000;
+export const auditLogPathsToCheckMax = 200_000;
 /** Maximum audited paths checked per request. Matches the server's list limit. */
-export const pathsPerRequestMax = 500;
-export const progressIntervalMs = 2_000;
+export const auditLogPathsPerRequestMax = 500;
+export const importProgressIntervalMs = 2_000;

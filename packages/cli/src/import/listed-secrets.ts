@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { listPageSize } from './limits.ts';
-import { type Migration, listNames } from './migration.ts';
+import { secretListPageSize } from './limits.ts';
+import { type MigrationContext, listNames } from './migration.ts';
 import { ResponseError, type MigrationClient } from './migration-client.ts';
 
 /** A secret listed on the source Vault, with its metadata from each server if the list response included it. */
@@ -13,7 +13,7 @@ export interface ListedSecret {
 
 /** Yields KV version 2 secrets depth-first, holding one page per folder level in memory. */
 export async function* walkVersionedSecrets(
-  migration: Migration,
+  migration: MigrationContext,
   mount: string,
   folder = '',
 ): AsyncGenerator<ListedSecret> {
@@ -33,7 +33,7 @@ export async function* walkVersionedSecrets(
     }
     const last = source.names.at(-1);
     // A server without pagination returns everything in one response.
-    if (source.names.length !== listPageSize || last === undefined || last <= after) return;
+    if (source.names.length !== secretListPageSize || last === undefined || last <= after) return;
     after = last;
   }
 }
@@ -48,7 +48,7 @@ interface Page {
  * does.
  */
 async function fetchPage(server: MigrationClient, path: string, after: string): Promise<Page | undefined> {
-  const query = { limit: listPageSize, ...(after === '' ? {} : { after }) };
+  const query = { limit: secretListPageSize, ...(after === '' ? {} : { after }) };
   const listed = await server.request('LIST', path, undefined, query).catch((error: unknown) => {
     if (error instanceof ResponseError) return undefined;
     throw error;
@@ -63,10 +63,14 @@ async function fetchPage(server: MigrationClient, path: string, after: string): 
  * page may contain it.
  */
 function absentFrom(page: Page | undefined): 'absent' | undefined {
-  return page !== undefined && page.names.length < listPageSize ? 'absent' : undefined;
+  return page !== undefined && page.names.length < secretListPageSize ? 'absent' : undefined;
 }
 
-async function* walkWithoutMetadata(migration: Migration, mount: string, folder: string): AsyncGenerator<ListedSecret> {
+async function* walkWithoutMetadata(
+  migration: MigrationContext,
+  mount: string,
+  folder: string,
+): AsyncGenerator<ListedSecret> {
   for (const name of await listNames(migration.from, `${mount}metadata/${folder}`.replace(/\/$/, ''))) {
     if (name.endsWith('/')) yield* walkVersionedSecrets(migration, mount, `${folder}${name}`);
     else yield { path: `${folder}${name}` };

@@ -3,8 +3,8 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
 import { buildRequestTarget } from '@lockstep/client/http-client';
 import { sendHttpRequest, type HttpExchange, type HttpNode, openHttpNode } from '@lockstep/client/http-exchange';
-import { exitRemoteError, CliError, localError } from '../failure.ts';
-import { responseTimeoutMs, initialBackoffMs, attemptsMax } from './limits.ts';
+import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
+import { importResponseTimeoutMs, importRetryInitialBackoffMs, importRequestAttemptsMax } from './limits.ts';
 import type { ClientSettings } from '../settings.ts';
 
 const portDefault = 8200;
@@ -52,7 +52,7 @@ export function createMigrationClient(options: {
         target: buildRequestTarget(path, method === 'LIST' ? { ...query, list: true } : query),
         headers: body === undefined ? headers : { ...headers, 'Content-Type': 'application/json' },
         body: body === undefined ? undefined : JSON.stringify(body),
-        timeoutMs: responseTimeoutMs,
+        timeoutMs: importResponseTimeoutMs,
       });
       const parsed = parse(result.body, `${address}/v1/${path}`);
       if (result.status < 300) return parsed['data'] === null ? undefined : ((parsed['data'] ?? parsed) as JsonObject);
@@ -70,13 +70,13 @@ export function createClientFromSettings(
   headers: { readonly [name: string]: string } = {},
 ): MigrationClient {
   const { address, token, caFile, skipVerify, serverName } = settings;
-  if (token === undefined) throw localError(`no token for ${address}`, `Set ${tokenName}.`);
+  if (token === undefined) throw createLocalError(`no token for ${address}`, `Set ${tokenName}.`);
   try {
     const ca = caFile === undefined ? undefined : loadCaPem({ caFile });
     const tls = { ca, skipVerify, ...(serverName === undefined ? {} : { serverName }) };
     return createMigrationClient({ node: openHttpNode(parseAddress(address, portDefault), tls), token, headers });
   } catch (error) {
-    throw localError(error instanceof Error ? error.message : String(error));
+    throw createLocalError(error instanceof Error ? error.message : String(error));
   }
 }
 
@@ -91,15 +91,15 @@ async function sendWithRetries(
     const result = await sendHttpRequest(node, request);
     const isRetryable = result.kind !== 'response' || result.status === 429 || result.status >= 500;
     if (!isRetryable) return result;
-    if (attempt === attemptsMax) {
+    if (attempt === importRequestAttemptsMax) {
       if (result.kind === 'response') return result;
       throw new CliError(
-        exitRemoteError,
+        remoteErrorExitCode,
         result.message,
         'Run the same command again to resume when the server is reachable.',
       );
     }
-    await setTimeout(initialBackoffMs * 2 ** (attempt - 1));
+    await setTimeout(importRetryInitialBackoffMs * 2 ** (attempt - 1));
   }
 }
 
@@ -114,7 +114,7 @@ function parse(body: Buffer, url: string): JsonObject {
     };
     return JSON.parse(body.toString('utf8'), reviver as (key: string, value: unknown) => unknown);
   } catch (cause) {
-    throw new CliError(exitRemoteError, `${url} returned invalid JSON`, String(cause));
+    throw new CliError(remoteErrorExitCode, `${url} returned invalid JSON`, String(cause));
   }
 }
 
@@ -124,7 +124,7 @@ function rawJson(source: string): unknown {
 }
 
 /** Returns the named field if it is a string, otherwise an empty string. */
-export function getString(object: JsonObject | null | undefined, name: string): string {
+export function getStringField(object: JsonObject | null | undefined, name: string): string {
   const value = object?.[name];
   return typeof value === 'string' ? value : '';
 }

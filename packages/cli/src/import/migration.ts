@@ -3,7 +3,7 @@ import type { ImportReport } from './report.ts';
 import { ResponseError, type MigrationClient } from './migration-client.ts';
 
 /** The source, target, options and report shared by all steps of an import. */
-export interface Migration {
+export interface MigrationContext {
   readonly from: MigrationClient;
   readonly to: MigrationClient;
   readonly report: ImportReport;
@@ -33,7 +33,7 @@ export interface Migration {
 
 /** Processes resources with bounded concurrency. A rejected request is reported and does not stop the others. */
 export async function forEachConcurrently<T>(
-  { report, parallel }: Pick<Migration, 'report' | 'parallel'>,
+  { report, parallel }: Pick<MigrationContext, 'report' | 'parallel'>,
   resources: AsyncIterable<T> | Iterable<T>,
   action: { readonly pathOf: (resource: T) => string; readonly move: (resource: T) => Promise<void> },
 ): Promise<void> {
@@ -49,7 +49,7 @@ export async function forEachConcurrently<T>(
   const work = async (): Promise<void> => {
     for (let item = await next(); item.done !== true && !isAborted; item = await next()) {
       const { value } = item;
-      await withErrorReporting(report, action.pathOf(value), () => action.move(value)).catch((error: unknown) => {
+      await runAndReportFailure(report, action.pathOf(value), () => action.move(value)).catch((error: unknown) => {
         // Stop all workers on a fatal error, such as an unreachable server.
         isAborted = true;
         throw error;
@@ -60,7 +60,7 @@ export async function forEachConcurrently<T>(
 }
 
 /** Runs `action` and records an error response as a `failed` finding for `path`. */
-export async function withErrorReporting(
+export async function runAndReportFailure(
   report: ImportReport,
   path: string,
   action: () => Promise<void>,
@@ -77,8 +77,8 @@ export async function withErrorReporting(
  * Reports a security restriction of the source Vault that Lockstep would not enforce. This prevents Lockstep from
  * taking over the mount, unless the operator lists the path or all of `fields` in `--accept-loss`.
  */
-export function reportLostRestriction(
-  { report, accepted = new Set() }: Migration,
+export function reportUnenforcedRestriction(
+  { report, accepted = new Set() }: MigrationContext,
   path: string,
   reason: string,
   fields: readonly string[] = [],
@@ -91,7 +91,7 @@ export function reportLostRestriction(
  * Deletes a resource from the target cluster because the source Vault does not have it. Does nothing unless the
  * migration's `replaces` option is set.
  */
-export async function deleteFromTarget({ to, replaces }: Migration, path: string): Promise<void> {
+export async function deleteFromTarget({ to, replaces }: MigrationContext, path: string): Promise<void> {
   if (replaces === true && (await to.request('GET', path)) !== undefined) await to.request('DELETE', path);
 }
 

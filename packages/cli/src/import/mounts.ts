@@ -1,10 +1,10 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { importIssuers, importTransitKeys } from './keys.ts';
-import { authObjectKinds, engineObjectKinds } from './kinds.ts';
+import { importableObjectsByAuthType, importableObjectsByEngineType } from './kinds.ts';
 import { importKvSecrets } from './kv-secrets.ts';
-import { type Migration, withErrorReporting } from './migration.ts';
+import { type MigrationContext, runAndReportFailure } from './migration.ts';
 import { importObjects } from './objects.ts';
-import { getString } from './migration-client.ts';
+import { getStringField } from './migration-client.ts';
 
 export interface Mount {
   /** The mount path, with a trailing slash. Auth methods have the `auth/` prefix. */
@@ -17,7 +17,7 @@ export interface Mount {
 const builtIn: ReadonlySet<string> = new Set(['system', 'identity', 'cubbyhole', 'token', 'ns_system', 'ns_identity']);
 
 /** Configures the target to forward requests for the source's mounts. `only` restricts this to one mount. */
-export async function forwardMounts(migration: Migration, only: string | undefined): Promise<void> {
+export async function forwardMountsToSourceVault(migration: MigrationContext, only: string | undefined): Promise<void> {
   for (const { path } of await listSourceMounts(migration, only)) {
     if (!migration.isDryRun) await migration.to.request('POST', `sys/forwarding/mounts/${path.slice(0, -1)}`, {});
     migration.report.count('forwarded mounts', 'moved');
@@ -25,7 +25,7 @@ export async function forwardMounts(migration: Migration, only: string | undefin
 }
 
 export async function listSourceMounts(
-  { from, report }: Migration,
+  { from, report }: MigrationContext,
   only: string | undefined,
 ): Promise<readonly Mount[]> {
   const desired = only === undefined ? undefined : `${only.replace(/^\/+|\/+$/g, '')}/`;
@@ -39,7 +39,7 @@ export async function listSourceMounts(
 }
 
 /** Imports secrets engines and auth methods with their contents. `only` restricts this to one mount. */
-export async function importMounts(migration: Migration, only: string | undefined): Promise<void> {
+export async function importMounts(migration: MigrationContext, only: string | undefined): Promise<void> {
   const source = await listSourceMounts(migration, only);
   const target = new Map(
     [
@@ -48,15 +48,15 @@ export async function importMounts(migration: Migration, only: string | undefine
     ].map((mount) => [mount.path, mount]),
   );
   for (const mount of source)
-    await withErrorReporting(migration.report, mount.path, async () => {
-      if (await prepareMount(migration, mount, target.get(mount.path))) await importMountContent(migration, mount);
+    await runAndReportFailure(migration.report, mount.path, async () => {
+      if (await ensureTargetMount(migration, mount, target.get(mount.path))) await importMountContent(migration, mount);
     });
 }
 
 export function parseMounts(listed: JsonObject | undefined, prefix: string): readonly Mount[] {
   return Object.entries(listed ?? {}).flatMap(([path, info]) => {
     if (!path.endsWith('/') || typeof info !== 'object' || info === null) return [];
-    const type = getString(info as JsonObject, 'type');
+    const type = getStringField(info as JsonObject, 'type');
     return [{ path: `${prefix}${path}`, type: type === 'generic' ? 'kv' : type, info: info as JsonObject }];
   });
 }
@@ -65,16 +65,16 @@ export function parseMounts(listed: JsonObject | undefined, prefix: string): rea
  * Creates the mount on the target if needed. Returns false if its type is unsupported or conflicts with an existing
  * mount.
  */
-export async function prepareMount(
-  { to, report, isDryRun }: Migration,
+export async function ensureTargetMount(
+  { to, report, isDryRun }: MigrationContext,
   mount: Mount,
   target: Mount | undefined,
 ): Promise<boolean> {
   const { path, type, info } = mount;
   const isLogin = path.startsWith('auth/');
   const isKnown = isLogin
-    ? normalizeAuthType(type) in authObjectKinds
-    : ['kv', 'transit', 'totp'].includes(type) || type in engineObjectKinds;
+    ? normalizeAuthType(type) in importableObjectsByAuthType
+    : ['kv', 'transit', 'totp'].includes(type) || type in importableObjectsByEngineType;
   if (!isKnown) {
     report.addFinding(path, 'cannot-move', `Lockstep has no engine "${type}": leave the mount forwarded`);
     return false;
@@ -96,18 +96,18 @@ export async function prepareMount(
 }
 
 export function getKvVersion({ type, info }: Mount): string {
-  return type === 'kv' ? getString(info['options'] as JsonObject | null, 'version') || '1' : '';
+  return type === 'kv' ? getStringField(info['options'] as JsonObject | null, 'version') || '1' : '';
 }
 
 export function normalizeAuthType(type: string): string {
   return type === 'oidc' ? 'jwt' : type;
 }
 
-async function importMountContent(migration: Migration, mount: Mount): Promise<void> {
+async function importMountContent(migration: MigrationContext, mount: Mount): Promise<void> {
   const { path, type } = mount;
   if (path.startsWith('auth/')) {
-    for (const kind of authObjectKinds[normalizeAuthType(type)] ?? [])
-      await withErrorReporting(migration.report, `${path}${kind.path}`, () => importObjects(migration, path, kind));
+    for (const kind of importableObjectsByAuthType[normalizeAuthType(type)] ?? [])
+      await runAndReportFailure(migration.report, `${path}${kind.path}`, () => importObjects(migration, path, kind));
     return;
   }
   if (type === 'kv') return await importKvSecrets(migration, path, getKvVersion(mount) === '2');
@@ -119,7 +119,7 @@ async function importMountContent(migration: Migration, mount: Mount): Promise<v
       "its keys can't be exported: create new ones here, or leave it forwarded",
     );
   if (type === 'pki')
-    await withErrorReporting(migration.report, `${path}issuers`, () => importIssuers(migration, path));
-  for (const kind of engineObjectKinds[type] ?? [])
-    await withErrorReporting(migration.report, `${path}${kind.path}`, () => importObjects(migration, path, kind));
+    await runAndReportFailure(migration.report, `${path}issuers`, () => importIssuers(migration, path));
+  for (const kind of importableObjectsByEngineType[type] ?? [])
+    await runAndReportFailure(migration.report, `${path}${kind.path}`, () => importObjects(migration, path, kind));
 }

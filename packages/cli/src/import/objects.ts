@@ -1,17 +1,21 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { diffFields, withLegacyFieldNames } from '../declarative/compare.ts';
 import { formatValue } from '../output.ts';
-import type { ObjectKind } from './kinds.ts';
+import type { ImportableObjectKind } from './kinds.ts';
 import {
   forEachConcurrently,
-  type Migration,
+  type MigrationContext,
   listNames,
   deleteFromTarget,
-  reportLostRestriction,
+  reportUnenforcedRestriction,
 } from './migration.ts';
 
 /** Imports all objects of one kind in a mount. `mount` must end with a slash. */
-export async function importObjects(migration: Migration, mount: string, kind: ObjectKind): Promise<void> {
+export async function importObjects(
+  migration: MigrationContext,
+  mount: string,
+  kind: ImportableObjectKind,
+): Promise<void> {
   const at = `${mount}${kind.path}`;
   if (kind.is === 'one') return await importObject(migration, at, kind);
   await forEachConcurrently(migration, await listNames(migration.from, at), {
@@ -20,7 +24,11 @@ export async function importObjects(migration: Migration, mount: string, kind: O
   });
 }
 
-export async function importObject(migration: Migration, path: string, kind: ObjectKind): Promise<void> {
+export async function importObject(
+  migration: MigrationContext,
+  path: string,
+  kind: ImportableObjectKind,
+): Promise<void> {
   const { report } = migration;
   if (kind.unsupportedReason !== undefined) return report.addFinding(path, 'cannot-move', kind.unsupportedReason);
   const read = await migration.from.request('GET', path);
@@ -36,7 +44,7 @@ export async function importObject(migration: Migration, path: string, kind: Obj
     report.addFinding(path, kind.requiresWriteOnlyField === true ? 'cannot-move' : 'incomplete', message);
     if (kind.requiresWriteOnlyField === true) return;
   }
-  await putObject(migration, { path, wanted: desired, given: input, asRead: kind.toRequest });
+  await writeObjectToTarget(migration, { path, wanted: desired, given: input, asRead: kind.toRequest });
   const { sourceOnlyList: stored } = kind;
   if (stored !== undefined) {
     const { length } = await listNames(migration.from, `${path}/${stored.path}`);
@@ -44,11 +52,12 @@ export async function importObject(migration: Migration, path: string, kind: Obj
   }
   if (kind.subresource !== undefined) {
     const below = await migration.from.request('GET', `${path}/${kind.subresource}`);
-    if (below !== undefined) await putObject(migration, { path: `${path}/${kind.subresource}`, wanted: below });
+    if (below !== undefined)
+      await writeObjectToTarget(migration, { path: `${path}/${kind.subresource}`, wanted: below });
   }
 }
 
-export interface PutObjectOptions {
+export interface WriteObjectOptions {
   readonly path: string;
   readonly wanted: JsonObject;
   /** Write-only fields supplied by the operator. */
@@ -60,9 +69,9 @@ export interface PutObjectOptions {
 /**
  * Writes an object to the target and verifies it. An existing object that differs is replaced only with `--overwrite`.
  */
-export async function putObject(
-  migration: Migration,
-  { path, wanted: desired, given: input, asRead = (read) => read }: PutObjectOptions,
+export async function writeObjectToTarget(
+  migration: MigrationContext,
+  { path, wanted: desired, given: input, asRead = (read) => read }: WriteObjectOptions,
 ): Promise<void> {
   const { to, report } = migration;
   const group = getReportGroup(path);
@@ -99,14 +108,14 @@ export async function putObject(
  * Reports fields that Lockstep does not support and that may restrict access on the source Vault: non-empty fields, and
  * `allow_…` fields set to false.
  */
-function reportUnknownFields(migration: Migration, path: string, stored: JsonObject, desired: JsonObject): void {
+function reportUnknownFields(migration: MigrationContext, path: string, stored: JsonObject, desired: JsonObject): void {
   const known = withLegacyFieldNames(stored);
   const unknown = Object.entries(desired)
     .filter(([field, value]) => !isEmpty(value) || (value === false && field.startsWith('allow_')))
     .map(([field]) => field)
     .filter((field) => !Object.hasOwn(known, field));
   if (unknown.length > 0)
-    reportLostRestriction(migration, path, `Lockstep doesn't know ${unknown.join(', ')}`, unknown);
+    reportUnenforcedRestriction(migration, path, `Lockstep doesn't know ${unknown.join(', ')}`, unknown);
 }
 
 /** Returns the differing fields among those that both servers support. */

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type CompiledPolicy, compilePolicy } from '@lockstep/policy/compile';
-import { type Mount, parseMounts, prepareMount } from './mounts.ts';
-import { forEachConcurrently, type Migration, listNames, reportLostRestriction } from './migration.ts';
-import { putObject } from './objects.ts';
-import { type MigrationClient, getString } from './migration-client.ts';
+import { type Mount, parseMounts, ensureTargetMount } from './mounts.ts';
+import { forEachConcurrently, type MigrationContext, listNames, reportUnenforcedRestriction } from './migration.ts';
+import { writeObjectToTarget } from './objects.ts';
+import { type MigrationClient, getStringField } from './migration-client.ts';
 
 const acls = 'sys/policies/acl';
 const passwords = 'sys/policies/password';
@@ -17,21 +17,23 @@ const idTemplate =
   /\{\{\s*identity\.(?:groups\.ids\.|(?:entity|entity\.aliases\.[^.]+|groups\.names\.[^}]+)\.id\s*\}\})/;
 
 /** Imports ACL policies and password policies. */
-export async function importPolicies(migration: Migration): Promise<void> {
+export async function importPolicies(migration: MigrationContext): Promise<void> {
   const logins = await listAuthMounts(migration.from);
   const accessors = new Map<Mount, Promise<string>>();
   await eachPolicy(migration, acls, async (path) => {
     const stored = await migration.from.request('GET', path);
-    let policy = getString(stored, 'policy');
+    let policy = getStringField(stored, 'policy');
     if (policy === '') return;
-    if (getString(stored, 'expiration') !== '')
-      return reportLostRestriction(
+    if (getStringField(stored, 'expiration') !== '')
+      return reportUnenforcedRestriction(
         migration,
         path,
         'it is not copied: it has an expiration, and would be permanent here',
       );
     if (stored?.['cas_required'] === true)
-      reportLostRestriction(migration, path, 'Lockstep does not support cas_required for policies', ['cas_required']);
+      reportUnenforcedRestriction(migration, path, 'Lockstep does not support cas_required for policies', [
+        'cas_required',
+      ]);
     for (const login of logins) {
       if (!policy.includes(aliasPrefix(login))) continue;
       const target = accessors.get(login) ?? resolveTargetAliasPrefix(migration, login);
@@ -51,7 +53,7 @@ export async function importPolicies(migration: Migration): Promise<void> {
           `the rules for ${edited.join(', ')}; --overwrite takes the old policy`,
         );
     }
-    await putObject(migration, { path, wanted: { policy } });
+    await writeObjectToTarget(migration, { path, wanted: { policy } });
   });
   await eachPolicy(migration, passwords, async (path) => {
     await importPolicy(migration, path);
@@ -59,11 +61,11 @@ export async function importPolicies(migration: Migration): Promise<void> {
 }
 
 /** Copies a policy unchanged. Returns whether the source has it. */
-export async function importPolicy(migration: Migration, path: string): Promise<boolean> {
+export async function importPolicy(migration: MigrationContext, path: string): Promise<boolean> {
   const policy = (await migration.from.request('GET', path))?.['policy'];
   if (typeof policy !== 'string') return false;
   if (!path.startsWith(`${acls}/`) || compile(migration, path, policy) !== undefined)
-    await putObject(migration, { path, wanted: { policy } });
+    await writeObjectToTarget(migration, { path, wanted: { policy } });
   return true;
 }
 
@@ -71,7 +73,7 @@ export async function importPolicy(migration: Migration, path: string): Promise<
  * Reports imported `deny` rules that refer to the source Vault's IDs or accessors. They would stop matching once this
  * auth method's users log in through Lockstep.
  */
-export async function reportLostDenyRules(migration: Migration, login: Mount): Promise<void> {
+export async function reportIneffectiveDenyRules(migration: MigrationContext, login: Mount): Promise<void> {
   await eachPolicy(migration, acls, async (path) => {
     for (const { text, isDeny } of compile(migration, path, await readPolicyText(migration.to, path))?.templates ?? [])
       if (isDeny && (idTemplate.test(text) || text.includes(aliasPrefix(login))))
@@ -83,7 +85,11 @@ export async function reportLostDenyRules(migration: Migration, login: Mount): P
   });
 }
 
-async function eachPolicy(migration: Migration, list: string, act: (path: string) => Promise<void>): Promise<void> {
+async function eachPolicy(
+  migration: MigrationContext,
+  list: string,
+  act: (path: string) => Promise<void>,
+): Promise<void> {
   const paths = (await listNames(migration.from, list))
     .filter((name) => !builtIn.has(name))
     .map((name) => `${list}/${name}`);
@@ -91,7 +97,7 @@ async function eachPolicy(migration: Migration, list: string, act: (path: string
 }
 
 async function readPolicyText(server: MigrationClient, path: string): Promise<string> {
-  return getString(await server.request('GET', path), 'policy');
+  return getStringField(await server.request('GET', path), 'policy');
 }
 
 async function listAuthMounts(server: MigrationClient): Promise<readonly Mount[]> {
@@ -99,21 +105,21 @@ async function listAuthMounts(server: MigrationClient): Promise<readonly Mount[]
 }
 
 function aliasPrefix({ info }: Mount): string {
-  return `identity.entity.aliases.${getString(info, 'accessor')}.`;
+  return `identity.entity.aliases.${getStringField(info, 'accessor')}.`;
 }
 
 /**
  * Returns the policy template prefix `identity.entity.aliases.ACCESSOR.` for an auth method on the target, enabling the
  * method if needed. Falls back to the source Vault's accessor.
  */
-async function resolveTargetAliasPrefix(migration: Migration, login: Mount): Promise<string> {
+async function resolveTargetAliasPrefix(migration: MigrationContext, login: Mount): Promise<string> {
   const find = async () => (await listAuthMounts(migration.to)).find(({ path }) => path === login.path);
-  if ((await find()) === undefined) await prepareMount(migration, login, undefined);
+  if ((await find()) === undefined) await ensureTargetMount(migration, login, undefined);
   const target = await find();
   return aliasPrefix(target?.type === login.type ? target : login);
 }
 
-function reportTemplateRisks({ report }: Migration, path: string, { templates }: CompiledPolicy): void {
+function reportTemplateRisks({ report }: MigrationContext, path: string, { templates }: CompiledPolicy): void {
   for (const { text, isDeny } of templates) {
     // Rules that grant access to `identity/` paths keep working, because the paths and the templates both use the newly
     // assigned IDs.
@@ -142,7 +148,7 @@ function editedPaths(source: CompiledPolicy, target: CompiledPolicy): readonly s
 }
 
 /** Compiles a policy and reports any error as a finding, even in a dry run. */
-function compile({ report }: Migration, path: string, policy: string): CompiledPolicy | undefined {
+function compile({ report }: MigrationContext, path: string, policy: string): CompiledPolicy | undefined {
   try {
     return compilePolicy(policy);
   } catch (error) {

@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { formatGrid } from '../output.ts';
-import { findingsMax, progressIntervalMs } from './limits.ts';
+import { importReportFindingsMax, importProgressIntervalMs } from './limits.ts';
 
 /**
  * The category of an import finding.
@@ -48,14 +48,14 @@ export class ImportReport {
     const tally = this.#tallies.get(group) ?? { moved: 0, same: 0 };
     this.#tallies.set(group, tally);
     tally[outcome] += 1;
-    if (performance.now() - this.#lastProgressMs < progressIntervalMs) return;
+    if (performance.now() - this.#lastProgressMs < importProgressIntervalMs) return;
     this.#lastProgressMs = performance.now();
     this.#progress(`${group}: ${tally.moved} moved, ${tally.same} the same`);
   }
 
   addFinding(path: string, kind: ImportFindingKind, reason: string): void {
     this.#counts[kind] += 1;
-    if (this.#findings.length < findingsMax) this.#findings.push({ path, kind, reason });
+    if (this.#findings.length < importReportFindingsMax) this.#findings.push({ path, kind, reason });
   }
 
   /** Drops the failures and differences of a path that is copied again. */

@@ -1,26 +1,26 @@
 import { parseAddress } from '@lockstep/client/addresses';
 import type { JsonObject } from '@lockstep/client/client';
 import { openHttpNode } from '@lockstep/client/http-exchange';
-import { type OldVault, openOldVault } from '@lockstep/test/support/old-vault.fixture';
+import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/old-vault.fixture';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { importIdentity } from './identity.ts';
 import { importMounts } from './mounts.ts';
-import type { Migration } from './migration.ts';
+import type { MigrationContext } from './migration.ts';
 import { importPolicies } from './policies.ts';
 import { ImportReport } from './report.ts';
-import { createMigrationClient, ResponseError, type MigrationClient, getString } from './migration-client.ts';
+import { createMigrationClient, ResponseError, type MigrationClient, getStringField } from './migration-client.ts';
 import { switchOverMount } from './switch-over.ts';
 
 // Runs against a real OpenBao and a real node. Each restriction is set only in OpenBao.
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
-let old: OldVault | undefined;
+let old: OpenBaoDevServer | undefined;
 let node: RealNode;
 let source: MigrationClient;
 let target: MigrationClient;
 
 beforeAll(async () => {
-  [old, node] = await Promise.all([openOldVault(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoDevServer(), openRealNode()]);
   if (old === undefined) return;
   const connect = (address: string, token: string, headers = {}): MigrationClient =>
     createMigrationClient({
@@ -37,7 +37,7 @@ afterAll(async () => {
   await Promise.all([old?.close(), node.close()]);
 });
 
-function createMigration(more: Partial<Migration> = {}): Migration {
+function createMigration(more: Partial<MigrationContext> = {}): MigrationContext {
   const options = { isDryRun: false, overwrites: false, trustsTimestamps: false, parallel: 4, given: new Map() };
   return { from: source, to: target, report: new ImportReport(() => {}), ...options, ...more };
 }
@@ -48,16 +48,16 @@ async function forwardMount(mount: string, type?: string): Promise<void> {
   await target.request('POST', `sys/forwarding/mounts/${mount}`, {});
 }
 
-const trySwitch = (mount: string, more: Partial<Migration> = {}) =>
+const trySwitch = (mount: string, more: Partial<MigrationContext> = {}) =>
   switchOverMount(createMigration(more), mount, () => {});
-const readAccessor = async (mount: string) => getString(await source.request('GET', `sys/${mount}`), 'accessor');
+const readAccessor = async (mount: string) => getStringField(await source.request('GET', `sys/${mount}`), 'accessor');
 
 /** Creates an object in OpenBao, and deletes it from both servers when the current test ends. */
 async function create(path: string, body: JsonObject): Promise<string> {
   onTestFinished(async () => {
     for (const connect of [source, target]) await connect.request('DELETE', path).catch(() => undefined);
   });
-  return getString(await source.request('POST', path, body), 'id');
+  return getStringField(await source.request('POST', path, body), 'id');
 }
 
 test.each(['auth_method_types', 'auth_method_accessors', 'identity_entity_ids', 'identity_group_ids'] as const)(
@@ -71,7 +71,10 @@ test.each(['auth_method_types', 'auth_method_accessors', 'identity_entity_ids', 
       identity_entity_ids: await create('identity/entity/name/mfa', {}),
       identity_group_ids: await create('identity/group/name/mfa', {}),
     };
-    const method = getString(await source.request('POST', 'identity/mfa/method/totp', { issuer: 'a' }), 'method_id');
+    const method = getStringField(
+      await source.request('POST', 'identity/mfa/method/totp', { issuer: 'a' }),
+      'method_id',
+    );
     await create('identity/mfa/login-enforcement/a', { mfa_method_ids: [method], [selector]: [targets[selector]] });
     await expect(trySwitch(mount)).rejects.toThrow(/login-enforcement\/a .*MFA/);
     expect((await target.request('GET', 'sys/forwarding'))?.['mounts']).toHaveProperty([`${mount}/`]);
@@ -154,7 +157,7 @@ test('an unknown field or an unreadable restriction blocks every attempt until i
 test('default settings, and restrictions that are also set here, do not block the switch', async () => {
   await source.request('POST', 'sys/mounts/issuing', { type: 'pki' });
   const root = await source.request('POST', 'issuing/root/generate/internal', { common_name: 'a', key_type: 'ec' });
-  const certificate = getString(root, 'certificate');
+  const certificate = getStringField(root, 'certificate');
   const mounts: { readonly [mount: string]: { readonly [path: string]: JsonObject } } = {
     'auth/userpass': {},
     'auth/cert': { 'certs/a': { certificate } },

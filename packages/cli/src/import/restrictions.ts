@@ -1,14 +1,14 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { diffFields } from '../declarative/compare.ts';
-import { compareIdentity } from './compare-identity.ts';
-import { getObjects, getStrings } from './identity.ts';
-import { findingsMax } from './limits.ts';
+import { reportIdentityDifferences } from './compare-identity.ts';
+import { getObjectArrayField, getStringArrayField } from './identity.ts';
+import { importReportFindingsMax } from './limits.ts';
 import { normalizeAuthType, type Mount } from './mounts.ts';
-import { type Migration, listNames, reportLostRestriction } from './migration.ts';
+import { type MigrationContext, listNames, reportUnenforcedRestriction } from './migration.ts';
 import { isEmpty, importObjects } from './objects.ts';
-import { reportLostDenyRules, importPolicies } from './policies.ts';
+import { reportIneffectiveDenyRules, importPolicies } from './policies.ts';
 import { ImportReport } from './report.ts';
-import { ResponseError, type MigrationClient, getString } from './migration-client.ts';
+import { ResponseError, type MigrationClient, getStringField } from './migration-client.ts';
 
 /**
  * Fields that may differ between the source Vault and Lockstep, because they do not restrict access or are already
@@ -27,33 +27,33 @@ const exemptFields = {
  * Reports each security restriction that the source Vault applies to a mount and that Lockstep would not enforce after
  * taking it over. Also reports restrictions that cannot be read. Changes nothing.
  */
-export async function checkRestrictions(migration: Migration, mount: Mount): Promise<void> {
-  await checkUnsupported(migration, mount);
+export async function checkMountRestrictionsPreserved(migration: MigrationContext, mount: Mount): Promise<void> {
+  await reportUnsupportedSecurityFeatures(migration, mount);
   await checkQuotas(migration, mount);
   await compareAt(migration, `sys/mounts/${mount.path}tune`, exemptFields.tuning);
   if (mount.info['seal_wrap'] === true)
-    reportLostRestriction(migration, mount.path, 'seal_wrap is not imported', ['seal_wrap']);
-  await checkEngineSettings(migration, mount);
+    reportUnenforcedRestriction(migration, mount.path, 'seal_wrap is not imported', ['seal_wrap']);
+  await compareEngineSettings(migration, mount);
   await checkImported(migration, 'sys/policies', importPolicies);
   if (!mount.path.startsWith('auth/')) return;
-  await reportLostDenyRules(migration, mount);
+  await reportIneffectiveDenyRules(migration, mount);
   await checkImported(migration, 'auth/token/roles', (dry) =>
     importObjects(dry, 'auth/token/', { path: 'roles', is: 'many' }),
   );
   await checkLockedUsers(migration, mount);
-  await failClosed(migration, 'identity', () => compareIdentity(migration, mount));
+  await failClosed(migration, 'identity', () => reportIdentityDifferences(migration, mount));
 }
 
 /** Reports login MFA and Sentinel policies, which Lockstep does not have. With `mount`, omits the MFA of other mounts. */
-export async function checkUnsupported(migration: Migration, mount?: Mount): Promise<void> {
+export async function reportUnsupportedSecurityFeatures(migration: MigrationContext, mount?: Mount): Promise<void> {
   for (const list of ['sys/policies/egp', 'sys/policies/rgp'])
     await eachObject(migration, list, (path) =>
-      reportLostRestriction(migration, path, 'Lockstep has no Sentinel policies'),
+      reportUnenforcedRestriction(migration, path, 'Lockstep has no Sentinel policies'),
     );
   if (mount?.path.startsWith('auth/') === false) return;
   await eachObject(migration, 'identity/mfa/login-enforcement', (path, enforcement) => {
     if (mount === undefined || mayApply(enforcement, mount))
-      reportLostRestriction(migration, path, 'Lockstep has no login MFA: leave the auth method forwarded');
+      reportUnenforcedRestriction(migration, path, 'Lockstep has no login MFA: leave the auth method forwarded');
   });
 }
 
@@ -63,35 +63,39 @@ export async function checkUnsupported(migration: Migration, mount?: Mount): Pro
  */
 function mayApply(enforcement: JsonObject, { type, info }: Mount): boolean {
   return (
-    getStrings(enforcement, 'auth_method_accessors').includes(getString(info, 'accessor')) ||
-    getStrings(enforcement, 'auth_method_types').map(normalizeAuthType).includes(normalizeAuthType(type)) ||
+    getStringArrayField(enforcement, 'auth_method_accessors').includes(getStringField(info, 'accessor')) ||
+    getStringArrayField(enforcement, 'auth_method_types').map(normalizeAuthType).includes(normalizeAuthType(type)) ||
     !isEmpty(enforcement['identity_entity_ids']) ||
     !isEmpty(enforcement['identity_group_ids'])
   );
 }
 
-async function checkQuotas(migration: Migration, mount: Mount): Promise<void> {
+async function checkQuotas(migration: MigrationContext, mount: Mount): Promise<void> {
   for (const list of ['sys/quotas/rate-limit', 'sys/quotas/lease-count'])
     await eachObject(migration, list, async (path, quota) => {
-      const scope = getString(quota, 'path');
+      const scope = getStringField(quota, 'path');
       if (mount.path.startsWith(scope) || scope.startsWith(mount.path))
         await compareAt(migration, path, exemptFields.quota);
     });
 }
 
-async function checkLockedUsers(migration: Migration, { info }: Mount): Promise<void> {
+async function checkLockedUsers(migration: MigrationContext, { info }: Mount): Promise<void> {
   const path = 'sys/locked-users';
   await failClosed(migration, path, async () => {
-    const isLocked = getObjects(await migration.from.request('GET', path), 'by_namespace')
-      .flatMap((namespace) => getObjects(namespace, 'mount_accessors'))
+    const isLocked = getObjectArrayField(await migration.from.request('GET', path), 'by_namespace')
+      .flatMap((namespace) => getObjectArrayField(namespace, 'mount_accessors'))
       .some((entry) => entry['mount_accessor'] === info['accessor'] && !isEmpty(entry['alias_identifiers']));
     if (isLocked)
-      reportLostRestriction(migration, path, 'locked users could log in here: wait, or unlock them in the old Vault');
+      reportUnenforcedRestriction(
+        migration,
+        path,
+        'locked users could log in here: wait, or unlock them in the old Vault',
+      );
   });
 }
 
 /** Compares the settings inside a mount that an import does not copy or update. */
-export async function checkEngineSettings(migration: Migration, { path, type }: Mount): Promise<void> {
+export async function compareEngineSettings(migration: MigrationContext, { path, type }: Mount): Promise<void> {
   await failClosed(migration, path, async () => {
     if (type === 'cert') await compareAt(migration, `${path}config`, exemptFields.certConfig);
     if (type === 'transit') {
@@ -107,7 +111,7 @@ export async function checkEngineSettings(migration: Migration, { path, type }: 
     if ((await migration.to.request('GET', acme))?.['enabled'] === true) await compareAt(migration, acme);
     const issuers = await readIssuers(migration.from, path);
     for (const [certificate, local] of await readIssuers(migration.to, path)) {
-      const name = getString(local, 'issuer_name') || getString(local, 'issuer_id');
+      const name = getStringField(local, 'issuer_name') || getStringField(local, 'issuer_id');
       compare(migration, `${path}issuer/${name}`, { old: issuers.get(certificate), local }, exemptFields.issuer);
     }
   });
@@ -118,56 +122,59 @@ async function readIssuers(server: MigrationClient, mount: string): Promise<Read
   const issuers = new Map<string, JsonObject>();
   for (const id of await listNames(server, `${mount}issuers`)) {
     const issuer = await server.request('GET', `${mount}issuer/${id}`);
-    issuers.set(getString(issuer, 'certificate').trim(), { ...issuer, usage: getString(issuer, 'usage').split(',') });
+    issuers.set(getStringField(issuer, 'certificate').trim(), {
+      ...issuer,
+      usage: getStringField(issuer, 'usage').split(','),
+    });
   }
   return issuers;
 }
 
 /** Runs one import step as a dry run, and reports every object that is missing or different on the target cluster. */
 async function checkImported(
-  migration: Migration,
+  migration: MigrationContext,
   list: string,
-  run: (dry: Migration) => Promise<void>,
+  run: (dry: MigrationContext) => Promise<void>,
 ): Promise<void> {
   const report = new ImportReport(() => {});
   const dry = { isDryRun: true, comparesOnly: true, overwrites: false, replaces: false, onRead: () => {} };
   await failClosed(migration, list, () => run({ ...migration, ...dry, report }));
   for (const { path, kind, reason } of report.findings)
-    if (kind !== 'incomplete') reportLostRestriction(migration, path, reason);
-  if (report.findings.length === findingsMax)
-    reportLostRestriction(migration, list, 'there are too many findings to check');
+    if (kind !== 'incomplete') reportUnenforcedRestriction(migration, path, reason);
+  if (report.findings.length === importReportFindingsMax)
+    reportUnenforcedRestriction(migration, list, 'there are too many findings to check');
 }
 
-async function compareAt(migration: Migration, path: string, exempt: readonly string[] = []): Promise<void> {
+async function compareAt(migration: MigrationContext, path: string, exempt: readonly string[] = []): Promise<void> {
   await failClosed(migration, path, async () => {
     const [old, local] = await readBoth(migration, path);
     if (old !== undefined) compare(migration, path, { old, local }, exempt);
   });
 }
 
-async function readBoth({ from, to }: Migration, path: string): Promise<readonly (JsonObject | undefined)[]> {
+async function readBoth({ from, to }: MigrationContext, path: string): Promise<readonly (JsonObject | undefined)[]> {
   return await Promise.all([from.request('GET', path), to.request('GET', path)]);
 }
 
 function compare(
-  migration: Migration,
+  migration: MigrationContext,
   path: string,
   { old, local = {} }: { readonly old: JsonObject | undefined; readonly local: JsonObject | undefined },
   exempt: readonly string[],
 ): void {
   if (old === undefined)
-    return reportLostRestriction(migration, path, 'the old Vault does not have it: delete it here');
+    return reportUnenforcedRestriction(migration, path, 'the old Vault does not have it: delete it here');
   const lost = diffFields(local, old).filter(
     ({ field, now, wanted: desired }) => !exempt.includes(field) && !(isEmpty(now) && isEmpty(desired)),
   );
   if (lost.length === 0) return;
   const settings = lost.map(({ field, wanted: desired }) => `${field}=${JSON.stringify(desired)}`);
   const fields = lost.map(({ field }) => field);
-  reportLostRestriction(migration, path, `set these here as in the old Vault: ${settings.join(' ')}`, fields);
+  reportUnenforcedRestriction(migration, path, `set these here as in the old Vault: ${settings.join(' ')}`, fields);
 }
 
 async function eachObject(
-  migration: Migration,
+  migration: MigrationContext,
   list: string,
   check: (path: string, object: JsonObject) => void | Promise<void>,
 ): Promise<void> {
@@ -179,11 +186,11 @@ async function eachObject(
   });
 }
 
-async function failClosed(migration: Migration, path: string, check: () => Promise<void>): Promise<void> {
+async function failClosed(migration: MigrationContext, path: string, check: () => Promise<void>): Promise<void> {
   try {
     await check();
   } catch (error) {
     if (!(error instanceof ResponseError)) throw error;
-    reportLostRestriction(migration, path, `it could not be checked for restrictions: ${error.message}`);
+    reportUnenforcedRestriction(migration, path, `it could not be checked for restrictions: ${error.message}`);
   }
 }

@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
-import { forEachConcurrently, type Migration, listNames } from './migration.ts';
-import { type MigrationClient, getString } from './migration-client.ts';
+import { forEachConcurrently, type MigrationContext, listNames } from './migration.ts';
+import { type MigrationClient, getStringField } from './migration-client.ts';
 
 /** Revokes the issuers and unexpired certificates that the source has revoked. The issuers must be imported first. */
-export async function importRevocations(migration: Migration, mount: string): Promise<void> {
+export async function importRevocations(migration: MigrationContext, mount: string): Promise<void> {
   const { from, to, report } = migration;
   const at = `${mount}certs/revoked`;
   const issuers = await revokeIssuers(migration, mount);
@@ -15,13 +15,13 @@ export async function importRevocations(migration: Migration, mount: string): Pr
       migration.onRead?.(path, ['revoked']);
       report.clearFailures(path);
       if (alreadyRevoked.has(serial)) return report.count(at, 'same');
-      const certificate = getString(await from.request('GET', path), 'certificate').trim();
+      const certificate = getStringField(await from.request('GET', path), 'certificate').trim();
       if (certificate === '')
         return report.addFinding(path, 'failed', 'it is revoked, but the old Vault does not return it');
       if (issuers.has(certificate) || isExpired(certificate)) return;
       if (!migration.isDryRun) {
         const revoked = await to.request('POST', `${mount}revoke`, { certificate });
-        if (getString(revoked, 'state') !== 'revoked')
+        if (getStringField(revoked, 'state') !== 'revoked')
           return report.addFinding(path, 'failed', 'it was not revoked here');
       }
       report.count(at, 'moved');
@@ -30,17 +30,20 @@ export async function importRevocations(migration: Migration, mount: string): Pr
 }
 
 /** Returns the certificates of the revoked issuers. */
-async function revokeIssuers({ from, to, isDryRun, onRead }: Migration, mount: string): Promise<ReadonlySet<string>> {
+async function revokeIssuers(
+  { from, to, isDryRun, onRead }: MigrationContext,
+  mount: string,
+): Promise<ReadonlySet<string>> {
   const revoked = new Set<string>();
   for (const id of await listNames(from, `${mount}issuers`)) {
     const source = await from.request('GET', `${mount}issuer/${id}`);
     if (source?.['revoked'] !== true) continue;
     onRead?.(`${mount}issuer/${id}/revoke`, ['revoked']);
-    revoked.add(getString(source, 'certificate').trim());
+    revoked.add(getStringField(source, 'certificate').trim());
   }
   if (isDryRun || revoked.size === 0) return revoked;
   for (const id of await listNames(to, `${mount}issuers`))
-    if (revoked.has(getString(await to.request('GET', `${mount}issuer/${id}`), 'certificate').trim()))
+    if (revoked.has(getStringField(await to.request('GET', `${mount}issuer/${id}`), 'certificate').trim()))
       await to.request('POST', `${mount}issuer/${id}/revoke`, {});
   return revoked;
 }

@@ -1,7 +1,7 @@
 import { isObject } from '../api.ts';
 import { listSourceMounts } from './mounts.ts';
-import { type Migration, listNames } from './migration.ts';
-import { checkUnsupported } from './restrictions.ts';
+import { type MigrationContext, listNames } from './migration.ts';
+import { reportUnsupportedSecurityFeatures } from './restrictions.ts';
 import { ResponseError, type MigrationClient } from './migration-client.ts';
 
 /** Mount tuning fields that are imported or have no effect in Lockstep. */
@@ -12,9 +12,9 @@ const defaults: ReadonlySet<string> = new Set(['"default-service"', '"hidden"', 
  * Reports the source Vault's quotas, audit devices and mount tuning. They depend on the deployment, so the import does
  * not copy them.
  */
-export async function reportSkippedSettings(migration: Migration): Promise<void> {
+export async function reportSkippedSettings(migration: MigrationContext): Promise<void> {
   const { from, report } = migration;
-  await checkUnsupported(migration);
+  await reportUnsupportedSecurityFeatures(migration);
   for (const path of ['sys/quotas/rate-limit', 'sys/quotas/lease-count', 'sys/audit']) {
     try {
       for (const name of await listResourceNames(from, path))

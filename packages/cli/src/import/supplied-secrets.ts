@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { parseStrictYaml } from '../declarative/strict-yaml.ts';
-import { localError } from '../failure.ts';
+import { createLocalError } from '../failure.ts';
 
 /**
  * Reads the `--secrets` file: fields that Vault does not return, keyed by API path. Values may be `env` or `file`
@@ -13,10 +13,10 @@ export function readSuppliedSecrets(
 ): ReadonlyMap<string, JsonObject> {
   if (file === undefined) return new Map();
   const input: unknown = parseStrictYaml(file, readText(file)).document.toJS();
-  if (!isObject(input)) throw localError(`${file} must map API paths to fields`);
+  if (!isObject(input)) throw createLocalError(`${file} must map API paths to fields`);
   return new Map(
     Object.entries(input).map(([path, fields]) => {
-      if (!isObject(fields)) throw localError(`${file}: ${path} must have fields`);
+      if (!isObject(fields)) throw createLocalError(`${file}: ${path} must have fields`);
       const values = Object.entries(fields).map(([name, value]) => [name, resolveValue(`${path}.${name}`, value)]);
       return [path, Object.fromEntries(values) as JsonObject];
     }),
@@ -27,7 +27,8 @@ export function readSuppliedSecrets(
     const { env, file: source } = value;
     if (typeof source === 'string') return readText(source).replace(/\n$/, '');
     const found = typeof env === 'string' ? environment[env] : undefined;
-    if (found === undefined) throw localError(`${file}: ${name} requires an environment variable that is not set`);
+    if (found === undefined)
+      throw createLocalError(`${file}: ${name} requires an environment variable that is not set`);
     return found;
   }
 }
@@ -40,6 +41,6 @@ function readText(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (cause) {
-    throw localError(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
+    throw createLocalError(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
   }
 }

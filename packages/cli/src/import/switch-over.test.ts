@@ -1,28 +1,28 @@
 import { parseAddress } from '@lockstep/client/addresses';
 import type { JsonObject } from '@lockstep/client/client';
 import { openHttpNode } from '@lockstep/client/http-exchange';
-import { type OldVault, openOldVault } from '@lockstep/test/support/old-vault.fixture';
+import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/old-vault.fixture';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { importIdentity } from './identity.ts';
 import { importMounts } from './mounts.ts';
-import type { Migration } from './migration.ts';
+import type { MigrationContext } from './migration.ts';
 import { importPolicies } from './policies.ts';
 import { ImportReport } from './report.ts';
-import { createMigrationClient, type MigrationClient, getString } from './migration-client.ts';
+import { createMigrationClient, type MigrationClient, getStringField } from './migration-client.ts';
 import { switchOverMount } from './switch-over.ts';
 
 // Tests migrating a mount from a real OpenBao to a real node. Clients write at the worst moment: after the final copy,
 // but before the node takes over the mount.
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
-let old: OldVault | undefined;
+let old: OpenBaoDevServer | undefined;
 let node: RealNode;
 let source: MigrationClient;
 let target: MigrationClient;
 let client: MigrationClient;
 
 beforeAll(async () => {
-  [old, node] = await Promise.all([openOldVault(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoDevServer(), openRealNode()]);
   if (old === undefined) return;
   const connect = (address: string, token: string, headers = {}): MigrationClient =>
     createMigrationClient({
@@ -40,7 +40,7 @@ afterAll(async () => {
   await Promise.all([old?.close(), node.close()]);
 });
 
-function createMigration(more: Partial<Migration> = {}): Migration {
+function createMigration(more: Partial<MigrationContext> = {}): MigrationContext {
   const options = { isDryRun: false, overwrites: false, trustsTimestamps: false, parallel: 4, given: new Map() };
   return { from: source, to: target, report: new ImportReport(() => {}), ...options, ...more };
 }
@@ -51,7 +51,11 @@ async function forwardMount(mount: string, type?: string): Promise<void> {
   await target.request('POST', `sys/forwarding/mounts/${mount}`, {});
 }
 
-async function switchWithLateWrites(mount: string, lastMoment: () => Promise<unknown>, more: Partial<Migration> = {}) {
+async function switchWithLateWrites(
+  mount: string,
+  lastMoment: () => Promise<unknown>,
+  more: Partial<MigrationContext> = {},
+) {
   let phase: 'copying' | 'held' | 'late' = 'copying';
   let readsUnderHold = 0;
   const to: MigrationClient['request'] = async (method, path, body, query) => {
@@ -166,7 +170,7 @@ async function createCa(mount: string) {
   });
   await source.request('POST', `${mount}/roles/any`, { allow_any_name: true, key_type: 'ec', ttl: 600 });
   const revokeOne = async (): Promise<string> => {
-    const serial_number = getString(
+    const serial_number = getStringField(
       await source.request('POST', `${mount}/issue/any`, { common_name: 'b' }),
       'serial_number',
     );
@@ -194,7 +198,7 @@ test('a revocation that cannot be copied stops the switch', async () => {
   await (await createCa('orphan')).revokeOne();
   await forwardMount('auth/cert', 'cert');
   await source.request('POST', 'auth/cert/crls/a', {
-    crl: getString(await source.request('GET', 'orphan/cert/crl'), 'certificate'),
+    crl: getStringField(await source.request('GET', 'orphan/cert/crl'), 'certificate'),
   });
   await expect(switchOverMount(createMigration(), 'auth/cert', () => {})).rejects.toThrow(/does not return a CRL/);
   await source.request('DELETE', 'orphan/issuer/a');
@@ -207,7 +211,7 @@ test('a key that an encryption creates during the switch stops it', async () => 
   await expect(switchWithLateWrites('upsert', encrypt)).rejects.toThrow(/keys\/new +the key can't be exported/);
 });
 
-async function createUser(mount: string): Promise<Pick<Migration, 'given'>> {
+async function createUser(mount: string): Promise<Pick<MigrationContext, 'given'>> {
   await forwardMount(`auth/${mount}`, 'userpass');
   await source.request('POST', `auth/${mount}/users/ann`, { password: 'first', token_policies: mount });
   return { given: new Map([[`auth/${mount}/users/ann`, { password: 'first' }]]) };
@@ -220,7 +224,7 @@ test('a password that changes during the switch stops it', async () => {
   );
 });
 
-async function policyFindings(more: Partial<Migration> = {}): Promise<unknown> {
+async function policyFindings(more: Partial<MigrationContext> = {}): Promise<unknown> {
   const migration = createMigration(more);
   await importPolicies(migration);
   return migration.report.asJson(false)['findings'];
@@ -231,7 +235,7 @@ const rule = (path: string, capability: string): string => `path "${path}" { cap
 test('reports edits to the default policy, and imports them with --overwrite', async () => {
   const path = 'sys/policies/acl/default';
   expect(await policyFindings()).toEqual([]);
-  const policy = getString(await source.request('GET', path), 'policy').replace(
+  const policy = getStringField(await source.request('GET', path), 'policy').replace(
     /path "cubbyhole[^}]+\}/,
     rule('hr/*', 'deny'),
   );
@@ -245,7 +249,7 @@ test('reports edits to the default policy, and imports them with --overwrite', a
 
 test('templates apply to old tokens and after the login has moved, and an unresolved deny fails closed', async () => {
   const input = await createUser('people');
-  const alias = `identity.entity.aliases.${getString(await source.request('GET', 'sys/auth/people'), 'accessor')}`;
+  const alias = `identity.entity.aliases.${getStringField(await source.request('GET', 'sys/auth/people'), 'accessor')}`;
   const path = 'sys/policies/acl/people';
   const policy = [
     rule(`t/own/{{${alias}.name}}`, 'read'),
@@ -262,7 +266,7 @@ test('templates apply to old tokens and after the login has moved, and an unreso
   const allowed = async (auth: JsonObject): Promise<readonly string[]> => {
     const found = [];
     for (const name of ['own/ann', 'own/bob', 'review/red', 'review/blue'])
-      if ((await node.call('GET', `t/${name}`, { token: getString(auth, 'client_token') })).status !== 403)
+      if ((await node.call('GET', `t/${name}`, { token: getStringField(auth, 'client_token') })).status !== 403)
         found.push(name);
     return found;
   };

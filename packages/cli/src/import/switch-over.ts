@@ -1,20 +1,25 @@
 import { hash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
-import { exitRemoteError, CliError, localError } from '../failure.ts';
+import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { findChangedResource, listResourcePaths } from './changed-resources.ts';
-import { JournalReader } from './journal-reader.ts';
-import { catchUpRoundsMax, heldPathsMax, holdSeconds, writeDrainMs } from './limits.ts';
+import { ForwardedWriteJournalReader } from './journal-reader.ts';
+import {
+  importCatchUpRoundsMax,
+  pendingPathsBeforeWritePauseMax,
+  switchoverWritePauseSeconds,
+  inFlightWriteDrainMs,
+} from './limits.ts';
 import { type Mount, listSourceMounts, importMounts } from './mounts.ts';
-import { forEachConcurrently, type Migration } from './migration.ts';
+import { forEachConcurrently, type MigrationContext } from './migration.ts';
 import { ImportReport } from './report.ts';
-import { checkEngineSettings, checkRestrictions } from './restrictions.ts';
+import { compareEngineSettings, checkMountRestrictionsPreserved } from './restrictions.ts';
 import { ResponseError } from './migration-client.ts';
 
 interface SwitchContext {
-  readonly migration: Migration;
+  readonly migration: MigrationContext;
   readonly mount: Mount;
-  readonly journal: JournalReader;
+  readonly journal: ForwardedWriteJournalReader;
   /** The mount's path in `sys/forwarding`. */
   readonly entry: string;
   readonly logProgress: (line: string) => void;
@@ -29,7 +34,7 @@ type Digests = Map<string, string>;
  * forwarded.
  */
 export async function switchOverMount(
-  base: Migration,
+  base: MigrationContext,
   mountPath: string,
   logProgress: SwitchContext['logProgress'],
 ): Promise<void> {
@@ -37,21 +42,24 @@ export async function switchOverMount(
   if (mount === undefined) return;
   const entry = `sys/forwarding/mounts/${mount.path.slice(0, -1)}`;
   if (!(await isForwarded(base, mount)))
-    throw localError(`${mount.path} is not forwarded, so there is nothing to switch`, `lockstep write -force ${entry}`);
+    throw createLocalError(
+      `${mount.path} is not forwarded, so there is nothing to switch`,
+      `lockstep write -force ${entry}`,
+    );
   const copied: Digests = new Map();
-  const journal = new JournalReader(base.to, mount.path);
+  const journal = new ForwardedWriteJournalReader(base.to, mount.path);
   const migration = { ...base, to: journal.guardedServer, replaces: base.overwrites, onRead: recordDigests(copied) };
   const context: SwitchContext = { migration, mount, journal, entry, logProgress };
   await journal.start();
   try {
     await journal.pollDuring(copyAll(context));
     logProgress(`${mount.path}: copied; catching up with its clients`);
-    for (let round = 1; round <= catchUpRoundsMax; round++) {
+    for (let round = 1; round <= importCatchUpRoundsMax; round++) {
       const paths = await journal.take();
       await journal.pollDuring(copyChanges(context, paths));
-      if (paths.length <= heldPathsMax) break;
+      if (paths.length <= pendingPathsBeforeWritePauseMax) break;
     }
-    await holdAndSwitch(context);
+    await pauseWritesAndSwitch(context);
   } catch (error) {
     // Resume writes only if the mount is still forwarded. Otherwise this request would turn forwarding back on, hiding
     // data that clients have since written to Lockstep.
@@ -62,12 +70,12 @@ export async function switchOverMount(
   await findBypassingWrites(context, copied);
 }
 
-async function isForwarded({ to }: Migration, { path }: Mount): Promise<boolean> {
+async function isForwarded({ to }: MigrationContext, { path }: Mount): Promise<boolean> {
   const { mounts = {} } = (await to.request('GET', 'sys/forwarding')) ?? {};
   return Object.hasOwn(mounts as JsonObject, path);
 }
 
-function recordDigests(digests: Digests): NonNullable<Migration['onRead']> {
+function recordDigests(digests: Digests): NonNullable<MigrationContext['onRead']> {
   return (path, state) => {
     if (state === undefined) digests.delete(path);
     else digests.set(path, hash('sha256', JSON.stringify(state), 'base64'));
@@ -81,7 +89,7 @@ function recordDigests(digests: Digests): NonNullable<Migration['onRead']> {
 async function copyAll(context: SwitchContext): Promise<void> {
   const { migration, mount } = context;
   await importMounts(migration, mount.path);
-  await checkRestrictions(migration, mount);
+  await checkMountRestrictionsPreserved(migration, mount);
   if (!migration.report.isAllMoved) requireComplete(context);
   const targetOnly = await findTargetOnlyPaths(migration, mount);
   if (migration.overwrites) return await copyChanges(context, [...targetOnly]);
@@ -93,7 +101,7 @@ async function copyAll(context: SwitchContext): Promise<void> {
     );
 }
 
-async function findTargetOnlyPaths({ from, to }: Migration, mount: Mount): Promise<ReadonlySet<string>> {
+async function findTargetOnlyPaths({ from, to }: MigrationContext, mount: Mount): Promise<ReadonlySet<string>> {
   const paths = new Set<string>();
   for await (const path of listResourcePaths(to, mount)) paths.add(path);
   for await (const path of listResourcePaths(from, mount)) paths.delete(path);
@@ -104,7 +112,7 @@ async function findTargetOnlyPaths({ from, to }: Migration, mount: Mount): Promi
  * Reports a mount's secrets and roles that exist in Lockstep but not in the source Vault. Clients would lose access to
  * them if the migration were rolled back.
  */
-export async function reportTargetOnlyPaths(migration: Migration, mountPath: string): Promise<void> {
+export async function reportTargetOnlyPaths(migration: MigrationContext, mountPath: string): Promise<void> {
   for (const mount of await listSourceMounts({ ...migration, report: new ImportReport(() => {}) }, mountPath))
     for (const path of await findTargetOnlyPaths(migration, mount))
       migration.report.addFinding(
@@ -126,18 +134,18 @@ async function copyChanges({ migration, mount }: SwitchContext, written: readonl
     },
   });
   if (written.some((path) => /^(?:config(?:\/|$)|root$|issuer\/[^/]+$)/.test(path)))
-    await checkEngineSettings(migration, mount);
+    await compareEngineSettings(migration, mount);
 }
 
 /**
  * Pauses client writes, copies the remaining changes and stops forwarding the mount to the source Vault. Retries if the
  * server reports a write that has not been copied yet.
  */
-async function holdAndSwitch(context: SwitchContext): Promise<void> {
+async function pauseWritesAndSwitch(context: SwitchContext): Promise<void> {
   const { migration, mount, journal, entry, logProgress } = context;
   const heldMs = performance.now();
-  await migration.to.request('POST', entry, { hold: true, hold_for: holdSeconds });
-  await Promise.all([setTimeout(writeDrainMs), copyChanges(context, await journal.take())]);
+  await migration.to.request('POST', entry, { hold: true, hold_for: switchoverWritePauseSeconds });
+  await Promise.all([setTimeout(inFlightWriteDrainMs), copyChanges(context, await journal.take())]);
   for (let round = 1; ; round++) {
     await copyChanges(context, await journal.take());
     requireComplete(context);
@@ -148,7 +156,7 @@ async function holdAndSwitch(context: SwitchContext): Promise<void> {
       // The request may have succeeded even though its response was lost, so check whether forwarding has already
       // stopped.
       if (!(await isForwarded(migration, mount))) break;
-      if (!(error instanceof ResponseError) || round === catchUpRoundsMax) throw error;
+      if (!(error instanceof ResponseError) || round === importCatchUpRoundsMax) throw error;
     }
   }
   logProgress(`${mount.path}: switched; writes were held for ${((performance.now() - heldMs) / 1000).toFixed(1)} s`);
@@ -157,7 +165,7 @@ async function holdAndSwitch(context: SwitchContext): Promise<void> {
 function requireComplete({ migration: { report }, mount }: SwitchContext): void {
   if (report.isConsistent && report.isAllMoved) return;
   throw new CliError(
-    exitRemoteError,
+    remoteErrorExitCode,
     `not all of ${mount.path} could be moved; it is still forwarded to the old Vault\n\n${report.asText(false)}`,
   );
 }

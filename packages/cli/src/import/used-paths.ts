@@ -1,10 +1,10 @@
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { JsonObject } from '@lockstep/client/client';
-import { localError } from '../failure.ts';
-import { pathsPerRequestMax, usedPathsMax } from './limits.ts';
-import type { Migration } from './migration.ts';
-import { getString } from './migration-client.ts';
+import { createLocalError } from '../failure.ts';
+import { auditLogPathsPerRequestMax, auditLogPathsToCheckMax } from './limits.ts';
+import type { MigrationContext } from './migration.ts';
+import { getStringField } from './migration-client.ts';
 
 const operations: { readonly [audited: string]: string } = {
   create: 'write',
@@ -16,7 +16,7 @@ const operations: { readonly [audited: string]: string } = {
 };
 
 /** Streams the source's audit file and reports paths in use that Lockstep does not support. */
-export async function checkUsedPaths(migration: Migration, file: string): Promise<void> {
+export async function reportUnsupportedPathsInAuditLog(migration: MigrationContext, file: string): Promise<void> {
   const seen = new Set<string>();
   let batch: string[] = [];
   const flush = async (): Promise<void> => {
@@ -36,13 +36,13 @@ export async function checkUsedPaths(migration: Migration, file: string): Promis
   try {
     for await (const line of lines) {
       const used = parseUsedPath(line);
-      if (used === undefined || seen.has(used) || seen.size >= usedPathsMax) continue;
+      if (used === undefined || seen.has(used) || seen.size >= auditLogPathsToCheckMax) continue;
       seen.add(used);
       batch.push(used);
-      if (batch.length === pathsPerRequestMax) await flush();
+      if (batch.length === auditLogPathsPerRequestMax) await flush();
     }
   } catch (error) {
-    if (error instanceof Error && 'syscall' in error) throw localError(`cannot read ${file}: ${error.message}`);
+    if (error instanceof Error && 'syscall' in error) throw createLocalError(`cannot read ${file}: ${error.message}`);
     throw error;
   }
   if (batch.length > 0) await flush();
@@ -53,10 +53,10 @@ export async function checkUsedPaths(migration: Migration, file: string): Promis
  */
 function parseUsedPath(line: string): string | undefined {
   const entry = parseLine(line);
-  if (entry?.['type'] !== 'response' || getString(entry, 'error') !== '') return undefined;
+  if (entry?.['type'] !== 'response' || getStringField(entry, 'error') !== '') return undefined;
   const request = entry['request'] as JsonObject | undefined;
-  const [type, mount, path] = ['mount_type', 'mount_point', 'path'].map((name) => getString(request, name));
-  const operation = operations[getString(request, 'operation')];
+  const [type, mount, path] = ['mount_type', 'mount_point', 'path'].map((name) => getStringField(request, name));
+  const operation = operations[getStringField(request, 'operation')];
   if (!type || !mount || path?.startsWith(mount) !== true || operation === undefined) return undefined;
   return type === 'kv' || type === 'cubbyhole'
     ? undefined

@@ -1,9 +1,9 @@
-import { exitRemoteError, CliError, localError } from '../failure.ts';
-import { concurrencyDefault } from '../import/limits.ts';
-import { authObjectKinds, engineObjectKinds } from '../import/kinds.ts';
+import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
+import { importConcurrencyDefault } from '../import/limits.ts';
+import { importableObjectsByAuthType, importableObjectsByEngineType } from '../import/kinds.ts';
 import { isJsonEqual, importKvV1Secret, walkSecrets } from '../import/kv-secrets.ts';
 import { normalizeAuthType, type Mount, parseMounts, getKvVersion } from '../import/mounts.ts';
-import { forEachConcurrently, type Migration, withErrorReporting } from '../import/migration.ts';
+import { forEachConcurrently, type MigrationContext, runAndReportFailure } from '../import/migration.ts';
 import { importObject, importObjects } from '../import/objects.ts';
 import { importPolicy } from '../import/policies.ts';
 import { ImportReport } from '../import/report.ts';
@@ -33,24 +33,24 @@ export async function restorePaths(
   await withRestoredNode(terminal, options, async (temporarySettings) => {
     const from = createClientFromSettings(temporarySettings, 'LOCKSTEP_TOKEN');
     const { isDryRun, overwrites } = options;
-    const rest = { parallel: concurrencyDefault, trustsTimestamps: false, given: new Map() };
-    const migration: Migration = { from, to, report, isDryRun, overwrites, ...rest };
+    const rest = { parallel: importConcurrencyDefault, trustsTimestamps: false, given: new Map() };
+    const migration: MigrationContext = { from, to, report, isDryRun, overwrites, ...rest };
     for (const path of options.paths)
-      await withErrorReporting(report, path, () => restorePath(migration, path.replace(/^\/+/, '')));
+      await runAndReportFailure(report, path, () => restorePath(migration, path.replace(/^\/+/, '')));
   });
   return report;
 }
 
 function rethrowTokenError(error: unknown): never {
   if (error instanceof ResponseError)
-    throw new CliError(exitRemoteError, `the cluster refuses the token: ${error.message}`);
+    throw new CliError(remoteErrorExitCode, `the cluster refuses the token: ${error.message}`);
   throw error;
 }
 
 const notInSnapshot = 'it did not exist or was deleted when the snapshot was saved';
 
 /** Restores one secret, policy, role or configuration, or everything under a path that ends with a slash. */
-async function restorePath(migration: Migration, path: string): Promise<void> {
+async function restorePath(migration: MigrationContext, path: string): Promise<void> {
   if (/^sys\/policies\/(acl|password)\/[^/]+$/.test(path)) {
     await requireReadable(migration.to, path);
     if (!(await importPolicy(migration, path))) migration.report.addFinding(path, 'cannot-move', notInSnapshot);
@@ -61,13 +61,13 @@ async function restorePath(migration: Migration, path: string): Promise<void> {
   if (mount?.type === 'kv') return await restoreSecrets(migration, mount, relativePath);
   const kinds =
     mount?.path.startsWith('auth/') === true
-      ? authObjectKinds[normalizeAuthType(mount.type)]
-      : engineObjectKinds[mount?.type ?? ''];
+      ? importableObjectsByAuthType[normalizeAuthType(mount.type)]
+      : importableObjectsByEngineType[mount?.type ?? ''];
   const kind = kinds?.find((item) =>
     item.is === 'one' ? relativePath === item.path : relativePath.startsWith(`${item.path}/`),
   );
   if (mount === undefined || kind === undefined)
-    throw localError(
+    throw createLocalError(
       `${path} can't be restored by itself`,
       'Specify a kv secret, a policy (sys/policies/acl/NAME), a role or a configuration (pki/roles/NAME, auth/approle/role/NAME).',
     );
@@ -86,7 +86,7 @@ async function findMount(from: MigrationClient, path: string): Promise<Mount | u
   return all.find((mount) => path.startsWith(mount.path));
 }
 
-async function restoreSecrets(migration: Migration, mount: Mount, relativePath: string): Promise<void> {
+async function restoreSecrets(migration: MigrationContext, mount: Mount, relativePath: string): Promise<void> {
   const isVersioned = getKvVersion(mount) === '2';
   const isFolder = relativePath === '' || relativePath.endsWith('/');
   const secrets = isFolder
@@ -105,7 +105,11 @@ async function restoreSecrets(migration: Migration, mount: Mount, relativePath: 
 }
 
 /** Restores a secret's latest value as a new version. Check-and-set protects against concurrent writes. */
-async function restoreNewest({ from, to, report, isDryRun }: Migration, mount: string, path: string): Promise<void> {
+async function restoreNewest(
+  { from, to, report, isDryRun }: MigrationContext,
+  mount: string,
+  path: string,
+): Promise<void> {
   const [at, name] = [`${mount}data/${path}`, `${mount}${path}`];
   const data = (await from.request('GET', at))?.['data'];
   if (data === undefined || data === null) return report.addFinding(name, 'cannot-move', notInSnapshot);

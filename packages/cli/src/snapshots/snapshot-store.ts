@@ -5,21 +5,21 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { BackupStore, ChunkSink } from '@lockstep/server/features/snapshots/stores/backup-store';
 import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import type { Command } from 'commander';
-import type { Api } from '../api.ts';
-import { exitLocalError, exitRemoteError, CliError, localError } from '../failure.ts';
+import type { ApiClient } from '../api.ts';
+import { localErrorExitCode, remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import type { Terminal } from '../terminal.ts';
 import { withTemporaryFolder } from './temporary-folder.ts';
 
-export const snapshotRoute = 'sys/storage/raft/snapshot';
+export const snapshotApiPath = 'sys/storage/raft/snapshot';
 
 /** S3 connection options. Credentials come from the AWS SDK's default provider chain. */
-export interface BucketOptions {
+export interface S3BucketOptions {
   readonly region?: string;
   readonly endpoint?: string;
   readonly pathStyle?: boolean;
 }
 
-export function withBucketOptions(cmd: Command): Command {
+export function addS3BucketOptions(cmd: Command): Command {
   return cmd
     .option('--region <name>', 'the region of the s3:// bucket (AWS_REGION)')
     .option('--endpoint <url>', 'the URL of an S3-compatible server (AWS_ENDPOINT_URL)')
@@ -30,11 +30,11 @@ export function withBucketOptions(cmd: Command): Command {
 export async function openBackupLocation(
   terminal: Terminal,
   location: string,
-  options: BucketOptions,
+  options: S3BucketOptions,
 ): Promise<BackupStore> {
   const { openBackupStore } = await import('@lockstep/server/features/snapshots/stores/backup-store');
   const { environment: env } = terminal;
-  return await withStoreErrors(async () => {
+  return await translateBackupStoreErrors(async () => {
     return await openBackupStore(location, {
       region: options.region ?? env['AWS_REGION'] ?? env['AWS_DEFAULT_REGION'],
       endpoint: options.endpoint ?? env['AWS_ENDPOINT_URL_S3'] ?? env['AWS_ENDPOINT_URL'],
@@ -45,17 +45,17 @@ export async function openBackupLocation(
 
 /** Calls `use` with the snapshot's local path. A snapshot in a bucket is downloaded to a temporary file first. */
 export async function withSnapshotFile<T>(
-  source: { readonly terminal: Terminal; readonly at: string; readonly options: BucketOptions },
+  source: { readonly terminal: Terminal; readonly at: string; readonly options: S3BucketOptions },
   use: (file: string) => Promise<T>,
 ): Promise<T> {
   const { isS3Location } = await import('@lockstep/server/features/snapshots/stores/backup-store');
   if (!isS3Location(source.at)) return await use(source.at);
   const name = basename(source.at);
   const store = await openBackupLocation(source.terminal, source.at.slice(0, -name.length - 1), source.options);
-  return await withLocalCopy(store, name, use);
+  return await withDownloadedSnapshot(store, name, use);
 }
 
-export async function withLocalCopy<T>(
+export async function withDownloadedSnapshot<T>(
   store: BackupStore,
   name: string,
   use: (file: string) => Promise<T>,
@@ -63,7 +63,7 @@ export async function withLocalCopy<T>(
   const { writeNewFileAtomically } = await import('@lockstep/server/features/snapshots/stores/directory-store');
   return await withTemporaryFolder('lockstep-snapshot-', async (folder) => {
     const file = join(folder, name);
-    await withStoreErrors(() => writeNewFileAtomically(file, (write) => store.read(name, write)));
+    await translateBackupStoreErrors(() => writeNewFileAtomically(file, (write) => store.read(name, write)));
     return await use(file);
   });
 }
@@ -72,18 +72,18 @@ export async function withLocalCopy<T>(
  * Streams a snapshot from a node to `write` while verifying its checksums. Throws if it is truncated or modified, so
  * the caller never commits it.
  */
-export async function downloadVerifiedSnapshot(api: Api, write: ChunkSink): Promise<InspectedSnapshot> {
+export async function downloadVerifiedSnapshot(api: ApiClient, write: ChunkSink): Promise<InspectedSnapshot> {
   const { inspectSnapshotStream } = await import('@lockstep/storage/snapshot-archive/inspect-snapshot');
   const copy = new PassThrough();
   const inspected = inspectSnapshotStream(copy).catch((error: unknown) => {
     throw error instanceof LockstepError
-      ? new CliError(exitRemoteError, `the received snapshot can't be used: ${error.message}`)
+      ? new CliError(remoteErrorExitCode, `the received snapshot can't be used: ${error.message}`)
       : error;
   });
   try {
     await Promise.race([
       inspected,
-      api.download(snapshotRoute, async (data) => {
+      api.download(snapshotApiPath, async (data) => {
         await write(data);
         if (!copy.write(data)) await Promise.race([once(copy, 'drain'), inspected]);
       }),
@@ -98,16 +98,16 @@ export async function downloadVerifiedSnapshot(api: Api, write: ChunkSink): Prom
 }
 
 /** Runs `work` and converts snapshot store errors to CLI errors. */
-export async function withStoreErrors<T>(work: () => Promise<T>): Promise<T> {
+export async function translateBackupStoreErrors<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
     if (error instanceof LockstepError) {
       const isLocal = error.code === 'invalid-input' || error.code === 'failed-precondition';
-      throw new CliError(isLocal ? exitLocalError : exitRemoteError, error.message, error.hint);
+      throw new CliError(isLocal ? localErrorExitCode : remoteErrorExitCode, error.message, error.hint);
     }
     // A file system error, such as a missing or unreadable directory.
-    if (error instanceof Error && 'syscall' in error) throw localError(error.message);
+    if (error instanceof Error && 'syscall' in error) throw createLocalError(error.message);
     throw error;
   }
 }

@@ -11,7 +11,7 @@ import { buffer } from 'node:stream/consumers';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { openApi } from '../api.ts';
+import { createApiClient } from '../api.ts';
 import type { Terminal } from '../terminal.ts';
 import { withRestoredNode } from './temporary-node.ts';
 
@@ -80,7 +80,7 @@ test('the temporary node serves only this process, connects to nothing, and leav
   vi.stubEnv('OTEL_EXPORTER_OTLP_ENDPOINT', `http://${address}`);
   const opener = { by: 'seals', configFile: node.files.configFile } as const;
   const left = await withRestoredNode(terminal, { file, opener }, async (settings) => {
-    const api = openApi(settings);
+    const api = createApiClient(settings);
     expect((await api.call('read', 'secret/a')).data).toEqual({ password: 'hush' });
     expect((await api.call('read', 'sys/events/webhooks/a')).data).toMatchObject({ state: 'paused' });
     // The temporary node must reject tokens stored in the snapshot, because they may have been revoked since it was

@@ -5,10 +5,10 @@ import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import type { RunningNode } from '@lockstep/server/node/open-node';
-import { type Api, isObject, openApi } from '../api.ts';
-import { exitRemoteError, CliError, localError, configError } from '../failure.ts';
+import { type ApiClient, isObject, createApiClient } from '../api.ts';
+import { remoteErrorExitCode, CliError, createLocalError, createConfigFileError } from '../failure.ts';
 import { formatValue } from '../output.ts';
-import { readSettings, type ClientSettings } from '../settings.ts';
+import { resolveClientSettings, type ClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { withTemporaryFolder } from './temporary-folder.ts';
 
@@ -40,8 +40,8 @@ export async function withRestoredNode<T>(
     try {
       const caFile = join(folder, 'data', 'identity', 'ca.pem');
       const environment = { LOCKSTEP_TOKEN: allow(randomUUID()) };
-      const settings = readSettings({ address, caCert: caFile }, { ...terminal, environment });
-      const api = openApi(settings);
+      const settings = resolveClientSettings({ address, caCert: caFile }, { ...terminal, environment });
+      const api = createApiClient(settings);
       await initializeAndRestore(api, options, temporaryNode);
       const token = allow((await node.createRootToken()).revealText());
       await api.withToken(token).call('read', 'sys/mounts');
@@ -54,7 +54,7 @@ export async function withRestoredNode<T>(
 
 /** Initializes the temporary node, restores the snapshot and waits until the node serves the restored state. */
 async function initializeAndRestore(
-  api: Api,
+  api: ApiClient,
   { file, opener }: { readonly file: string; readonly opener: UnsealMethod },
   { requireRunning, allow }: TemporaryNode,
 ): Promise<void> {
@@ -64,7 +64,7 @@ async function initializeAndRestore(
       const log = requireRunning();
       if (performance.now() > deadline)
         throw new CliError(
-          exitRemoteError,
+          remoteErrorExitCode,
           `the snapshot is not verified: timed out after ${timeoutMs / 1_000} s waiting until ${description}`,
           log,
         );
@@ -90,7 +90,7 @@ async function initializeAndRestore(
 }
 
 /** Uploads the snapshot with retries, because a newly bootstrapped node rejects restores for a short time. */
-async function upload(api: Api, file: string): Promise<void> {
+async function upload(api: ApiClient, file: string): Promise<void> {
   for (let left = uploadTriesMax; ; left--) {
     const data = createReadStream(file);
     try {
@@ -106,7 +106,7 @@ async function upload(api: Api, file: string): Promise<void> {
   }
 }
 
-async function unseal(api: Api, nextShare: (provided: number, needed: number) => Promise<string>): Promise<void> {
+async function unseal(api: ApiClient, nextShare: (provided: number, needed: number) => Promise<string>): Promise<void> {
   let { data: status = {} } = await api.call('read', 'sys/seal-status');
   while (status['sealed'] === true) {
     const key = await nextShare(Number(status['progress']), Number(status['t']));
@@ -147,7 +147,7 @@ async function openTemporaryNode(folder: string, opener: UnsealMethod): Promise<
   let failure: unknown;
   const failed = (cause: unknown): CliError =>
     new CliError(
-      exitRemoteError,
+      remoteErrorExitCode,
       `the snapshot can't be opened: ${cause instanceof Error ? cause.message : String(cause)}`,
       logged.trim(),
     );
@@ -159,7 +159,7 @@ async function openTemporaryNode(folder: string, opener: UnsealMethod): Promise<
       wallMs,
       signal: new AbortController().signal,
     });
-    if (nodeConfig === 'stopping') throw localError('the node did not start');
+    if (nodeConfig === 'stopping') throw createLocalError('the node did not start');
     // Disable tracing, because the environment may configure a collector.
     const node = await openNode({ ...nodeConfig, traces: undefined, onlyTokens }, log, (error) => {
       failure ??= error;
@@ -182,9 +182,9 @@ function readSeals(file: string): JsonObject {
       return { ...(dev === undefined ? {} : { dev }), ...(seal === undefined ? {} : { seal }) };
     }
   } catch (cause) {
-    throw configError(file, cause);
+    throw createConfigFileError(file, cause);
   }
-  throw localError(`${file} is not a valid configuration: it must be a JSON object`);
+  throw createLocalError(`${file} is not a valid configuration: it must be a JSON object`);
 }
 
 async function buildTemporaryConfig(
@@ -209,7 +209,7 @@ async function buildTemporaryConfig(
   return { config, address: `https://127.0.0.1:${ports?.http}` };
 }
 
-async function read(api: Api, path: string): Promise<JsonObject | undefined> {
+async function read(api: ApiClient, path: string): Promise<JsonObject | undefined> {
   try {
     return (await api.call('read', path)).body;
   } catch (failure) {
@@ -218,7 +218,7 @@ async function read(api: Api, path: string): Promise<JsonObject | undefined> {
   }
 }
 
-async function isReadable(api: Api, path: string): Promise<boolean> {
+async function isReadable(api: ApiClient, path: string): Promise<boolean> {
   return (await read(api, path)) !== undefined;
 }
 
@@ -226,7 +226,7 @@ async function isReadable(api: Api, path: string): Promise<boolean> {
  * Returns whether the node rejects the client's token with 403. For a token created before the restore, this shows that
  * the node now serves the snapshot's state.
  */
-async function isDenied(api: Api): Promise<boolean> {
+async function isDenied(api: ApiClient): Promise<boolean> {
   return await api.call('read', 'sys/mounts').then(
     () => false,
     (failure: unknown) => failure instanceof CliError && failure.status === 403,

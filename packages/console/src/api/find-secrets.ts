@@ -1,6 +1,6 @@
 import { ApiError } from './request.ts';
 import { type JsonObject, asObject, asStringArray } from './fields.ts';
-import { type KvMount, listKvMounts, kvPath, listSecretNames } from './kv.ts';
+import { type KvMount, listKvMounts, buildKvApiPath, listSecretNames } from './kv.ts';
 import type { Session } from './session.ts';
 
 export interface SecretMatch {
@@ -71,7 +71,7 @@ async function listFolder(
     const entries: Entry[] = [];
     for (;;) {
       const query = { list: 'true', limit: pageSize, after: entries.at(-1)?.name };
-      const { data } = await session.request(kvPath(mount, 'detailed-metadata', folder), { query, signal });
+      const { data } = await session.request(buildKvApiPath(mount, 'detailed-metadata', folder), { query, signal });
       const info = asObject(data['key_info']);
       const names = asStringArray(data['keys']);
       entries.push(...names.map((name) => ({ name, notes: formatMetadata(asObject(info[name])) })));

@@ -38,7 +38,7 @@ export async function getKvMount(session: Session, path: string, signal?: AbortS
 type KvKind = 'data' | 'metadata' | 'detailed-metadata' | 'delete' | 'undelete' | 'destroy';
 
 /** Builds the API path of a secret. Encodes each segment, because names may contain `?` and `%`. */
-export function kvPath({ path, isVersioned }: KvMount, kind: KvKind, name: string): string {
+export function buildKvApiPath({ path, isVersioned }: KvMount, kind: KvKind, name: string): string {
   const encoded = [...path.split('/'), ...(isVersioned ? [kind] : []), ...name.split('/')].map(encodeURIComponent);
   return encoded.join('/');
 }
@@ -57,7 +57,7 @@ export async function listSecretNames(
     for (;;) {
       const query = { list: 'true', limit: pageSize, after: names.at(-1) };
       const page = asStringArray(
-        (await session.request(kvPath(mount, 'metadata', folder), { query, signal })).data['keys'],
+        (await session.request(buildKvApiPath(mount, 'metadata', folder), { query, signal })).data['keys'],
       );
       names.push(...page);
       if (page.length < pageSize) return names;
@@ -80,7 +80,7 @@ export async function readSecretHistory(
   name: string,
   signal?: AbortSignal,
 ): Promise<SecretHistory> {
-  const { data } = await session.request(kvPath(mount, 'metadata', name), { signal });
+  const { data } = await session.request(buildKvApiPath(mount, 'metadata', name), { signal });
   const versions = Object.entries(asObject(data['versions'])).map(([number, info]) => {
     const version = asObject(info);
     return {
@@ -110,7 +110,7 @@ export async function readSecret(
   name: string,
   { version, signal }: { readonly version?: number; readonly signal?: AbortSignal } = {},
 ): Promise<SecretValue> {
-  const { data } = await session.request(kvPath(mount, 'data', name), { query: { version }, signal });
+  const { data } = await session.request(buildKvApiPath(mount, 'data', name), { query: { version }, signal });
   if (!mount.isVersioned) return { fields: data, version: 0 };
   return { fields: asObject(data['data']), version: asNumber(asObject(data['metadata'])['version']) };
 }
@@ -132,7 +132,7 @@ export async function writeSecret(
   { value, cas }: { readonly value: JsonObject; readonly cas: number },
 ): Promise<void> {
   const body = mount.isVersioned ? { data: value, options: { cas } } : value;
-  await session.request(kvPath(mount, 'data', name), { method: 'POST', body });
+  await session.request(buildKvApiPath(mount, 'data', name), { method: 'POST', body });
 }
 
 /** Formats a value for display: strings unchanged, other types as JSON. */

@@ -16,7 +16,7 @@ export interface Session {
  * Returns the token's properties, an empty object if its policies deny the lookup, or undefined if it is invalid. Both
  * failures are 403s, but only a valid token gets the `policy explain` hint.
  */
-export async function lookUpSelf(token: string): Promise<JsonObject | undefined> {
+export async function lookUpOwnToken(token: string): Promise<JsonObject | undefined> {
   try {
     return (await callApi('auth/token/lookup-self', { token })).data;
   } catch (error) {

@@ -12,7 +12,7 @@ const pollIntervalMs = 2_000;
 const samplesMax = 300;
 
 /** Live charts of the serving node's metrics since the page was opened. */
-export function NodeCharts(): JSX.Element {
+export function NodeMetricsCharts(): JSX.Element {
   const session = useSession();
   const [rates, setRates] = useState<readonly Rate[]>([]);
   const [loadError, setLoadError] = useState<ApiError>();

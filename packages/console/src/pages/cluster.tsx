@@ -6,8 +6,8 @@ import { useQuery } from '../api/use-query.ts';
 import { ActionForm, Dialog } from '../components/forms.tsx';
 import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import type { HashRoute } from '../router.ts';
-import { NodeCharts } from './cluster-rates.tsx';
-import { SaveSnapshot } from './save-snapshot.tsx';
+import { NodeMetricsCharts } from './cluster-rates.tsx';
+import { SaveSnapshotSection } from './save-snapshot.tsx';
 
 const pollIntervalMs = 2_000;
 
@@ -30,8 +30,8 @@ export function ClusterPage(_route: HashRoute): JSX.Element {
           <Members members={Array.isArray(cluster.value['members']) ? cluster.value['members'].map(asObject) : []} />
         </>
       ) : null}
-      <NodeCharts />
-      <SaveSnapshot />
+      <NodeMetricsCharts />
+      <SaveSnapshotSection />
     </>
   );
 }

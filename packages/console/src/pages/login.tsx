@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { callApi } from '../api/request.ts';
 import { type JsonObject, asObject, asString } from '../api/fields.ts';
 import { loginWithOidc } from '../api/oidc.ts';
-import { lookUpSelf } from '../api/session.ts';
+import { lookUpOwnToken } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
 import { TextField } from '../components/forms.tsx';
 import { ClusterLogo } from '../components/cluster-logo.tsx';
@@ -40,7 +40,7 @@ export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): J
         const value = asString(form.get(name));
         return name === 'password' ? value : value.trim();
       });
-      const self = await lookUpSelf(token);
+      const self = await lookUpOwnToken(token);
       if (self === undefined) throw new Error('This token has expired, was revoked, or belongs to another cluster.');
       onLogin({ token, self });
     } catch (error) {

@@ -7,7 +7,7 @@ import { ErrorMessage } from '../components/notices.tsx';
 const idle = { isSaving: false, errorMessage: '' };
 
 /** Renders a button that downloads an encrypted snapshot of the cluster state. */
-export function SaveSnapshot(): JSX.Element {
+export function SaveSnapshotSection(): JSX.Element {
   const { token } = useSession();
   const [state, setState] = useState<{ readonly isSaving: boolean; readonly errorMessage: string }>(idle);
   const save = async (): Promise<void> => {

@@ -1,7 +1,14 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { JsonObject } from '../api/fields.ts';
-import { type KvMount, kvPath, type SecretHistory, formatValue, readSecret, type SecretVersion } from '../api/kv.ts';
+import {
+  type KvMount,
+  buildKvApiPath,
+  type SecretHistory,
+  formatValue,
+  readSecret,
+  type SecretVersion,
+} from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { toApiError, useQuery } from '../api/use-query.ts';
 import { LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
@@ -80,7 +87,7 @@ function VersionActions({
   if (version.isDestroyed) return null;
   const isDeleted = !Number.isNaN(version.deletedMs);
   const change = async (): Promise<void> => {
-    const path = kvPath(mount, isDeleted ? 'undelete' : 'delete', name);
+    const path = buildKvApiPath(mount, isDeleted ? 'undelete' : 'delete', name);
     await session.request(path, { method: 'POST', body: { versions: [version.number] } });
     onChange();
   };

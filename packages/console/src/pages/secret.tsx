@@ -6,7 +6,7 @@ import {
   buildKvGetCommand,
   readSecretHistory,
   type KvMount,
-  kvPath,
+  buildKvApiPath,
   type SecretHistory,
   formatValue,
   type SecretValue as KvValue,
@@ -190,7 +190,7 @@ function DeleteButton({ mount, name, isDeleted, onDone }: DeleteButtonProps): JS
             isDangerous
             onCancel={close}
             onSubmit={async () => {
-              await session.request(kvPath(mount, isDeleted ? 'metadata' : 'data', name), { method: 'DELETE' });
+              await session.request(buildKvApiPath(mount, isDeleted ? 'metadata' : 'data', name), { method: 'DELETE' });
               close();
               if (isPermanent) navigate(buildLink('secrets', [mount.path, ...name.split('/').slice(0, -1), '']));
               else onDone();

@@ -4,14 +4,14 @@ import { autopilotApprovalTimeoutMs, autopilotIntervalMs, autopilotRetryMs } fro
 import {
   runMembershipChange,
   startTestCluster,
-  getTestIncarnation,
+  getTestDiskId,
   joinAsLearner,
-  addLearnerStep,
+  buildAddLearnerStep,
   buildMember,
   getNodeMembership,
-  removeStep,
+  buildRemoveStep,
 } from '../members/test-members.fixture.ts';
-import type { AutopilotOutcome } from '../port.ts';
+import type { AutopilotQueryOutcome } from '../port.ts';
 import { buildDiskSpace, type TestNode, type TestNodes } from '../test-nodes.fixture.ts';
 import type { AutopilotHost, AutopilotStepOutcome } from './autopilot.ts';
 import type { AutopilotStep } from './next-step.ts';
@@ -51,8 +51,8 @@ class FakeAutopilotHost implements AutopilotHost {
   readonly ended = (_step: AutopilotStep, outcome: AutopilotStepOutcome): void => void this.outcomes.push(outcome);
 }
 
-function queryAutopilot(nodes: TestNodes, by: TestNode): AutopilotOutcome {
-  let outcome: AutopilotOutcome | undefined;
+function queryAutopilot(nodes: TestNodes, by: TestNode): AutopilotQueryOutcome {
+  let outcome: AutopilotQueryOutcome | undefined;
   by.node.autopilot((result) => {
     outcome = result;
   });
@@ -242,7 +242,7 @@ describe('a pending step', () => {
     nodes.crash(dead);
     nodes.time.pass(rules.deadMs - 1_000);
     nodes.until(() => proceed !== undefined);
-    expect(runMembershipChange(nodes, nodes.leader(), { steps: [removeStep(alive)] })).toMatchObject({
+    expect(runMembershipChange(nodes, nodes.leader(), { steps: [buildRemoveStep(alive)] })).toMatchObject({
       kind: 'changed',
     });
     proceed?.(true);
@@ -268,7 +268,7 @@ describe('autopilot state', () => {
         first.condition.members.map(({ unhealthyReason }) => unhealthyReason === ''),
       );
       return first;
-    }) as AutopilotOutcome & { kind: 'autopilot' };
+    }) as AutopilotQueryOutcome & { kind: 'autopilot' };
     expect(condition.members.map(({ node }) => node)).toEqual([1, 2, 3]);
     for (const { node, unhealthyReason, term, stableMs, sinceContactMs } of condition.members) {
       if (node === dead) {
@@ -300,8 +300,8 @@ describe('autopilot state', () => {
     const nodes = startTestCluster(3, { autopilot: host });
     nodes.time.pass(3 * minuteMs);
     const added = runMembershipChange(nodes, nodes.leader(), {
-      steps: [addLearnerStep(4)],
-      members: [buildMember(4, { incarnation: getTestIncarnation(4) })],
+      steps: [buildAddLearnerStep(4)],
+      members: [buildMember(4, { incarnation: getTestDiskId(4) })],
     });
     expect(added).toMatchObject({ kind: 'changed' });
     nodes.time.pass(rules.deadMs - 5_000);

@@ -1,14 +1,18 @@
 import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
 import { autopilotApprovalTimeoutMs, autopilotIntervalMs, autopilotRetryMs } from '../limits.ts';
 import type { MembersView } from '../members/members-view.ts';
-import { type MembershipChangeRules, buildMembershipChange, getDefaultChangeRules } from '../members/plan-change.ts';
+import {
+  type MembershipChangeRules,
+  buildMembershipChange,
+  getDefaultMembershipChangeRules,
+} from '../members/plan-change.ts';
 import type { LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { MembershipStep } from '../raft/types.ts';
-import type { Clock, Timings } from '../clocks/timings.ts';
+import type { Clock, RaftTimings } from '../clocks/timings.ts';
 import { type ClusterHealth, computeClusterHealth, type AutopilotMemberState } from './autopilot-state.ts';
 import type { MemberReportLookup } from './member-health.ts';
-import { type AutopilotStep, planNextStep } from './next-step.ts';
+import { type AutopilotStep, planNextAutopilotStep } from './next-step.ts';
 import type { AutopilotRules } from './rules.ts';
 import { type HealthHistory, updateHealthHistory } from './health-history.ts';
 
@@ -41,7 +45,7 @@ export interface AutopilotHost {
 export interface AutopilotOptions {
   readonly core: Raft;
   readonly clock: Clock;
-  readonly timings: Timings;
+  readonly timings: RaftTimings;
   readonly host: AutopilotHost;
   readonly view: () => MembersView;
   readonly getReport: MemberReportLookup;
@@ -76,7 +80,7 @@ export class Autopilot {
 
   constructor(options: AutopilotOptions) {
     this.#options = options;
-    this.#changeRules = getDefaultChangeRules(options.timings);
+    this.#changeRules = getDefaultMembershipChangeRules(options.timings);
   }
 
   /** Evaluates the members periodically and starts the next step. Call once per tick. */
@@ -126,7 +130,7 @@ export class Autopilot {
     );
     if (host.pauseReason() !== undefined) return undefined;
     const mayVote = (node: NodeId): boolean => host.mayVote(node);
-    return planNextStep({ view, watch: this.#watch, rules, changeRules: this.#changeRules, mayVote });
+    return planNextAutopilotStep({ view, watch: this.#watch, rules, changeRules: this.#changeRules, mayVote });
   }
 
   #reset(): void {

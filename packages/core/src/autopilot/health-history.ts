@@ -1,5 +1,5 @@
 import type { NodeId, Term } from '@lockstep/contract/ids';
-import { autopilotGapMsMax } from '../limits.ts';
+import { autopilotEvaluationGapMsMax } from '../limits.ts';
 import { findMemberHealth, type MembersView } from '../members/members-view.ts';
 import { listMemberIds } from '../raft/membership.ts';
 import { findUnhealthyReason, type MemberReportLookup } from './member-health.ts';
@@ -36,7 +36,8 @@ export function updateHealthHistory(
   nowMs: number,
 ): HealthHistory {
   const { view } = options;
-  const isContinuous = before !== undefined && before.term === view.term && nowMs - before.atMs <= autopilotGapMsMax;
+  const isContinuous =
+    before !== undefined && before.term === view.term && nowMs - before.atMs <= autopilotEvaluationGapMsMax;
   const sinceMs = isContinuous ? before.sinceMs : nowMs;
   const members = listMemberIds(view.membership).map((node): MemberHealthRecord => {
     const unhealthyReason = findUnhealthyReason(node, options);

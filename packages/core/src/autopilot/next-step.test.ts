@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { autopilotGapMsMax } from '../limits.ts';
+import { autopilotEvaluationGapMsMax } from '../limits.ts';
 import type { MembersView } from '../members/members-view.ts';
-import { getDefaultChangeRules } from '../members/plan-change.ts';
+import { getDefaultMembershipChangeRules } from '../members/plan-change.ts';
 import { changeMembership } from '../raft/membership.ts';
 import { buildMember } from '../members/test-members.fixture.ts';
 import type { MemberStatusReport } from '../members/member-reports.ts';
-import { defaultTimings } from '../clocks/timings.ts';
-import { type AutopilotStep, planNextStep } from './next-step.ts';
+import { defaultRaftTimings } from '../clocks/timings.ts';
+import { type AutopilotStep, planNextAutopilotStep } from './next-step.ts';
 import type { AutopilotRules } from './rules.ts';
 import { type HealthHistory, updateHealthHistory } from './health-history.ts';
 
@@ -90,11 +90,11 @@ function planStep(
   more: { readonly watchedMs?: number; readonly nonVoters?: readonly number[] } = {},
 ): AutopilotStep | undefined {
   const effectiveRules = { ...rules, ...settings };
-  return planNextStep({
+  return planNextAutopilotStep({
     view: buildView(spec),
     watch: observeFor(spec, more.watchedMs ?? 50 * hourMs, effectiveRules),
     rules: effectiveRules,
-    changeRules: getDefaultChangeRules(defaultTimings),
+    changeRules: getDefaultMembershipChangeRules(defaultRaftTimings),
     mayVote: (node) => !(more.nonVoters ?? []).includes(node),
   });
 }
@@ -193,9 +193,9 @@ describe('the health history resets', () => {
   const before = observeFor(spec, 50 * hourMs);
 
   test('only after a gap longer than the limit', () => {
-    const continued = updateHealthHistory(before, input, before.atMs + autopilotGapMsMax);
+    const continued = updateHealthHistory(before, input, before.atMs + autopilotEvaluationGapMsMax);
     expect(continued.sinceMs).toBe(before.sinceMs);
-    const restarted = updateHealthHistory(before, input, before.atMs + autopilotGapMsMax + 1);
+    const restarted = updateHealthHistory(before, input, before.atMs + autopilotEvaluationGapMsMax + 1);
     expect(restarted.sinceMs).toBe(restarted.atMs);
     for (const { healthyMs, lastContactAtMs } of restarted.members) {
       expect([undefined, restarted.atMs]).toContain(healthyMs);

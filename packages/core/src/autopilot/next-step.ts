@@ -1,7 +1,7 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { MembersView } from '../members/members-view.ts';
 import { type MembershipChangeRules, getMembershipIndex, planMembershipChange } from '../members/plan-change.ts';
-import { isJoint } from '../raft/membership.ts';
+import { isJointConfiguration } from '../raft/membership.ts';
 import type { MembershipStep } from '../raft/types.ts';
 import type { AutopilotRules } from './rules.ts';
 import type { HealthHistory, MemberHealthRecord } from './health-history.ts';
@@ -32,9 +32,9 @@ export interface AutopilotInput {
  * oldest last contact first. It never removes the leader, waits for pending changes, and requires a healthy quorum
  * before and after the change.
  */
-export function planNextStep(input: AutopilotInput): AutopilotStep | undefined {
+export function planNextAutopilotStep(input: AutopilotInput): AutopilotStep | undefined {
   const { view } = input;
-  if (!view.isReady || view.isChangePending || isJoint(view.membership)) return undefined;
+  if (!view.isReady || view.isChangePending || isJointConfiguration(view.membership)) return undefined;
   if (!hasHealthyQuorum(input, view.membership.voters)) return undefined;
   return planPromotion(input) ?? planRemoval(input);
 }

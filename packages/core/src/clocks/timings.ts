@@ -8,7 +8,7 @@ export interface Clock {
   readonly setTimer: (ms: number, run: () => void) => () => void;
 }
 
-export interface Timings {
+export interface RaftTimings {
   /** Duration of one Raft tick. */
   readonly tickMs: number;
   readonly heartbeatTicks: number;
@@ -34,7 +34,7 @@ export interface Timings {
  * responds right after appending, so 10 s without a response means that it is down or paused. Reads are resent after
  * the minimum election timeout.
  */
-export const defaultTimings: Timings = {
+export const defaultRaftTimings: RaftTimings = {
   tickMs: 50,
   heartbeatTicks: 2,
   electionTicks: 20,

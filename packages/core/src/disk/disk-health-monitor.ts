@@ -2,25 +2,25 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { DiskStallDetector } from './disk-stall.ts';
 import { DurableTerm } from './durable-term.ts';
 import { findMostUpToDateVoter } from '../driver/leadership.ts';
-import { type HighWaterMark, MemberReports, type MemberStatusReport } from '../members/member-reports.ts';
+import { type PeerHighWaterMark, StatusReportExchange, type MemberStatusReport } from '../members/member-reports.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
 import type { DriverStatus, NodeOptions } from '../node-options.ts';
-import type { NodeReport } from '../peers/node-report.ts';
+import type { NodeStatusReport } from '../peers/node-report.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { getVoters } from '../raft/core.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Message, PersistBatch } from '../raft/types.ts';
-import { Quarantine, type RollbackClaimVerdict } from './quarantine.ts';
-import type { Timings } from '../clocks/timings.ts';
-import { WriteGate } from '../proposals/write-gate.ts';
+import { DiskRollbackQuarantine, type DiskRollbackClaimVerdict } from './quarantine.ts';
+import type { RaftTimings } from '../clocks/timings.ts';
+import { DiskFullWriteGuard } from '../proposals/write-gate.ts';
 
 export interface DiskHealthMonitorOptions {
   readonly node: NodeOptions;
   readonly core: Raft;
-  readonly timings: Timings;
+  readonly timings: RaftTimings;
   readonly memberships: MembershipHistory;
   readonly send: (to: NodeId, message: PeerMessage) => void;
-  readonly verifyClaim: (claimant: NodeId) => RollbackClaimVerdict;
+  readonly verifyClaim: (claimant: NodeId) => DiskRollbackClaimVerdict;
   /** Stops this node from voting and acknowledging entries. */
   readonly stopParticipating: () => void;
 }
@@ -30,20 +30,20 @@ const unmeasured = { level: 'ok', freeBytes: 0, stopBytes: 0 } as const;
 /** Detects and handles full, stalled and rolled-back disks, both locally and from peers' status reports. */
 export class DiskHealthMonitor {
   readonly #options: DiskHealthMonitorOptions;
-  readonly quarantine: Quarantine;
+  readonly quarantine: DiskRollbackQuarantine;
   readonly #stall: DiskStallDetector;
-  readonly #reports: MemberReports;
-  readonly #gate: WriteGate;
+  readonly #reports: StatusReportExchange;
+  readonly #gate: DiskFullWriteGuard;
   readonly #durableTerm: DurableTerm;
 
   constructor(options: DiskHealthMonitorOptions) {
     this.#options = options;
     const { node, core, timings, memberships, send } = options;
     const { id, clock, store, stored, log, memory } = node;
-    this.quarantine = new Quarantine({ ...node, ...options });
+    this.quarantine = new DiskRollbackQuarantine({ ...node, ...options });
     this.#stall = new DiskStallDetector({ store, clock, timings, log });
     this.#durableTerm = new DurableTerm(stored.hardState.term);
-    this.#reports = new MemberReports({
+    this.#reports = new StatusReportExchange({
       id,
       clock,
       membership: () => memberships.current,
@@ -56,7 +56,7 @@ export class DiskHealthMonitor {
       log,
       onRolledBack: (reason, by) => this.quarantine.handleRollbackClaim(reason, by),
     });
-    this.#gate = new WriteGate({
+    this.#gate = new DiskFullWriteGuard({
       id,
       core,
       clock,
@@ -124,7 +124,7 @@ export class DiskHealthMonitor {
     return this.#reports.greeting();
   }
 
-  handleReport(from: NodeId, report: NodeReport): void {
+  handleReport(from: NodeId, report: NodeStatusReport): void {
     this.#reports.handleReport(from, report);
   }
 
@@ -132,7 +132,7 @@ export class DiskHealthMonitor {
     this.#reports.handleOutdated(from, needed);
   }
 
-  handleRollbackClaim(from: NodeId, known: HighWaterMark): void {
+  handleRollbackClaim(from: NodeId, known: PeerHighWaterMark): void {
     this.#reports.handleRollbackClaim(from, known);
   }
 

@@ -1,11 +1,11 @@
-import { stallRecoveryTimeouts } from '../limits.ts';
+import { electionTimeoutsAfterDiskStall } from '../limits.ts';
 import type { LogStore } from '../log/log-store.ts';
-import type { Clock, Timings } from '../clocks/timings.ts';
+import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
 export interface DiskStallDetectorOptions {
   readonly store: Pick<LogStore, 'stats'>;
   readonly clock: Clock;
-  readonly timings: Timings;
+  readonly timings: RaftTimings;
   readonly log: (event: string, fields: Readonly<Record<string, number>>) => void;
 }
 
@@ -33,7 +33,7 @@ export class DiskStallDetector {
   /** Whether the disk has gone without a stall for long enough that the node may start elections normally again. */
   get isStable(): boolean {
     const { clock } = this.#options;
-    return !this.#isStalled && clock.nowMs() - this.#stalledMs >= this.#timeoutMs * stallRecoveryTimeouts;
+    return !this.#isStalled && clock.nowMs() - this.#stalledMs >= this.#timeoutMs * electionTimeoutsAfterDiskStall;
   }
 
   /** Checks the age of the oldest pending write. Call once per tick. */

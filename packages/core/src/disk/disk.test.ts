@@ -1,7 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { diskExhaustedRatio, leaderTransferRetryMs, statusReportIntervalMs, stallRecoveryTimeouts } from '../limits.ts';
+import {
+  diskExhaustedRatio,
+  leaderTransferRetryMs,
+  statusReportIntervalMs,
+  electionTimeoutsAfterDiskStall,
+} from '../limits.ts';
 import type { MemoryLogImage } from '../log/memory-log.fixture.ts';
-import type { HighWaterMark, HighWaterMarkStore } from '../members/member-reports.ts';
+import type { PeerHighWaterMark, PeerHighWaterMarkStore } from '../members/member-reports.ts';
 import type { ProposeOutcome, ReadOutcome } from '../port.ts';
 import {
   buildDiskSpace,
@@ -10,9 +15,9 @@ import {
   TestNodes,
   type TestNodeOptions,
 } from '../test-nodes.fixture.ts';
-import { defaultTimings } from '../clocks/timings.ts';
+import { defaultRaftTimings } from '../clocks/timings.ts';
 
-const electionMs = defaultTimings.tickMs * defaultTimings.electionTicks;
+const electionMs = defaultRaftTimings.tickMs * defaultRaftTimings.electionTicks;
 
 function propose(at: TestNode, text: string, allowedWhenDiskFull = false): { outcome: ProposeOutcome | undefined } {
   const result: { outcome: ProposeOutcome | undefined } = { outcome: undefined };
@@ -52,7 +57,7 @@ describe('a full disk', () => {
     const nodes = startCluster();
     nodes.diskSpaces.set(1, buildDiskSpace('full'));
     while (nodes.get(1).node.status().diskSpace?.level !== 'full') nodes.time.pass(1);
-    nodes.time.pass(defaultTimings.tickMs);
+    nodes.time.pass(defaultRaftTimings.tickMs);
     expect(propose(nodes.get(1), 'here').outcome).toEqual(refusedFull);
     const deletion = propose(nodes.get(1), 'delete', true);
     nodes.time.pass(100);
@@ -198,7 +203,7 @@ describe('a stalled disk', () => {
     while (!alone.get(1).node.status().isDiskStalled) alone.time.pass(1);
     const { lastIndex } = alone.get(1).node.status().raft;
     const refused = propose(alone.get(1), 'refused');
-    alone.time.pass(defaultTimings.leaderWaitMs + 200);
+    alone.time.pass(defaultRaftTimings.leaderWaitMs + 200);
     expect(refused.outcome?.kind).toBe('refused');
     expect(alone.get(1).node.status().raft.lastIndex).toBe(lastIndex);
   });
@@ -246,7 +251,7 @@ describe('a stalled disk', () => {
       return nodes.get(1).node.status().raft.role;
     };
     expect(roleAfterCampaign()).toBe('follower');
-    nodes.time.pass(stallRecoveryTimeouts * electionMs);
+    nodes.time.pass(electionTimeoutsAfterDiskStall * electionMs);
     expect(roleAfterCampaign()).toBe('pre-candidate');
   });
 });
@@ -304,9 +309,9 @@ describe('a disk that was rolled back', () => {
   });
 
   test('is detected from stored high-water marks after all peers restart', () => {
-    const stored = new Map<number, Map<number, HighWaterMark>>();
-    const openMarkStore = (id: number): HighWaterMarkStore => {
-      const highWaterMarks = stored.get(id) ?? new Map<number, HighWaterMark>();
+    const stored = new Map<number, Map<number, PeerHighWaterMark>>();
+    const openMarkStore = (id: number): PeerHighWaterMarkStore => {
+      const highWaterMarks = stored.get(id) ?? new Map<number, PeerHighWaterMark>();
       stored.set(id, highWaterMarks);
       return {
         highWaterMarks: new Map(

@@ -1,10 +1,10 @@
-import { diskLevelHysteresisFactor, diskExhaustedRatio, freeSpaceCheckMs } from '../limits.ts';
-import type { DiskLevel } from '../peers/node-report.ts';
+import { freeSpaceHysteresisFactor, diskExhaustedRatio, freeSpaceCheckIntervalMs } from '../limits.ts';
+import type { FreeSpaceLevel } from '../peers/node-report.ts';
 import type { Clock } from '../clocks/timings.ts';
 
 /** Free space on the node's data disk. */
 export interface DiskSpace {
-  readonly level: DiskLevel;
+  readonly level: FreeSpaceLevel;
   readonly freeBytes: number;
   /** Threshold below which the level is `low`. */
   readonly warnBytes: number;
@@ -71,7 +71,7 @@ export class FreeSpaceMonitor {
         log('disk-space-unknown', { reason: cause instanceof Error ? cause.message : String(cause) });
       this.#hasFailed = true;
     }
-    if (!this.#isStopped) this.#cancelTimer = clock.setTimer(freeSpaceCheckMs, () => void this.#measure());
+    if (!this.#isStopped) this.#cancelTimer = clock.setTimer(freeSpaceCheckIntervalMs, () => void this.#measure());
   }
 
   #update(freeBytes: number): void {
@@ -85,17 +85,17 @@ export class FreeSpaceMonitor {
 
 type Thresholds = Pick<DiskSpace, 'warnBytes' | 'stopBytes'>;
 
-function nextLevel(before: DiskLevel, freeBytes: number, thresholds: Thresholds): DiskLevel {
+function nextLevel(before: FreeSpaceLevel, freeBytes: number, thresholds: Thresholds): FreeSpaceLevel {
   const fallen = classifyFreeSpace(freeBytes, thresholds);
   if (severity[fallen] > severity[before]) return fallen;
-  const risen = classifyFreeSpace(freeBytes / diskLevelHysteresisFactor, thresholds);
+  const risen = classifyFreeSpace(freeBytes / freeSpaceHysteresisFactor, thresholds);
   return severity[risen] < severity[before] ? risen : before;
 }
 
-function classifyFreeSpace(freeBytes: number, { warnBytes, stopBytes }: Thresholds): DiskLevel {
+function classifyFreeSpace(freeBytes: number, { warnBytes, stopBytes }: Thresholds): FreeSpaceLevel {
   if (freeBytes < stopBytes * diskExhaustedRatio) return 'exhausted';
   if (freeBytes < stopBytes) return 'full';
   return freeBytes < warnBytes ? 'low' : 'ok';
 }
 
-const severity: { readonly [level in DiskLevel]: number } = { ok: 0, low: 1, full: 2, exhausted: 3 };
+const severity: { readonly [level in FreeSpaceLevel]: number } = { ok: 0, low: 1, full: 2, exhausted: 3 };

@@ -6,10 +6,11 @@ import type { NodeOptions } from '../node-options.ts';
  * Credibility of a peer's claim that the local disk was rolled back: `proven` if the peer has the cluster keys,
  * `refuted` if it contradicts the peer's earlier authenticated message, and `unproven` otherwise.
  */
-export type RollbackClaimVerdict = 'proven' | 'unproven' | 'refuted';
+export type DiskRollbackClaimVerdict = 'proven' | 'unproven' | 'refuted';
 
-export interface QuarantineOptions extends Pick<NodeOptions, 'clock' | 'log' | 'quarantine' | 'onQuarantine'> {
-  readonly verifyClaim: (claimant: NodeId) => RollbackClaimVerdict;
+export interface DiskRollbackQuarantineOptions
+  extends Pick<NodeOptions, 'clock' | 'log' | 'quarantine' | 'onQuarantine'> {
+  readonly verifyClaim: (claimant: NodeId) => DiskRollbackClaimVerdict;
   readonly stopParticipating: () => void;
 }
 
@@ -21,13 +22,13 @@ export interface QuarantineOptions extends Pick<NodeOptions, 'clock' | 'log' | '
  * must not disable the cluster permanently, so it takes effect after a short wait for proof and lasts until the next
  * restart. A refuted claim is ignored.
  */
-export class Quarantine {
+export class DiskRollbackQuarantine {
   /** Reason why the node was taken out of service, or undefined if it is in service. */
   reason: string | undefined;
-  readonly #options: QuarantineOptions;
+  readonly #options: DiskRollbackQuarantineOptions;
   #unprovenClaim: { readonly reason: string; readonly untilMs: number } | undefined;
 
-  constructor(options: QuarantineOptions) {
+  constructor(options: DiskRollbackQuarantineOptions) {
     this.#options = options;
     this.reason = options.quarantine;
   }

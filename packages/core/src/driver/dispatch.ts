@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import type { MemberClocks } from '../clocks/member-clocks.ts';
 import type { LeaderRequestService } from '../proposals/leader-requests.ts';
-import type { RosterAnnouncer } from '../members/roster-announcer.ts';
+import type { MemberListAnnouncer } from '../members/roster-announcer.ts';
 import type { LocalMembership } from '../members/local-membership.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { ProposalQueue } from '../proposals/proposals.ts';
@@ -24,7 +24,7 @@ export interface PeerMessageHandlers {
   readonly state: StateHealthMonitor;
   readonly leaderRequests: LeaderRequestService;
   readonly membership: LocalMembership;
-  readonly introductions: RosterAnnouncer;
+  readonly introductions: MemberListAnnouncer;
 }
 
 /** Routes a peer message to its handler. */

@@ -1,7 +1,7 @@
-import { lateTicksMax } from '../limits.ts';
+import { timerDelayTicksMax } from '../limits.ts';
 import type { Clock } from '../clocks/timings.ts';
 
-export interface DriverLoopOptions {
+export interface RaftDriverLoopOptions {
   readonly clock: Clock;
   readonly tickMs: number;
   /** Schedules a loop iteration after pending I/O. */
@@ -15,8 +15,8 @@ export interface DriverLoopOptions {
  * Serializes all of a node's work into loop iterations (turns). A late timer produces only one tick, so that a paused
  * process reads its pending messages before any election timeout expires.
  */
-export class DriverLoop {
-  readonly #options: DriverLoopOptions;
+export class RaftDriverLoop {
+  readonly #options: RaftDriverLoopOptions;
   #queue: (() => void)[] = [];
   #isScheduled = false;
   #isStopped = false;
@@ -26,7 +26,7 @@ export class DriverLoop {
   turnCount = 0;
   lateTickCount = 0;
 
-  constructor(options: DriverLoopOptions) {
+  constructor(options: RaftDriverLoopOptions) {
     this.#options = options;
     this.#lastTimerMs = options.clock.nowMs();
   }
@@ -85,7 +85,7 @@ export class DriverLoop {
   #timerFired(): void {
     if (this.#isStopped) return;
     const nowMs = this.#options.clock.nowMs();
-    const isLate = nowMs - this.#lastTimerMs > this.#options.tickMs * lateTicksMax;
+    const isLate = nowMs - this.#lastTimerMs > this.#options.tickMs * timerDelayTicksMax;
     this.#lastTimerMs = nowMs;
     this.#armTimer();
     if (!isLate) return this.#tickDue();

@@ -8,11 +8,11 @@ import { CampaignPolicy, type CampaignConditions } from './electability.ts';
 import { type DurableWrite, GroupCommit } from '../proposals/group-commit.ts';
 import { LeaderRequestService } from '../proposals/leader-requests.ts';
 import { LeaderReadiness } from './leadership.ts';
-import { readyRoundsMax } from '../limits.ts';
-import { LogTime } from '../clocks/log-time.ts';
+import { readyBatchesPerIterationMax } from '../limits.ts';
+import { LogTimestampSource } from '../clocks/log-time.ts';
 import { MemberClocks } from '../clocks/member-clocks.ts';
 import { buildBootstrapMembership } from '../members/bootstrap.ts';
-import { RosterAnnouncer } from '../members/roster-announcer.ts';
+import { MemberListAnnouncer } from '../members/roster-announcer.ts';
 import { LocalMembership } from '../members/local-membership.ts';
 import type { PeerEvents, PeerMessage, PeerTransport } from '../peers/peers.ts';
 import { collectDriverCounters } from './node-load.ts';
@@ -27,14 +27,14 @@ import { ReadIndexQueue } from '../proposals/reads.ts';
 import { recoverStartupState } from './recover-start.ts';
 import { RoleTracker } from './role-tracker.ts';
 import { SnapshotInstaller } from '../snapshot/snapshot-install.ts';
-import { SnapshotOffers } from '../snapshot/snapshot-offers.ts';
-import { defaultTimings, type Timings } from '../clocks/timings.ts';
+import { FollowerSnapshotProvider } from '../snapshot/snapshot-offers.ts';
+import { defaultRaftTimings, type RaftTimings } from '../clocks/timings.ts';
 import { StateHealthMonitor } from '../state/state-health-monitor.ts';
-import { DriverLoop } from './driver-loop.ts';
+import { RaftDriverLoop } from './driver-loop.ts';
 
 /** Connects the pure Raft core to the log, the peers and the state machine. Created by `startNode`. */
 export class Driver {
-  readonly loop: DriverLoop;
+  readonly loop: RaftDriverLoop;
   readonly core: Raft;
   readonly feed: EntryApplier;
   readonly proposals: ProposalQueue;
@@ -43,12 +43,12 @@ export class Driver {
   readonly leaderRequests: LeaderRequestService;
   readonly state: StateHealthMonitor;
   readonly #options: NodeOptions;
-  readonly #timings: Timings;
+  readonly #timings: RaftTimings;
   readonly #commits: GroupCommit;
   readonly membership: LocalMembership;
   readonly #campaignPolicy: CampaignPolicy;
   readonly #clocks: MemberClocks;
-  readonly #offers: SnapshotOffers;
+  readonly #offers: FollowerSnapshotProvider;
   readonly #install: SnapshotInstaller;
   readonly #peers: PeerTransport;
   readonly #disk: DiskHealthMonitor;
@@ -63,7 +63,7 @@ export class Driver {
   constructor(options: NodeOptions) {
     const { id, clock, store, machine } = options;
     this.#options = options;
-    this.#timings = { ...defaultTimings, ...options.timings };
+    this.#timings = { ...defaultRaftTimings, ...options.timings };
     const start = recoverStartupState(options.stored, machine, buildBootstrapMembership(options));
     const { stored, stateApplied: applied, applied: known } = start;
     this.loop = this.#newLoop();
@@ -94,7 +94,7 @@ export class Driver {
         appliedIndex: () => this.feed.applied,
         isTimeKnown: () => this.#clocks.isKnown(),
       }),
-      time: new LogTime(
+      time: new LogTimestampSource(
         () => this.#clocks.nowMs(),
         () => machine.lastTimeMs(),
       ),
@@ -107,7 +107,7 @@ export class Driver {
     this.proposals = new ProposalQueue(parts, generateFirstRequestId(options.random));
     this.reads = new ReadIndexQueue(parts, generateFirstRequestId(options.random));
     this.leaderRequests = new LeaderRequestService({ ...options, ...parts, proposals: this.proposals });
-    this.#offers = new SnapshotOffers(parts);
+    this.#offers = new FollowerSnapshotProvider(parts);
     this.#install = new SnapshotInstaller({ ...parts, pull: createSnapshotPuller(options, this.loop) });
     this.compaction = new LogCompactor({
       ...parts,
@@ -173,8 +173,8 @@ export class Driver {
     };
   }
 
-  #newLoop(): DriverLoop {
-    return new DriverLoop({
+  #newLoop(): RaftDriverLoop {
+    return new RaftDriverLoop({
       clock: this.#options.clock,
       tickMs: this.#timings.tickMs,
       schedule: this.#options.schedule ?? ((turn) => void setImmediate(turn)),
@@ -218,7 +218,7 @@ export class Driver {
     const { proposals, reads, state, leaderRequests, membership } = this;
     const raft = (from: NodeId, message: Message): void => this.#receiveRaft(from, message);
     const onPeerRequest = (from: NodeId): void => this.#transferIfSealed(from);
-    const introductions = new RosterAnnouncer({
+    const introductions = new MemberListAnnouncer({
       id: this.#options.id,
       membership: () => membership.current,
       send: (to, message) => this.#messenger.outbox.add(to, message),
@@ -290,7 +290,7 @@ export class Driver {
 
   #drainReady(): number {
     let rounds = 0;
-    for (; rounds < readyRoundsMax && this.core.hasReady(); rounds++) this.#handleReady(this.core.ready());
+    for (; rounds < readyBatchesPerIterationMax && this.core.hasReady(); rounds++) this.#handleReady(this.core.ready());
     return rounds;
   }
 

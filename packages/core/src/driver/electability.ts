@@ -1,4 +1,4 @@
-import { campaignDelayTimeouts } from '../limits.ts';
+import { electionTimeoutsBeforeCampaign } from '../limits.ts';
 
 /** Local conditions that determine whether a node may campaign. */
 export interface CampaignConditions {
@@ -42,6 +42,6 @@ export class CampaignPolicy {
     if (isDiskStalled || isInstalling || !isMember) return false;
     if (isDiskFit && (!isSealed || isLogEmpty)) return true;
     this.#leaderlessTimeouts++;
-    return this.#leaderlessTimeouts >= campaignDelayTimeouts;
+    return this.#leaderlessTimeouts >= electionTimeoutsBeforeCampaign;
   }
 }

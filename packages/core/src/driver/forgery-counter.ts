@@ -1,5 +1,5 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { forgeryLogIntervalMs } from '../limits.ts';
+import { forgedMessageLogIntervalMs } from '../limits.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 /** Counts and logs forged messages sent with a member's TLS key. They can indicate a stolen disk. */
@@ -18,7 +18,7 @@ export class ForgeryCounter {
     this.count++;
     const nowMs = clock.nowMs();
     const name = `${event} ${from}`;
-    if (nowMs - (this.#loggedMs.get(name) ?? Number.NEGATIVE_INFINITY) < forgeryLogIntervalMs) return;
+    if (nowMs - (this.#loggedMs.get(name) ?? Number.NEGATIVE_INFINITY) < forgedMessageLogIntervalMs) return;
     this.#loggedMs.set(name, nowMs);
     log(event, { node: from, reason, count: this.count });
   }

@@ -2,7 +2,7 @@ import { inboxMessagesMax } from '../limits.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 
 /** Limits the number of peer messages queued for one loop iteration. */
-export class Inbox {
+export class PeerInbox {
   #waiting = 0;
   /** Number of messages dropped since startup. */
   dropped = 0;

@@ -4,20 +4,26 @@ import type { Raft } from '../raft/raft.ts';
 import type { EntryApplier } from '../state/apply-feed.ts';
 import type { LogCompactor } from '../state/compaction.ts';
 import type { StateHealthMonitor } from '../state/state-health-monitor.ts';
-import type { DriverLoop } from './driver-loop.ts';
+import type { RaftDriverLoop } from './driver-loop.ts';
 
 /** Subset of the node status that is cheap enough to read on every loop iteration. */
-export interface NodeLoad extends Pick<DriverStatus, 'raft' | 'proposalsWaiting'> {
+export interface RaftNodeLoad extends Pick<DriverStatus, 'raft' | 'proposalsWaiting'> {
   /** Whether the Raft core still has output to process because the last loop iteration reached its batch limit. */
   readonly hasMore: boolean;
 }
 
-export function getNodeLoad({ core, proposals }: { readonly core: Raft; readonly proposals: ProposalQueue }): NodeLoad {
+export function getRaftNodeLoad({
+  core,
+  proposals,
+}: {
+  readonly core: Raft;
+  readonly proposals: ProposalQueue;
+}): RaftNodeLoad {
   return { raft: core.status(), proposalsWaiting: proposals.waitingCount, hasMore: core.hasReady() };
 }
 
 interface CounterSources {
-  readonly loop: Pick<DriverLoop, 'turnCount' | 'lateTickCount'>;
+  readonly loop: Pick<RaftDriverLoop, 'turnCount' | 'lateTickCount'>;
   readonly feed: Pick<EntryApplier, 'applied'>;
   readonly proposals: Pick<ProposalQueue, 'waitingCount' | 'forwardedTotal' | 'unknownCount'>;
   readonly compaction: Pick<LogCompactor, 'count'>;

@@ -1,6 +1,6 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { Outbox } from './outbox.ts';
+import { PeerOutbox } from './outbox.ts';
 import type { PeerMessage, PeerTransport } from '../peers/peers.ts';
 import type { Entry, Message } from '../raft/types.ts';
 
@@ -35,7 +35,7 @@ function stubPeers(send: PeerTransport['send']): PeerTransport {
 
 /** Queues messages for node 2, flushes, and returns the messages that were sent. */
 function addAndFlush(
-  outbox: Outbox,
+  outbox: PeerOutbox,
   messages: readonly PeerMessage[],
   what: 'urgent' | 'all' = 'urgent',
 ): readonly PeerMessage[] {
@@ -62,20 +62,20 @@ const retainedCases: readonly (readonly [why: string, messages: readonly PeerMes
   ['non-adjacent appends', [append({ prev: 3, commit: 2 }), readIndex, append({ prev: 3, commit: 3 })]],
 ];
 test.each(retainedCases)('does not coalesce %s', (_why, messages) => {
-  expect(addAndFlush(new Outbox(), messages)).toEqual(messages);
+  expect(addAndFlush(new PeerOutbox(), messages)).toEqual(messages);
 });
 
 test('drops a commit update if the next append carries it', () => {
   const entries = append({ prev: 3, commit: 3, entries: [entry(4)] });
-  expect(addAndFlush(new Outbox(), [append({ prev: 3, commit: 2 }), entries])).toEqual([entries]);
+  expect(addAndFlush(new PeerOutbox(), [append({ prev: 3, commit: 2 }), entries])).toEqual([entries]);
 });
 
 test('sends only the last of several acknowledgements', () => {
-  expect(addAndFlush(new Outbox(), [reply(3), reply(4), reply(6)])).toEqual([reply(6)]);
+  expect(addAndFlush(new PeerOutbox(), [reply(3), reply(4), reply(6)])).toEqual([reply(6)]);
 });
 
 test('piggybacks a duplicate acknowledgement on the next frame', () => {
-  const outbox = new Outbox();
+  const outbox = new PeerOutbox();
   expect(addAndFlush(outbox, [reply(3)])).toEqual([reply(3)]);
   expect(addAndFlush(outbox, [reply(3)])).toEqual([]);
   expect(addAndFlush(outbox, [readIndex])).toEqual([readIndex, reply(3)]);
@@ -83,7 +83,7 @@ test('piggybacks a duplicate acknowledgement on the next frame', () => {
 });
 
 test('sends a deferred acknowledgement at the next tick', () => {
-  const outbox = new Outbox();
+  const outbox = new PeerOutbox();
   addAndFlush(outbox, [reply(3)]);
   expect(addAndFlush(outbox, [reply(3)])).toEqual([]);
   expect(addAndFlush(outbox, [], 'all')).toEqual([reply(3)]);
@@ -91,35 +91,38 @@ test('sends a deferred acknowledgement at the next tick', () => {
 });
 
 test('drops a deferred acknowledgement when a later one is sent', () => {
-  const outbox = new Outbox();
+  const outbox = new PeerOutbox();
   addAndFlush(outbox, [reply(3)]);
   expect(addAndFlush(outbox, [reply(3), reply(4)])).toEqual([reply(4)]);
   expect(addAndFlush(outbox, [], 'all')).toEqual([]);
 });
 
 test.each([
-  ['in another term', (outbox: Outbox) => addAndFlush(outbox, [reply(3, { term: 2 })]), [reply(3, { term: 2 })]],
+  ['in another term', (outbox: PeerOutbox) => addAndFlush(outbox, [reply(3, { term: 2 })]), [reply(3, { term: 2 })]],
   [
     'after a rejection',
-    (outbox: Outbox) => [...addAndFlush(outbox, [reply(9, { rejected: true })]), ...addAndFlush(outbox, [reply(3)])],
+    (outbox: PeerOutbox) => [
+      ...addAndFlush(outbox, [reply(9, { rejected: true })]),
+      ...addAndFlush(outbox, [reply(3)]),
+    ],
     [reply(9, { rejected: true }), reply(3)],
   ],
   [
     'after a disconnect',
-    (outbox: Outbox) => {
+    (outbox: PeerOutbox) => {
       outbox.disconnected(n2);
       return addAndFlush(outbox, [reply(3)]);
     },
     [reply(3)],
   ],
 ] as const)('does not defer an acknowledgement %s', (_when, act, sent) => {
-  const outbox = new Outbox();
+  const outbox = new PeerOutbox();
   addAndFlush(outbox, [reply(3)]);
   expect(act(outbox)).toEqual(sent);
 });
 
 test('keeps a separate queue per peer', () => {
-  const outbox = new Outbox();
+  const outbox = new PeerOutbox();
   outbox.add(n2, append({ prev: 3, commit: 2 }));
   outbox.add(n3, append({ prev: 3, commit: 3 }));
   const sent = new Map<NodeId, readonly PeerMessage[]>();
@@ -147,7 +150,7 @@ function confirmed(index: number): PeerMessage {
 }
 
 test('defers a commit update that the peer is not waiting for', () => {
-  const outbox = new Outbox();
+  const outbox = new PeerOutbox();
   expect(addAndFlush(outbox, [entries])).toEqual([entries]);
   expect(addAndFlush(outbox, [committed])).toEqual([]);
   expect(addAndFlush(outbox, [readIndex])).toEqual([readIndex, committed]);
@@ -155,7 +158,7 @@ test('defers a commit update that the peer is not waiting for', () => {
 });
 
 test('sends only the last deferred commit update at the next tick', () => {
-  const outbox = new Outbox();
+  const outbox = new PeerOutbox();
   addAndFlush(outbox, [append({ prev: 3, commit: 2, entries: [entry(4)] })]);
   expect(addAndFlush(outbox, [append({ prev: 4, commit: 3 }), committed])).toEqual([]);
   expect(addAndFlush(outbox, [], 'all')).toEqual([committed]);
@@ -163,7 +166,7 @@ test('sends only the last deferred commit update at the next tick', () => {
 });
 
 test('drops a deferred commit update if an append carries it', () => {
-  const outbox = new Outbox();
+  const outbox = new PeerOutbox();
   addAndFlush(outbox, [entries]);
   expect(addAndFlush(outbox, [committed])).toEqual([]);
   const next = append({ prev: 4, commit: 4, entries: [entry(5)] });
@@ -175,7 +178,7 @@ test.each([
   ['its own proposal', proposed(4)],
   ['a read index', confirmed(4)],
 ])('sends a commit update immediately to a peer waiting for %s', (_what, response) => {
-  const outbox = new Outbox();
+  const outbox = new PeerOutbox();
   addAndFlush(outbox, [entries]);
   expect(addAndFlush(outbox, [response])).toEqual([response]);
   expect(addAndFlush(outbox, [committed])).toEqual([committed]);
@@ -184,7 +187,7 @@ test.each([
 });
 
 test('sends commit updates immediately up to the last awaited index', () => {
-  const outbox = new Outbox();
+  const outbox = new PeerOutbox();
   addAndFlush(outbox, [append({ prev: 3, commit: 3, entries: [entry(4), entry(5)] })]);
   addAndFlush(outbox, [proposed(4)]);
   addAndFlush(outbox, [proposed(5)]);
@@ -196,7 +199,7 @@ test('sends commit updates immediately up to the last awaited index', () => {
 });
 
 test('piggybacks a deferred commit update on a read response', () => {
-  const outbox = new Outbox();
+  const outbox = new PeerOutbox();
   addAndFlush(outbox, [entries]);
   addAndFlush(outbox, [committed]);
   expect(addAndFlush(outbox, [confirmed(4)])).toEqual([confirmed(4), committed]);
@@ -208,13 +211,13 @@ test.each([
   ['that does not follow the last entry sent', () => append({ prev: 3, commit: 4 })],
   ['of another term', () => append({ prev: 4, commit: 4, term: 2 })],
 ])('immediately sends an empty append %s', (_which, buildMessage) => {
-  const outbox = new Outbox();
+  const outbox = new PeerOutbox();
   addAndFlush(outbox, [entries]);
   expect(addAndFlush(outbox, [buildMessage()])).toEqual([buildMessage()]);
 });
 
 test('sends a commit update immediately after a reconnect', () => {
-  const outbox = new Outbox();
+  const outbox = new PeerOutbox();
   addAndFlush(outbox, [entries]);
   addAndFlush(outbox, [append({ prev: 4, commit: 4 })]);
   outbox.disconnected(n2);

@@ -12,7 +12,7 @@ type AppendReply = Extract<Message, { type: 'append-reply' }>;
  * Superseded messages and redundant heartbeats are dropped. Duplicate acknowledgements and non-urgent commit updates
  * are deferred to the next frame, for at most one tick. This is safe because Raft tolerates message loss and delay.
  */
-export class Outbox {
+export class PeerOutbox {
   readonly #waiting = new Map<NodeId, PeerMessage[]>();
   /** Last acknowledgement sent to each peer. */
   readonly #acknowledged = new Map<NodeId, AppendReply>();

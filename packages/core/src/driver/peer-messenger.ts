@@ -4,13 +4,13 @@ import type { PeerMessage, PeerTransport } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Member, Message } from '../raft/types.ts';
 import { type PeerReportSource, EncryptedPeerChannel } from '../proposals/encrypted-channel.ts';
-import type { RollbackClaimVerdict } from '../disk/quarantine.ts';
+import type { DiskRollbackClaimVerdict } from '../disk/quarantine.ts';
 import { dispatchPeerMessage, type PeerMessageHandlers } from './dispatch.ts';
 import { ForgeryCounter } from './forgery-counter.ts';
 import { computeTermLimit, findProtocolViolation } from './validate-raft-message.ts';
-import { Inbox } from './inbox.ts';
-import { Outbox } from './outbox.ts';
-import { checkUnprovenLeaderMessage } from './unproven-leader.ts';
+import { PeerInbox } from './inbox.ts';
+import { PeerOutbox } from './outbox.ts';
+import { checkUnauthenticatedLeaderMessage } from './unproven-leader.ts';
 
 export interface PeerMessengerOptions extends Pick<NodeOptions, 'id' | 'machine' | 'clock' | 'log' | 'stored'> {
   readonly core: () => Raft;
@@ -27,8 +27,8 @@ export interface PeerMessengerOptions extends Pick<NodeOptions, 'id' | 'machine'
  * keys in addition to TLS.
  */
 export class PeerMessenger {
-  readonly outbox: Outbox = new Outbox();
-  readonly inbox: Inbox = new Inbox();
+  readonly outbox: PeerOutbox = new PeerOutbox();
+  readonly inbox: PeerInbox = new PeerInbox();
   readonly forgeries: ForgeryCounter;
   readonly #options: PeerMessengerOptions;
   readonly #sealed: EncryptedPeerChannel;
@@ -72,7 +72,7 @@ export class PeerMessenger {
    * cluster keys is treated as forged if the same peer earlier sent an authenticated confirmation that the disk is
    * current.
    */
-  verifyClaim(claimant: NodeId): RollbackClaimVerdict {
+  verifyClaim(claimant: NodeId): DiskRollbackClaimVerdict {
     if (this.hasProvenKeys(claimant)) return 'proven';
     if (!this.#sealed.hasVouched(claimant)) return 'unproven';
     this.forgeries.record(
@@ -105,7 +105,7 @@ export class PeerMessenger {
     const { id: to, core, machine } = this.#options;
     const reason = findProtocolViolation({ from, to, message }, core(), this.#termLimit);
     if (reason !== undefined || machine.memberSealer() === undefined || this.hasProvenKeys(from)) return reason;
-    return checkUnprovenLeaderMessage({ from, message }, core(), {
+    return checkUnauthenticatedLeaderMessage({ from, message }, core(), {
       isBootstrapEntry: (data) => machine.isBootstrapEntry(data),
       isAuthentic: (entry) => machine.isAuthentic(entry),
       members: this.#options.members(),

@@ -1,13 +1,13 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
-import { termMax } from '../limits.ts';
+import { raftTermMax } from '../limits.ts';
 import type { StoredLog } from '../log/log-store.ts';
-import { backfillRoster } from '../members/bootstrap.ts';
+import { backfillMemberDetails } from '../members/bootstrap.ts';
 import type { StateMachine } from '../port.ts';
 import type { HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
 
 /** Initial state of a node. `stored` describes the log after `firstWrite` is durable. */
-export interface StartupState {
+export interface RaftStartupState {
   /** Applied index of the state machine. For a corrupt state, this is the log's snapshot index. */
   readonly stateApplied: LogIndex;
   readonly stored: StoredLog;
@@ -25,7 +25,7 @@ export interface StartupState {
  *
  * @throws {LockstepError} `corrupt` if a crash cannot explain a mismatch. Such a node must not vote.
  */
-export function recoverStartupState(stored: StoredLog, machine: StateMachine, bootstrap: Membership): StartupState {
+export function recoverStartupState(stored: StoredLog, machine: StateMachine, bootstrap: Membership): RaftStartupState {
   requireValidTerm(stored);
   const installed = machine.installedSnapshot?.();
   const firstWrite =
@@ -49,7 +49,7 @@ export function recoverStartupState(stored: StoredLog, machine: StateMachine, bo
   const isNew = log.membership.voters.length === 0 && log.appliedMembershipIndex === 0;
   const membership = isNew
     ? { ...bootstrap, ...pickRoster(log.membership) }
-    : backfillRoster(log.membership, log.appliedMembershipIndex, bootstrap);
+    : backfillMemberDetails(log.membership, log.appliedMembershipIndex, bootstrap);
   return {
     stateApplied: LogIndex(applied),
     stored: { ...log, membership },
@@ -63,7 +63,7 @@ export function recoverStartupState(stored: StoredLog, machine: StateMachine, bo
  * election.
  */
 function requireValidTerm({ hardState: { term } }: StoredLog): void {
-  if (term <= termMax) return;
+  if (term <= raftTermMax) return;
   throw new LockstepError(
     'corrupt',
     `log: term ${term} is implausibly high and was forged with a member's TLS key; stop all nodes, run lockstep cluster recover on the node with the longest log, and rejoin the others`,

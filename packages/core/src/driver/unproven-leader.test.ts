@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { encodeMembershipChange } from '../raft/membership-codec.ts';
 import { encodeMembers } from '../raft/roster-codec.ts';
 import type { Member, MembershipStep } from '../raft/types.ts';
-import { checkUnprovenLeaderMessage } from './unproven-leader.ts';
+import { checkUnauthenticatedLeaderMessage } from './unproven-leader.ts';
 
 const [leader, self, joiningNode] = [NodeId(2), NodeId(1), NodeId(3)];
 const member = (node: NodeId, incarnation: number, pin = 'pin'): Member => ({
@@ -23,7 +23,7 @@ function validateChange(steps: readonly MembershipStep[], updated: readonly Memb
   const message = { type: 'append', from: leader, to: self, term: Term(5), ...position, entries: [entry] } as const;
   const core = { hasEntry: () => false, lastIndex: LogIndex(7) };
   const members = [member(self, 11), member(leader, 22), member(joiningNode, 0)];
-  return checkUnprovenLeaderMessage({ from: leader, message }, core, {
+  return checkUnauthenticatedLeaderMessage({ from: leader, message }, core, {
     isBootstrapEntry: () => false,
     isAuthentic: () => false,
     members,

@@ -14,7 +14,7 @@ import type { Entry, Member, Message } from '../raft/types.ts';
  * leader only appends a no-op, completes pending changes and replicates earlier entries. Earlier transactions can be
  * authenticated by decrypting them; other entries are rejected until the leader proves that it has the keys.
  */
-export function checkUnprovenLeaderMessage(
+export function checkUnauthenticatedLeaderMessage(
   { from, message }: { readonly from: NodeId; readonly message: Message },
   core: Pick<Raft, 'hasEntry' | 'lastIndex'>,
   known: Pick<StateMachine, 'isBootstrapEntry' | 'isAuthentic'> & { readonly members: readonly Member[] },
@@ -28,7 +28,7 @@ export function checkUnprovenLeaderMessage(
   return unknown === undefined ? undefined : `its entry ${unknown.index} is of type ${unknown.type}${hint}`;
 }
 
-function isHarmless(entry: Entry, known: Parameters<typeof checkUnprovenLeaderMessage>[2]): boolean {
+function isHarmless(entry: Entry, known: Parameters<typeof checkUnauthenticatedLeaderMessage>[2]): boolean {
   switch (entry.type) {
     case 'noop':
       return true;

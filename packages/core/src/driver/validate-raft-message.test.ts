@@ -1,6 +1,6 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { termIncreaseMax, termMax } from '../limits.ts';
+import { raftTermIncreaseMax, raftTermMax } from '../limits.ts';
 import { createBatch, createHardState } from '../log/log-samples.fixture.ts';
 import type { Entry, Message } from '../raft/types.ts';
 import { TestNodes } from '../test-nodes.fixture.ts';
@@ -37,7 +37,7 @@ const validate = (from: NodeId, message: Message): string | undefined =>
   findProtocolViolation({ from, to: self, message }, core, computeTermLimit(5));
 
 test.each<readonly [string, NodeId, Message]>([
-  ['an implausibly high term', leader, heartbeat(leader, 5 + termIncreaseMax + 1)],
+  ['an implausibly high term', leader, heartbeat(leader, 5 + raftTermIncreaseMax + 1)],
   ['a second leader in the same term', member, heartbeat(member, 5)],
   ['a mismatched sender', member, heartbeat(leader, 5)],
   ['a mismatched recipient', leader, { ...heartbeat(leader, 5), to: member }],
@@ -49,18 +49,18 @@ test.each<readonly [string, NodeId, Message]>([
 });
 
 test.each<readonly [string, NodeId, Message]>([
-  ['the maximum term increase', leader, heartbeat(leader, 5 + termIncreaseMax)],
+  ['the maximum term increase', leader, heartbeat(leader, 5 + raftTermIncreaseMax)],
   ['a new leader in the next term', member, heartbeat(member, 6)],
   ['entries of the current and earlier terms', leader, append(4, [4, 5, 5])],
 ])('accepts %s', (_, from, message) => {
   expect(validate(from, message)).toBeUndefined();
 });
 
-test('a new node accepts any term up to termMax', () => {
-  expect([computeTermLimit(0), computeTermLimit(1), computeTermLimit(termMax)]).toEqual([
-    termMax,
-    1 + termIncreaseMax,
-    termMax,
+test('a new node accepts any term up to raftTermMax', () => {
+  expect([computeTermLimit(0), computeTermLimit(1), computeTermLimit(raftTermMax)]).toEqual([
+    raftTermMax,
+    1 + raftTermIncreaseMax,
+    raftTermMax,
   ]);
 });
 
@@ -106,7 +106,7 @@ describe('with a stolen TLS key', () => {
   });
 });
 
-test('startup fails with recovery instructions if the stored term exceeds termMax', () => {
+test('startup fails with recovery instructions if the stored term exceeds raftTermMax', () => {
   const nodes = new TestNodes(3);
   const { log, machine } = nodes.get(1);
   log.write([createBatch({ hardState: createHardState(highest, 0, 0) })], () => undefined);

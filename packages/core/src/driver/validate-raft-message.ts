@@ -1,5 +1,5 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { termIncreaseMax, termMax } from '../limits.ts';
+import { raftTermIncreaseMax, raftTermMax } from '../limits.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Entry, Message } from '../raft/types.ts';
 
@@ -8,7 +8,7 @@ import type { Entry, Message } from '../raft/types.ts';
  * `raftTermMax`.
  */
 export function computeTermLimit(startTerm: number): number {
-  return startTerm === 0 ? termMax : Math.min(termMax, startTerm + termIncreaseMax);
+  return startTerm === 0 ? raftTermMax : Math.min(raftTermMax, startTerm + raftTermIncreaseMax);
 }
 
 /**

@@ -2,8 +2,8 @@ import { crc32 } from 'node:zlib';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, Term } from '@lockstep/contract/ids';
 import type { Entry, EntryType } from '../raft/types.ts';
-import { entryBytesMax } from './limits.ts';
-import { asBuffer, createCorruptionError, EntryKey, readUint53, writeUint53 } from './log-records.ts';
+import { storedEntryBytesMax } from './limits.ts';
+import { asBuffer, createCorruptionError, LogEntryKeyEncoder, readUint53, writeUint53 } from './log-records.ts';
 
 /*
  * Log record format. Each record is keyed by the index of its first entry:
@@ -21,7 +21,7 @@ const singleHeaderBytes = 17;
 const multiHeaderBytes = 13;
 const entryHeaderBytes = 13;
 
-export interface EntryRecord {
+export interface LogEntryRecord {
   /** One or more entries with consecutive indexes. Their `data` fields share memory with the encoded record. */
   readonly entries: readonly Entry[];
   readonly checksum: number;
@@ -29,9 +29,9 @@ export interface EntryRecord {
 }
 
 /** Encodes log records into a reusable buffer. The result of `encode` is valid only until the next call. */
-export class RecordEncoder {
+export class LogRecordEncoder {
   #scratch: Buffer = Buffer.allocUnsafeSlow(64 * 1024);
-  readonly #key = new EntryKey();
+  readonly #key = new LogEntryKeyEncoder();
 
   encode(entries: readonly Entry[], chain: number): { readonly value: Uint8Array; readonly checksum: number } {
     const [first] = entries;
@@ -48,8 +48,8 @@ export class RecordEncoder {
   #allocate(entries: readonly Entry[]): Buffer {
     let length = entries.length === 1 ? singleHeaderBytes : multiHeaderBytes + entries.length * entryHeaderBytes;
     for (const { data, index } of entries) {
-      if (data.length > entryBytesMax)
-        throw new LockstepError('too-large', `log entry ${index} is over ${entryBytesMax} bytes`);
+      if (data.length > storedEntryBytesMax)
+        throw new LockstepError('too-large', `log entry ${index} is over ${storedEntryBytesMax} bytes`);
       length += data.length;
     }
     if (length > this.#scratch.length) this.#scratch = Buffer.allocUnsafeSlow(2 * length);
@@ -57,10 +57,10 @@ export class RecordEncoder {
   }
 }
 
-const decodeKey = new EntryKey();
+const decodeKey = new LogEntryKeyEncoder();
 
 /** Decodes the record stored at index `first`. Throws if its checksum or structure is invalid. */
-export function decodeRecord(first: LogIndex, value: Uint8Array): EntryRecord {
+export function decodeLogRecord(first: LogIndex, value: Uint8Array): LogEntryRecord {
   const subject = `log entry ${first}`;
   const bytes = asBuffer(value);
   if (bytes.length < multiHeaderBytes) throw createCorruptionError(subject, `is only ${bytes.length} bytes`);

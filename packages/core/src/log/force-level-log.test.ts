@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { afterEach, describe, expect, test } from 'vitest';
-import { termIncreaseMax } from '../limits.ts';
+import { raftTermIncreaseMax } from '../limits.ts';
 import { encodeMembershipChange } from '../raft/membership-codec.ts';
 import { encodeMembers } from '../raft/roster-codec.ts';
 import type { Entry, Membership } from '../raft/types.ts';
@@ -249,5 +249,5 @@ test('replaces a term that cannot be incremented with one that no election has r
   await force(directory);
   const after = await readSummary(directory);
   expect(after).toMatchObject({ membership: { voters: [1] }, last: 10 });
-  expect(after.hardState).toEqual(createHardState(4 + termIncreaseMax, 1, 10));
+  expect(after.hardState).toEqual(createHardState(4 + raftTermIncreaseMax, 1, 10));
 });

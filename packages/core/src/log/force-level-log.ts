@@ -1,17 +1,17 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { type BootstrapMember, buildBootstrapMembership, backfillRoster } from '../members/bootstrap.ts';
+import { type BootstrapMember, buildBootstrapMembership, backfillMemberDetails } from '../members/bootstrap.ts';
 import { type ForcedMembership, planForcedMembership } from '../members/force-membership.ts';
 import { decodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Entry } from '../raft/types.ts';
 import {
-  defaultLogLayout,
+  defaultLogStorageTuning,
   openLogDatabase,
   readLogHeader,
-  requireLogIdentity,
+  requireMatchingLogIdentity,
   addCorruptionAdvice,
 } from './level-log.ts';
-import { recordBytesMax } from './limits.ts';
+import { logRecordBytesMax } from './limits.ts';
 import { type LogDatabase, readEntries, recoverLog, type RecoveredLog } from './log-recovery.ts';
 import {
   createCorruptionError,
@@ -19,10 +19,10 @@ import {
   encodeLogMeta,
   hardStateKey,
   type LogMeta,
-  metaKey,
+  logMetadataKey,
 } from './log-records.ts';
 import type { StoredLog } from './log-store.ts';
-import { LogMarkerFile } from './marker.ts';
+import { SyncedLogStateFile } from './marker.ts';
 import { RecordLog } from './record-log.ts';
 import { scanLevelDb } from './scan-leveldb.ts';
 
@@ -71,12 +71,12 @@ async function validateAndForce({
 }: ForceMembershipOptions): Promise<ForcedMembership> {
   await scanLevelDb(directory, { gapBetweenLogs: 'accept', tables: 'check' });
   const database = await openLogDatabase(directory);
-  let marker: LogMarkerFile | undefined;
+  let marker: SyncedLogStateFile | undefined;
   try {
-    marker = await LogMarkerFile.open(directory);
+    marker = await SyncedLogStateFile.open(directory);
     const head = await readLogHeader(database);
     if (head === undefined) throw new LockstepError('not-initialized', `directory ${directory} holds no log`);
-    requireLogIdentity(head.meta.identity, { directory, node, ...options });
+    requireMatchingLogIdentity(head.meta.identity, { directory, node, ...options });
     if (marker === undefined) throw createCorruptionError(`log in ${directory}`, 'its marker file is missing');
     const recovered = await recoverLog(database, { ...head, mark: marker.mark });
     const plan = await buildPlan(database, { recovered, node, initialMembers });
@@ -99,7 +99,7 @@ async function buildPlan(
   },
 ): Promise<ForceMembershipPlan> {
   const { membership: saved, appliedMembershipIndex: at, snapshot, ...rest } = options.recovered.stored;
-  const membership = backfillRoster(saved, at, buildBootstrapMembership({ members: options.initialMembers }));
+  const membership = backfillMemberDetails(saved, at, buildBootstrapMembership({ members: options.initialMembers }));
   const stored = { ...rest, snapshot, appliedMembershipIndex: at, membership };
   const controls: Entry[] = [];
   const changes: Entry[] = [];
@@ -114,7 +114,7 @@ async function buildPlan(
 async function writeForcedMembership(
   log: {
     readonly database: LogDatabase;
-    readonly marker: LogMarkerFile;
+    readonly marker: SyncedLogStateFile;
     readonly meta: LogMeta;
     readonly recovered: RecoveredLog;
   },
@@ -122,13 +122,13 @@ async function writeForcedMembership(
   data: Uint8Array,
 ): Promise<void> {
   const { database, marker, recovered } = log;
-  const size = { entriesMax: defaultLogLayout.recordEntriesMax, bytesMax: recordBytesMax };
+  const size = { entriesMax: defaultLogStorageTuning.recordEntriesMax, bytesMax: logRecordBytesMax };
   const records = new RecordLog({ database, recovered, chain: log.meta.chain, size });
   const meta = { ...log.meta, membership: after, appliedMembershipIndex: place.index };
   const batch = database.batch();
   records.append({ ...place, type: 'control', data });
   records.flush(batch);
-  batch.put(metaKey, encodeLogMeta(meta)).put(hardStateKey, encodeHardState(hardState));
+  batch.put(logMetadataKey, encodeLogMeta(meta)).put(hardStateKey, encodeHardState(hardState));
   // A log whose term is below the one in the MARKER file is rejected as corrupt. Lower that file's term first, so that
   // recovery can be repeated after a crash.
   if (impossibleTerm !== undefined) await marker.write({ ...hardState, lastIndex: recovered.stored.lastIndex });

@@ -1,17 +1,24 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
-import { deletesPerBatchMax, markerIntervalMs, queuedStoreCallsMax } from './limits.ts';
+import { deletesPerBatchMax, syncedIndexSaveIntervalMs, queuedStoreCallsMax } from './limits.ts';
 import type { SpaceReclaimer } from './space-reclaimer.ts';
 import type { LogDatabase, RecoveredLog } from './log-recovery.ts';
-import { encodeHardState, encodeLogMeta, EntryKey, hardStateKey, type LogMeta, metaKey } from './log-records.ts';
+import {
+  encodeHardState,
+  encodeLogMeta,
+  LogEntryKeyEncoder,
+  hardStateKey,
+  type LogMeta,
+  logMetadataKey,
+} from './log-records.ts';
 import type { LogStore, LogStoreStats } from './log-store.ts';
-import type { LogMarkerState, LogMarkerFile } from './marker.ts';
+import type { SyncedLogState, SyncedLogStateFile } from './marker.ts';
 import { RecordLog, type RecordSizeLimits, type WriteBatch } from './record-log.ts';
 
 interface LevelLogParts {
   readonly database: LogDatabase;
-  readonly marker: LogMarkerFile;
+  readonly marker: SyncedLogStateFile;
   readonly meta: LogMeta;
   readonly recovered: RecoveredLog;
   readonly recordSize: RecordSizeLimits;
@@ -36,13 +43,13 @@ type ReadRange = Parameters<LogStore['read']>[0];
  * After a failed write, LevelDB acknowledges further writes and then loses them, so the first failure of any kind
  * disables the store permanently.
  */
-export class LevelLog implements LogStore {
+export class LevelDbLogStore implements LogStore {
   readonly #database: LogDatabase;
-  readonly #marker: LogMarkerFile;
+  readonly #marker: SyncedLogStateFile;
   readonly #onFatal: (error: Error) => void;
   readonly #now: () => number;
   readonly #onSync: (ms: number) => void;
-  readonly #key = new EntryKey();
+  readonly #key = new LogEntryKeyEncoder();
   readonly #log: RecordLog;
   readonly #reclaimer: SpaceReclaimer;
   readonly #calls: QueuedCall[] = [];
@@ -119,7 +126,7 @@ export class LevelLog implements LogStore {
           ? this.#meta
           : { membership: snapshot.membership, appliedMembershipIndex: snapshot.index };
         this.#meta = { ...this.#meta, snapshot, chain, membership, appliedMembershipIndex };
-        await this.#commit(this.#database.batch().put(metaKey, encodeLogMeta(this.#meta)), true);
+        await this.#commit(this.#database.batch().put(logMetadataKey, encodeLogMeta(this.#meta)), true);
         this.#scheduleDeletes(dropped);
       }
       return done;
@@ -129,7 +136,7 @@ export class LevelLog implements LogStore {
   saveMembership(membership: Membership, index: LogIndex, done: () => void): void {
     this.#enqueue('change', async () => {
       this.#meta = { ...this.#meta, membership, appliedMembershipIndex: index };
-      await this.#commit(this.#database.batch().put(metaKey, encodeLogMeta(this.#meta)), true);
+      await this.#commit(this.#database.batch().put(logMetadataKey, encodeLogMeta(this.#meta)), true);
       return done;
     });
   }
@@ -215,7 +222,7 @@ export class LevelLog implements LogStore {
     const { identity } = this.#meta;
     const { membership, index } = snapshot;
     this.#meta = { identity, snapshot, chain: 0, membership, appliedMembershipIndex: index };
-    operations.put(metaKey, encodeLogMeta(this.#meta));
+    operations.put(logMetadataKey, encodeLogMeta(this.#meta));
   }
 
   #scheduleDeletes(starts: readonly number[]): void {
@@ -239,7 +246,7 @@ export class LevelLog implements LogStore {
     return noop;
   }
 
-  #getDurableState(): LogMarkerState {
+  #getDurableState(): SyncedLogState {
     const { term, vote } = this.#hardState;
     return { term, vote, lastIndex: LogIndex(this.#syncedIndex) };
   }
@@ -253,7 +260,7 @@ export class LevelLog implements LogStore {
     return this.#isVoteUnmarked() || this.#marker.mark.lastIndex !== this.#syncedIndex;
   }
 
-  async #writeMarker(mark: LogMarkerState): Promise<void> {
+  async #writeMarker(mark: SyncedLogState): Promise<void> {
     await this.#marker.write(mark);
     this.#markedMs = this.#now();
   }
@@ -264,7 +271,7 @@ export class LevelLog implements LogStore {
    */
   #scheduleMarkerWrite(): void {
     if (this.#markerTimer !== undefined || !this.#isMarkerStale()) return;
-    const waitMs = Math.max(0, markerIntervalMs - (this.#now() - this.#markedMs));
+    const waitMs = Math.max(0, syncedIndexSaveIntervalMs - (this.#now() - this.#markedMs));
     this.#markerTimer = setTimeout(() => {
       this.#markerTimer = undefined;
       this.#enqueue('maintenance', async () => {

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { NodeId } from '@lockstep/contract/ids';
 import { Level } from 'level';
 import { afterEach, describe, expect, test } from 'vitest';
-import { defaultLogLayout, type LevelLogOptions, type OpenedLog, openLevelLog } from './level-log.ts';
-import { entryBytesMax, markerIntervalMs } from './limits.ts';
+import { defaultLogStorageTuning, type LevelLogOptions, type OpenedLog, openLevelLog } from './level-log.ts';
+import { storedEntryBytesMax, syncedIndexSaveIntervalMs } from './limits.ts';
 import {
   createBatch,
   compactLog,
@@ -318,7 +318,7 @@ describe('recovery without corruption', () => {
 
   test('deletes compacted entries left behind by a crash', async () => {
     const directory = await newDirectory();
-    const { store } = await openIn(directory, { layout: { ...defaultLogLayout, recordEntriesMax: 1 } });
+    const { store } = await openIn(directory, { layout: { ...defaultLogStorageTuning, recordEntriesMax: 1 } });
     await writeBatches(store, createBatch({ entries: createEntries(1, 2000), hardState: createHardState(1, 0, 2000) }));
     await compactLog(store, createSnapshotMeta(1990, 1));
     const image = await takeCrashImage(directory);
@@ -338,7 +338,7 @@ describe('recovery without corruption', () => {
       const bytes = await readFile(join(directory, 'MARKER'));
       return Math.max(...[32, 4096 + 32].map((at) => (at < bytes.length ? Number(bytes.readBigUInt64LE(at)) : 0)));
     };
-    await expect.poll(readMarkerIndex, { timeout: 50 * markerIntervalMs, interval: 5 }).toBe(3);
+    await expect.poll(readMarkerIndex, { timeout: 50 * syncedIndexSaveIntervalMs, interval: 5 }).toBe(3);
   });
 });
 
@@ -356,7 +356,7 @@ async function listEntryKeys(directory: string): Promise<readonly number[]> {
 
 test('compaction reclaims disk space and keeps later entries', async () => {
   const directory = await newDirectory();
-  const layout = { ...defaultLogLayout, writeBufferBytes: 1_000_000, reclaimBytesMin: 4_000_000 };
+  const layout = { ...defaultLogStorageTuning, writeBufferBytes: 1_000_000, reclaimBytesMin: 4_000_000 };
   const { store } = await openIn(directory, { layout });
   const last = 1_000;
   for (let index = 1; index <= last; index++)
@@ -398,10 +398,10 @@ describe('a directory belongs to one node and one process', () => {
 test('an entry at the size limit is written, one byte more is fatal', async () => {
   const fatal: Error[] = [];
   const { store } = await openIn(await newDirectory(), { onFatal: (error) => fatal.push(error) });
-  await writeBatches(store, createBatch({ entries: [createEntry(1, 1, entryBytesMax)] }));
+  await writeBatches(store, createBatch({ entries: [createEntry(1, 1, storedEntryBytesMax)] }));
   expect(fatal).toEqual([]);
   await new Promise<void>((resolve) => {
-    store.write([createBatch({ entries: [createEntry(2, 1, entryBytesMax + 1)] })], () =>
+    store.write([createBatch({ entries: [createEntry(2, 1, storedEntryBytesMax + 1)] })], () =>
       expect.unreachable('answered'),
     );
     void store.close().then(resolve);

@@ -4,16 +4,16 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { Level } from 'level';
 import type { HardState, Membership } from '../raft/types.ts';
-import { LevelLog } from './level-log-store.ts';
+import { LevelDbLogStore } from './level-log-store.ts';
 import { getRootCauseMessage, isLevelDbCorruption } from './leveldb-error.ts';
 import { SpaceReclaimer } from './space-reclaimer.ts';
 import {
-  blockBytes,
-  blockCacheBytes,
-  reclaimBytesMin,
-  recordBytesMax,
-  recordEntriesMax,
-  writeBufferBytes,
+  levelDbBlockBytes,
+  levelDbBlockCacheBytes,
+  diskReclaimThresholdBytes,
+  logRecordBytesMax,
+  entriesPerLogRecordMax,
+  levelDbWriteBufferBytes,
 } from './limits.ts';
 import { type LogDatabase, recoverLog } from './log-recovery.ts';
 import {
@@ -24,13 +24,13 @@ import {
   encodeLogMeta,
   readLogFormat,
   hardStateKey,
-  logFormat,
+  logFormatVersion,
   type LogIdentity,
   type LogMeta,
-  metaKey,
+  logMetadataKey,
 } from './log-records.ts';
 import type { LogStore, StoredLog } from './log-store.ts';
-import { type LogMarkerState, LogMarkerFile } from './marker.ts';
+import { type SyncedLogState, SyncedLogStateFile } from './marker.ts';
 import { scanLevelDb } from './scan-leveldb.ts';
 import { syncDirectory } from './sync-directory.ts';
 
@@ -49,13 +49,13 @@ export interface LevelLogOptions {
   /** Monotonic clock, in milliseconds. */
   readonly now?: () => number;
   /** Overrides the default storage tuning, for benchmarks. Existing records remain readable whatever their size. */
-  readonly layout?: LogLayout;
+  readonly layout?: LogStorageTuning;
   /** Called after each synced write with its duration in milliseconds. */
   readonly onSync?: (ms: number) => void;
 }
 
 /** Storage tuning options for the log. LevelDB's Bloom filter (10 bits per key) is not configurable. */
-export interface LogLayout {
+export interface LogStorageTuning {
   /** Maximum entries of one write that are stored in one record. */
   readonly recordEntriesMax: number;
   /**
@@ -69,14 +69,14 @@ export interface LogLayout {
   readonly reclaimBytesMin: number;
 }
 
-export const defaultLogLayout: LogLayout = {
-  recordEntriesMax,
+export const defaultLogStorageTuning: LogStorageTuning = {
+  recordEntriesMax: entriesPerLogRecordMax,
   // Entries are encrypted and do not compress.
   compression: false,
-  writeBufferBytes,
-  blockCacheBytes,
-  blockBytes,
-  reclaimBytesMin,
+  writeBufferBytes: levelDbWriteBufferBytes,
+  blockCacheBytes: levelDbBlockCacheBytes,
+  blockBytes: levelDbBlockBytes,
+  reclaimBytesMin: diskReclaimThresholdBytes,
 };
 
 export interface OpenedLog {
@@ -110,26 +110,27 @@ async function validateAndOpen(options: LevelLogOptions): Promise<OpenedLog> {
     directory,
     onFatal,
     now = () => performance.now(),
-    layout = defaultLogLayout,
+    layout = defaultLogStorageTuning,
     onSync = () => undefined,
   } = options;
   // Accept gaps between write-ahead logs, because a crash may lose unsynced writes at the end of an older one.
   // `recoverLog` detects the loss of synced entries.
   await scanLevelDb(directory, { gapBetweenLogs: 'accept', tables: 'check' });
   const database = await openLogDatabase(directory, layout);
-  let marker: LogMarkerFile | undefined;
+  let marker: SyncedLogStateFile | undefined;
   try {
-    marker = await LogMarkerFile.open(directory);
+    marker = await SyncedLogStateFile.open(directory);
     const header = (await readLogHeader(database)) ?? (await formatLog(database, { options, marker }));
-    requireLogIdentity(header.meta.identity, options);
+    requireMatchingLogIdentity(header.meta.identity, options);
     const recovered = await recoverLog(database, { ...header, mark: marker?.mark ?? initialMarkerState });
     // Upgrade the format number before writing records that an older build would report as corrupt.
-    if (header.format !== logFormat) await database.put(metaKey, encodeLogMeta(header.meta), { sync: true });
+    if (header.format !== logFormatVersion)
+      await database.put(logMetadataKey, encodeLogMeta(header.meta), { sync: true });
     marker ??= await createInitialMarker(directory, recovered.stored);
-    const recordSize = { entriesMax: layout.recordEntriesMax, bytesMax: recordBytesMax };
+    const recordSize = { entriesMax: layout.recordEntriesMax, bytesMax: logRecordBytesMax };
     const reclaimer = new SpaceReclaimer(database, layout.reclaimBytesMin);
     const parts = { database, recordSize, marker, meta: header.meta, recovered, reclaimer };
-    const store = new LevelLog({ ...parts, onFatal, now, onSync });
+    const store = new LevelDbLogStore({ ...parts, onFatal, now, onSync });
     return { stored: recovered.stored, store, identity: header.meta.identity };
   } catch (error) {
     await marker?.close();
@@ -159,9 +160,12 @@ interface LogHeader {
   readonly format: number | undefined;
 }
 
-const initialMarkerState: LogMarkerState = { term: Term(0), vote: NodeId(0), lastIndex: LogIndex(0) };
+const initialMarkerState: SyncedLogState = { term: Term(0), vote: NodeId(0), lastIndex: LogIndex(0) };
 
-export async function openLogDatabase(directory: string, layout: LogLayout = defaultLogLayout): Promise<LogDatabase> {
+export async function openLogDatabase(
+  directory: string,
+  layout: LogStorageTuning = defaultLogStorageTuning,
+): Promise<LogDatabase> {
   const database = new Level<Uint8Array, Uint8Array>(directory, {
     keyEncoding: 'view',
     valueEncoding: 'view',
@@ -181,7 +185,7 @@ export async function openLogDatabase(directory: string, layout: LogLayout = def
 
 /** Reads the log's metadata and hard state. Returns undefined if the database is empty. */
 export async function readLogHeader(database: LogDatabase): Promise<LogHeader | undefined> {
-  const [meta, hardState] = await database.getMany([metaKey, hardStateKey]);
+  const [meta, hardState] = await database.getMany([logMetadataKey, hardStateKey]);
   if (meta !== undefined && hardState !== undefined) {
     return { meta: decodeLogMeta(meta), hardState: decodeHardState(hardState), format: readLogFormat(meta) };
   }
@@ -192,7 +196,7 @@ export async function readLogHeader(database: LogDatabase): Promise<LogHeader | 
 
 async function formatLog(
   database: LogDatabase,
-  context: { readonly options: LevelLogOptions; readonly marker: LogMarkerFile | undefined },
+  context: { readonly options: LevelLogOptions; readonly marker: SyncedLogStateFile | undefined },
 ): Promise<LogHeader> {
   const { directory, clusterId, node, format: fresh } = context.options;
   if (context.marker !== undefined)
@@ -203,24 +207,24 @@ async function formatLog(
   const identity = { clusterId, node, incarnation };
   const meta = { identity, snapshot, chain: 0, membership, appliedMembershipIndex: LogIndex(0) };
   const hardState = { term: Term(0), vote: NodeId(0), commit: LogIndex(0) };
-  const batch = database.batch().put(metaKey, encodeLogMeta(meta)).put(hardStateKey, encodeHardState(hardState));
+  const batch = database.batch().put(logMetadataKey, encodeLogMeta(meta)).put(hardStateKey, encodeHardState(hardState));
   await batch.write({ sync: true });
   await syncDirectory(directory);
   await syncDirectory(dirname(directory));
-  return { meta, hardState, format: logFormat };
+  return { meta, hardState, format: logFormatVersion };
 }
 
 /**
  * Creates the MARKER file, which records the last synced index and vote, for a new log. Throws if the log has already
  * been written to, because the file must then have been lost.
  */
-function createInitialMarker(directory: string, stored: StoredLog): Promise<LogMarkerFile> {
+function createInitialMarker(directory: string, stored: StoredLog): Promise<SyncedLogStateFile> {
   if (stored.lastIndex > 0 || stored.hardState.term > 0)
     throw createCorruptionError(`log in ${directory}`, 'its marker file is missing');
-  return LogMarkerFile.create(directory, initialMarkerState);
+  return SyncedLogStateFile.create(directory, initialMarkerState);
 }
 
-export function requireLogIdentity(
+export function requireMatchingLogIdentity(
   found: LogIdentity,
   options: Pick<LevelLogOptions, 'directory' | 'clusterId' | 'node'>,
 ): void {

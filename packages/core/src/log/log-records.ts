@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import { decodeRoster, encodeRoster } from '../raft/roster-codec.ts';
-import type { HardState, Membership, Roster, SnapshotMeta } from '../raft/types.ts';
+import { decodeMemberList, encodeMemberList } from '../raft/roster-codec.ts';
+import type { HardState, Membership, MemberList, SnapshotMeta } from '../raft/types.ts';
 import { clusterIdBytesMax, snapshotIdBytesMax, storedMembersMax } from './limits.ts';
 
 /*
@@ -18,11 +18,11 @@ import { clusterIdBytesMax, snapshotIdBytesMax, storedMembersMax } from './limit
  * Current log format. Format 1 stored one entry per record, and format 2 allows several. Format 1 logs are upgraded on
  * open.
  */
-export const logFormat = 2;
-export const logFormatMin = 1;
+export const logFormatVersion = 2;
+export const logFormatVersionMin = 1;
 
 export const hardStateKey: Uint8Array = Buffer.from('h');
-export const metaKey: Uint8Array = Buffer.from('m');
+export const logMetadataKey: Uint8Array = Buffer.from('m');
 const entryKeyBytes = 9;
 const hardStateBytes = 28;
 
@@ -51,7 +51,7 @@ export interface LogMeta {
 }
 
 /** Encodes entry keys into a reusable buffer. Reuse is safe because LevelDB copies keys immediately. */
-export class EntryKey {
+export class LogEntryKeyEncoder {
   readonly bytes: Buffer = Buffer.alloc(entryKeyBytes, 'l');
 
   encode(index: number): Uint8Array {
@@ -100,10 +100,10 @@ export function encodeLogMeta(meta: LogMeta): Uint8Array {
     }),
   );
   const value = Buffer.alloc(5 + json.length);
-  value.writeUInt8(logFormat, 4);
+  value.writeUInt8(logFormatVersion, 4);
   value.set(json, 5);
   // Verify that the value can be decoded before it is written.
-  decodeLogMeta(writeChecksum(metaKey, value));
+  decodeLogMeta(writeChecksum(logMetadataKey, value));
   return value;
 }
 
@@ -113,12 +113,12 @@ export function readLogFormat(value: Uint8Array): number | undefined {
 }
 
 export function decodeLogMeta(value: Uint8Array): LogMeta {
-  const bytes = verifyChecksum(metaKey, value, 'log meta');
+  const bytes = verifyChecksum(logMetadataKey, value, 'log meta');
   const format = readLogFormat(bytes);
-  if (format === undefined || format < logFormatMin || format > logFormat) {
+  if (format === undefined || format < logFormatVersionMin || format > logFormatVersion) {
     throw new LockstepError(
       'failed-precondition',
-      `log has format ${format}; this build supports ${logFormatMin} to ${logFormat}`,
+      `log has format ${format}; this build supports ${logFormatVersionMin} to ${logFormatVersion}`,
     );
   }
   const fields = parseObject(JSON.parse(bytes.toString('utf8', 5)), 'log meta');
@@ -173,12 +173,12 @@ function parseMembership(value: unknown): Membership {
 function serializeMembership({ roster, ...membership }: Membership): object {
   return roster === undefined
     ? membership
-    : { ...membership, roster: Buffer.from(encodeRoster(roster)).toString('base64') };
+    : { ...membership, roster: Buffer.from(encodeMemberList(roster)).toString('base64') };
 }
 
-function parseRoster(value: unknown): Roster {
+function parseRoster(value: unknown): MemberList {
   if (typeof value !== 'string') throw createCorruptionError('log meta', 'roster is not a string');
-  return decodeRoster(Buffer.from(value, 'base64'));
+  return decodeMemberList(Buffer.from(value, 'base64'));
 }
 
 function parseObject(value: unknown, subject: string): { readonly [name: string]: unknown } {

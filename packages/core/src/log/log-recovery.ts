@@ -1,11 +1,11 @@
 import { LogIndex, type Term } from '@lockstep/contract/ids';
 import type { Level } from 'level';
 import type { Entry, HardState } from '../raft/types.ts';
-import { recoveryReadBytes, recoveryReadRecords, tailBytesMax } from './limits.ts';
-import { decodeRecord } from './entry-records.ts';
-import { createCorruptionError, EntryKey, decodeEntryKey, type LogMeta } from './log-records.ts';
+import { logRecoveryBytesPerRead, logRecoveryRecordsPerRead, cachedLogTailBytesMax } from './limits.ts';
+import { decodeLogRecord } from './entry-records.ts';
+import { createCorruptionError, LogEntryKeyEncoder, decodeEntryKey, type LogMeta } from './log-records.ts';
 import type { StoredLog } from './log-store.ts';
-import type { LogMarkerState } from './marker.ts';
+import type { SyncedLogState } from './marker.ts';
 
 export type LogDatabase = Level<Uint8Array, Uint8Array>;
 
@@ -28,7 +28,7 @@ export interface RecoveredLog {
  */
 export async function recoverLog(
   database: LogDatabase,
-  found: { readonly meta: LogMeta; readonly hardState: HardState; readonly mark: LogMarkerState },
+  found: { readonly meta: LogMeta; readonly hardState: HardState; readonly mark: SyncedLogState },
 ): Promise<RecoveredLog> {
   const { meta, hardState, mark } = found;
   const scan = new LogScan(meta);
@@ -69,7 +69,7 @@ export async function readEntries(
   visit: (entry: Entry) => void,
 ): Promise<void> {
   await forEachRecord(database, await findFirstRecord(database, through), (key, value) => {
-    for (const entry of decodeRecord(decodeEntryKey(key), value).entries) if (entry.index > through) visit(entry);
+    for (const entry of decodeLogRecord(decodeEntryKey(key), value).entries) if (entry.index > through) visit(entry);
   });
 }
 
@@ -95,7 +95,7 @@ class LogScan {
     if (isFirst ? first > this.lastIndex + 1 : first !== this.lastIndex + 1) {
       throw createCorruptionError('log', `entry ${first} follows entry ${this.lastIndex}: those between are missing`);
     }
-    const { entries, checksum, chain } = decodeRecord(first, value);
+    const { entries, checksum, chain } = decodeLogRecord(first, value);
     if (chain !== this.lastChecksum)
       throw createCorruptionError('log', `entry ${first} does not belong to the log before it`);
     this.starts.push(first);
@@ -121,7 +121,7 @@ class LogScan {
   #addToTail(entry: Entry): void {
     this.#tail.push(entry);
     this.#tailBytes += entry.data.length;
-    while (this.#tailBytes > tailBytesMax) {
+    while (this.#tailBytes > cachedLogTailBytesMax) {
       this.#tailBytes -= this.#tail[this.#tailStart]?.data.length ?? 0;
       this.#tailStart++;
     }
@@ -131,7 +131,7 @@ class LogScan {
   }
 }
 
-function validateAgainstMarker(lastIndex: number, hardState: HardState, mark: LogMarkerState): void {
+function validateAgainstMarker(lastIndex: number, hardState: HardState, mark: SyncedLogState): void {
   if (lastIndex < mark.lastIndex) {
     throw createCorruptionError(
       'log',
@@ -155,12 +155,12 @@ async function forEachRecord(
   const iterator = database.iterator({
     gte,
     lt: entryKeysEnd,
-    highWaterMarkBytes: recoveryReadBytes,
+    highWaterMarkBytes: logRecoveryBytesPerRead,
     fillCache: false,
   });
   try {
     for (;;) {
-      const page = await iterator.nextv(recoveryReadRecords);
+      const page = await iterator.nextv(logRecoveryRecordsPerRead);
       if (page.length === 0) return;
       for (const [key, value] of page) visit(key, value);
     }
@@ -183,7 +183,7 @@ async function findFirstRecord(database: LogDatabase, through: number): Promise<
     .all();
   if (found === undefined) return next;
   const start = decodeEntryKey(found[0]);
-  return start + decodeRecord(start, found[1]).entries.length > next ? start : next;
+  return start + decodeLogRecord(start, found[1]).entries.length > next ? start : next;
 }
 
 async function listRecordsBefore(database: LogDatabase, start: number): Promise<readonly number[]> {
@@ -192,5 +192,5 @@ async function listRecordsBefore(database: LogDatabase, start: number): Promise<
 }
 
 function encodeKey(index: number): Uint8Array {
-  return Uint8Array.from(new EntryKey().encode(index));
+  return Uint8Array.from(new LogEntryKeyEncoder().encode(index));
 }

@@ -20,7 +20,7 @@ import {
   writeBatches,
 } from './log-samples.fixture.ts';
 import type { LogStore, StoredLog } from './log-store.ts';
-import { emptyMemoryLogImage, MemoryLog, type MemoryLogImage } from './memory-log.fixture.ts';
+import { createEmptyMemoryLogImage, MemoryLog, type MemoryLogImage } from './memory-log.fixture.ts';
 
 /** A test disk that holds one log. */
 interface Disk {
@@ -34,7 +34,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).toReversed()) await cleanup();
 });
 
-function createMemoryDisk(image: MemoryLogImage = emptyMemoryLogImage(threeVoters)): Promise<Disk> {
+function createMemoryDisk(image: MemoryLogImage = createEmptyMemoryLogImage(threeVoters)): Promise<Disk> {
   let current: MemoryLog | undefined;
   return Promise.resolve({
     open: () => {

@@ -7,7 +7,7 @@ import { createCorruptionError } from './log-records.ts';
 import { syncDirectory } from './sync-directory.ts';
 
 /** A lower bound on the term, vote and last index that the log must contain after any crash. */
-export interface LogMarkerState {
+export interface SyncedLogState {
   readonly term: Term;
   readonly vote: NodeId;
   readonly lastIndex: LogIndex;
@@ -21,18 +21,18 @@ export interface LogMarkerState {
  * Slot layout: magic:u32 crc32:u32 sequence:u64 term:u64 vote:u64 lastIndex:u64
  */
 /** Name of the file, in the log directory, that records the last synced term, vote and log index. */
-export const markerFileName = 'MARKER';
+export const syncedLogStateFileName = 'MARKER';
 const slotBytes = 40;
 const slotOffsets = [0, 4096] as const;
 const magic = 0x4c_4b_4d_31;
 
 /** The open MARKER file, which records the last synced term, vote and log index. Writes must not overlap. */
-export class LogMarkerFile {
+export class SyncedLogStateFile {
   readonly #file: FileHandle;
   #sequence: number;
-  #mark: LogMarkerState;
+  #mark: SyncedLogState;
 
-  private constructor(file: FileHandle, newest: { readonly sequence: number; readonly mark: LogMarkerState }) {
+  private constructor(file: FileHandle, newest: { readonly sequence: number; readonly mark: SyncedLogState }) {
     this.#file = file;
     this.#sequence = newest.sequence;
     this.#mark = newest.mark;
@@ -42,8 +42,8 @@ export class LogMarkerFile {
    * Opens the MARKER file in `directory`, or returns undefined if it does not exist. The file holds two versions of the
    * state; throws if both are corrupt.
    */
-  static async open(directory: string): Promise<LogMarkerFile | undefined> {
-    const file = await openIfExists(join(directory, markerFileName));
+  static async open(directory: string): Promise<SyncedLogStateFile | undefined> {
+    const file = await openIfExists(join(directory, syncedLogStateFileName));
     if (file === undefined) return undefined;
     const bytes = Buffer.alloc(slotOffsets[1] + slotBytes);
     await file.read(bytes, 0, bytes.length, 0);
@@ -53,29 +53,29 @@ export class LogMarkerFile {
       await file.close();
       throw createCorruptionError(`marker file in ${directory}`, 'neither of its slots can be read');
     }
-    return new LogMarkerFile(file, newest);
+    return new SyncedLogStateFile(file, newest);
   }
 
   /** Creates the marker file and syncs both the file and its directory. */
-  static async create(directory: string, mark: LogMarkerState): Promise<LogMarkerFile> {
+  static async create(directory: string, mark: SyncedLogState): Promise<SyncedLogStateFile> {
     // Write a temporary file and rename it, so that a crash never leaves a partially written file.
-    const temporaryPath = join(directory, `${markerFileName}.new`);
+    const temporaryPath = join(directory, `${syncedLogStateFileName}.new`);
     const flags = constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC | constants.O_DSYNC;
     const file = await open(temporaryPath, flags, 0o600);
-    const marker = new LogMarkerFile(file, { sequence: 0, mark });
+    const marker = new SyncedLogStateFile(file, { sequence: 0, mark });
     await marker.write(mark);
     await file.sync();
-    await rename(temporaryPath, join(directory, markerFileName));
+    await rename(temporaryPath, join(directory, syncedLogStateFileName));
     await syncDirectory(directory);
     return marker;
   }
 
-  get mark(): LogMarkerState {
+  get mark(): SyncedLogState {
     return this.#mark;
   }
 
   /** Overwrites the older of the file's two stored versions, and resolves when the write is durable. */
-  async write(mark: LogMarkerState): Promise<void> {
+  async write(mark: SyncedLogState): Promise<void> {
     const sequence = this.#sequence + 1;
     const slot = encodeSlot(sequence, mark);
     const { bytesWritten } = await this.#file.write(slot, 0, slot.length, slotOffsets[sequence % 2 === 0 ? 0 : 1]);
@@ -99,7 +99,7 @@ async function openIfExists(path: string): Promise<FileHandle | undefined> {
   }
 }
 
-function encodeSlot(sequence: number, mark: LogMarkerState): Buffer {
+function encodeSlot(sequence: number, mark: SyncedLogState): Buffer {
   const slot = Buffer.alloc(slotBytes);
   slot.writeUInt32LE(magic, 0);
   slot.writeBigUInt64LE(BigInt(sequence), 8);
@@ -110,7 +110,7 @@ function encodeSlot(sequence: number, mark: LogMarkerState): Buffer {
   return slot;
 }
 
-function decodeSlot(slot: Buffer): { readonly sequence: number; readonly mark: LogMarkerState } | undefined {
+function decodeSlot(slot: Buffer): { readonly sequence: number; readonly mark: SyncedLogState } | undefined {
   if (slot.readUInt32LE(0) !== magic || slot.readUInt32LE(4) !== crc32(slot.subarray(8))) return undefined;
   const mark = {
     term: Term(Number(slot.readBigUInt64LE(16))),

@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
-import { tailBytesMax, queuedStoreCallsMax } from './limits.ts';
+import { cachedLogTailBytesMax, queuedStoreCallsMax } from './limits.ts';
 import type { LogStore, LogStoreStats, StoredLog } from './log-store.ts';
 
 /** The contents of a simulated disk. The entries start at `snapshot.index + 1`. */
@@ -14,7 +14,7 @@ export interface MemoryLogImage {
 }
 
 /** Returns the image of a newly formatted disk with no entries. */
-export function emptyMemoryLogImage(membership: Membership): MemoryLogImage {
+export function createEmptyMemoryLogImage(membership: Membership): MemoryLogImage {
   return {
     hardState: { term: Term(0), vote: NodeId(0), commit: LogIndex(0) },
     snapshot: { id: '', index: LogIndex(0), term: Term(0), membership },
@@ -306,7 +306,7 @@ function toStoredLog(image: MemoryLogImage): StoredLog {
   let tailStart = entries.length;
   while (tailStart > 0) {
     bytes += entries[tailStart - 1]?.data.length ?? 0;
-    if (bytes > tailBytesMax) break;
+    if (bytes > cachedLogTailBytesMax) break;
     tailStart--;
   }
   return {

@@ -10,7 +10,7 @@ import {
   threeVoters,
 } from './log-samples.fixture.ts';
 import {
-  emptyMemoryLogImage,
+  createEmptyMemoryLogImage,
   MemoryLog,
   type MemoryLogOptions,
   type MemoryLogOperation,
@@ -25,7 +25,7 @@ interface Disk {
 function createDisk(options: Partial<MemoryLogOptions> = {}): Disk {
   const work: { run: () => void; kind: MemoryLogOperation }[] = [];
   const schedule = (run: () => void, kind: MemoryLogOperation): void => void work.push({ run, kind });
-  const log = new MemoryLog(emptyMemoryLogImage(threeVoters), { schedule, ...options });
+  const log = new MemoryLog(createEmptyMemoryLogImage(threeVoters), { schedule, ...options });
   return { log, work, next: () => work.shift()?.run() };
 }
 

@@ -1,10 +1,10 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex, type Term } from '@lockstep/contract/ids';
 import type { Entry, SnapshotMeta } from '../raft/types.ts';
-import { readPreviousChecksum, decodeRecord, type EntryRecord, RecordEncoder } from './entry-records.ts';
-import { readChunkBytes, readChunkRecords } from './limits.ts';
+import { readPreviousChecksum, decodeLogRecord, type LogEntryRecord, LogRecordEncoder } from './entry-records.ts';
+import { logBytesPerRead, logRecordsPerRead } from './limits.ts';
 import type { LogDatabase, RecoveredLog } from './log-recovery.ts';
-import { createCorruptionError, EntryKey, decodeEntryKey } from './log-records.ts';
+import { createCorruptionError, LogEntryKeyEncoder, decodeEntryKey } from './log-records.ts';
 import { RecordStartIndexes } from './record-starts.ts';
 
 export type WriteBatch = ReturnType<LogDatabase['batch']>;
@@ -31,8 +31,8 @@ export class RecordLog {
   readonly #database: LogDatabase;
   readonly #size: RecordSizeLimits;
   readonly #starts: RecordStartIndexes;
-  readonly #key = new EntryKey();
-  readonly #encoder = new RecordEncoder();
+  readonly #key = new LogEntryKeyEncoder();
+  readonly #encoder = new LogRecordEncoder();
   #base: LogBase;
   #lastIndex: number;
   #lastTerm: Term;
@@ -137,13 +137,13 @@ export class RecordLog {
     let bytes = 0;
     const gte = Uint8Array.from(this.#key.encode(this.#starts.findStart(range.from) ?? range.from));
     const lt = Uint8Array.from(this.#key.encode(until));
-    const iterator = this.#database.iterator({ gte, lt, highWaterMarkBytes: readChunkBytes });
+    const iterator = this.#database.iterator({ gte, lt, highWaterMarkBytes: logBytesPerRead });
     try {
       while (range.from + entries.length < until) {
-        const page = await iterator.nextv(readChunkRecords);
+        const page = await iterator.nextv(logRecordsPerRead);
         if (page.length === 0) throw createCorruptionError('log', `entry ${range.from + entries.length} is missing`);
         for (const [key, value] of page) {
-          for (const entry of decodeRecord(decodeEntryKey(key), value).entries) {
+          for (const entry of decodeLogRecord(decodeEntryKey(key), value).entries) {
             if (entry.index < range.from || entry.index >= until) continue;
             if (entry.index !== range.from + entries.length)
               throw createCorruptionError('log', `an entry before ${entry.index} is missing`);
@@ -218,8 +218,8 @@ export class RecordLog {
     return entry.term;
   }
 
-  #readRecord(start: number): EntryRecord {
-    return decodeRecord(LogIndex(start), this.#readValue(start));
+  #readRecord(start: number): LogEntryRecord {
+    return decodeLogRecord(LogIndex(start), this.#readValue(start));
   }
 
   #readValue(start: number): Uint8Array {

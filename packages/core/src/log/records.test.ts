@@ -6,8 +6,8 @@ import { NodeId } from '@lockstep/contract/ids';
 import fc from 'fast-check';
 import { Level } from 'level';
 import { afterEach, describe, expect, test } from 'vitest';
-import { defaultLogLayout, type LogLayout, type OpenedLog, openLevelLog } from './level-log.ts';
-import { recordBytesMax, recordEntriesMax } from './limits.ts';
+import { defaultLogStorageTuning, type LogStorageTuning, type OpenedLog, openLevelLog } from './level-log.ts';
+import { logRecordBytesMax, entriesPerLogRecordMax } from './limits.ts';
 import {
   createBatch,
   compactLog,
@@ -21,7 +21,7 @@ import {
   writeBatches,
 } from './log-samples.fixture.ts';
 import type { LogStore } from './log-store.ts';
-import { emptyMemoryLogImage, MemoryLog } from './memory-log.fixture.ts';
+import { createEmptyMemoryLogImage, MemoryLog } from './memory-log.fixture.ts';
 
 const cleanups: (() => Promise<void>)[] = [];
 afterEach(async () => {
@@ -34,7 +34,7 @@ async function newDirectory(): Promise<string> {
   return directory;
 }
 
-async function openIn(directory: string, layout: LogLayout = defaultLogLayout): Promise<OpenedLog> {
+async function openIn(directory: string, layout: LogStorageTuning = defaultLogStorageTuning): Promise<OpenedLog> {
   const opened = await openLevelLog({
     directory,
     clusterId: 'c1',
@@ -94,7 +94,7 @@ describe('a write', () => {
 
   test('stores one record per entry if the layout requires it', async () => {
     const directory = await newDirectory();
-    const { store } = await openIn(directory, { ...defaultLogLayout, recordEntriesMax: 1 });
+    const { store } = await openIn(directory, { ...defaultLogStorageTuning, recordEntriesMax: 1 });
     await writeBatches(store, createBatch({ entries: createEntries(1, 3) }));
     await store.close();
     expect((await listRecords(directory)).map(([start]) => start)).toEqual([1, 2, 3]);
@@ -104,28 +104,30 @@ describe('a write', () => {
   test('splits records at the size limits', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
-    const half = recordBytesMax / 2;
+    const half = logRecordBytesMax / 2;
     await writeBatches(
       store,
       createBatch({ entries: [createEntry(1, 1, half), createEntry(2, 1, half), createEntry(3, 1, 1)] }),
     );
     await writeBatches(
       store,
-      createBatch({ entries: Array.from({ length: recordEntriesMax + 1 }, (_, at) => createEntry(4 + at, 1, 0)) }),
+      createBatch({
+        entries: Array.from({ length: entriesPerLogRecordMax + 1 }, (_, at) => createEntry(4 + at, 1, 0)),
+      }),
     );
     await writeBatches(
       store,
       createBatch({
         entries: [createEntry(5000, 1), createEntry(5001, 1)].map((one, at) => ({
           ...one,
-          index: createEntry(4 + recordEntriesMax + 1 + at, 1).index,
+          index: createEntry(4 + entriesPerLogRecordMax + 1 + at, 1).index,
         })),
       }),
     );
     await store.close();
     const starts = (await listRecords(directory)).map(([start]) => start);
-    expect(starts).toEqual([1, 3, 4, 4 + recordEntriesMax, 5 + recordEntriesMax]);
-    expect((await openIn(directory)).stored.lastIndex).toBe(6 + recordEntriesMax);
+    expect(starts).toEqual([1, 3, 4, 4 + entriesPerLogRecordMax, 5 + entriesPerLogRecordMax]);
+    expect((await openIn(directory)).stored.lastIndex).toBe(6 + entriesPerLogRecordMax);
   });
 });
 
@@ -317,7 +319,9 @@ const steps = fc.array(
 
 /** Runs the same operations on a LevelDB log and an in-memory log, and compares the results. */
 class StorePair {
-  readonly #memory = new MemoryLog(emptyMemoryLogImage(threeVoters), { schedule: (work) => void setImmediate(work) });
+  readonly #memory = new MemoryLog(createEmptyMemoryLogImage(threeVoters), {
+    schedule: (work) => void setImmediate(work),
+  });
   #directory: string;
   #level: OpenedLog;
   #term = 1;
@@ -397,11 +401,11 @@ class StorePair {
 
 test('the LevelDB log matches the in-memory log after any sequence of operations', { timeout: 60_000 }, async () => {
   await fc.assert(
-    fc.asyncProperty(steps, fc.constantFrom(1, 3, recordEntriesMax), async (plan, entriesMax) => {
+    fc.asyncProperty(steps, fc.constantFrom(1, 3, entriesPerLogRecordMax), async (plan, entriesMax) => {
       const directory = await newDirectory();
       const pair = new StorePair(
         directory,
-        await openIn(directory, { ...defaultLogLayout, recordEntriesMax: entriesMax }),
+        await openIn(directory, { ...defaultLogStorageTuning, recordEntriesMax: entriesMax }),
       );
       for (const step of [...plan, { kind: 'crash' } as const]) {
         await pair.applyStep(step);

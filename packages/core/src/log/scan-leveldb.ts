@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { crc32c, unmaskCrc } from './crc32c.ts';
 import { listLiveTables } from './leveldb-manifest.ts';
-import { scannedFileBytesMax } from './limits.ts';
+import { writeAheadLogBytesMax } from './limits.ts';
 import { scanLevelDbTable } from './scan-table.ts';
 
 /** The result of scanning one LevelDB write-ahead log file. */
@@ -113,8 +113,8 @@ interface Scan extends ScannedFile {
 
 async function scanFile(file: string, kind: FileKind): Promise<Scan> {
   const { size } = await stat(file);
-  if (size > scannedFileBytesMax) {
-    throw new LockstepError('corrupt', `${file} is ${size} bytes, at most ${scannedFileBytesMax} are expected`);
+  if (size > writeAheadLogBytesMax) {
+    throw new LockstepError('corrupt', `${file} is ${size} bytes, at most ${writeAheadLogBytesMax} are expected`);
   }
   return scanBytes(file, await readFile(file), kind);
 }

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { crc32c, unmaskCrc } from './crc32c.ts';
-import { scannedTableBytesMax } from './limits.ts';
+import { levelDbTableBytesMax } from './limits.ts';
 import { LevelDbFieldReader } from './leveldb-manifest.ts';
 
 /*
@@ -36,8 +36,8 @@ export async function scanLevelDbTable(file: string, size: number): Promise<void
 export function verifyLevelDbTable(file: string, bytes: Buffer, size: number): void {
   if (bytes.length !== size)
     throw createTableError(file, `it has ${bytes.length} bytes, not the ${size} that were written`);
-  if (size > scannedTableBytesMax)
-    throw createTableError(file, `it has ${size} bytes, at most ${scannedTableBytesMax} are expected`);
+  if (size > levelDbTableBytesMax)
+    throw createTableError(file, `it has ${size} bytes, at most ${levelDbTableBytesMax} are expected`);
   if (size < footerBytes) throw createTableError(file, 'it is too short');
   const footer = bytes.subarray(size - footerBytes);
   if (footer.readUInt32LE(handlesBytes) !== magicLow || footer.readUInt32LE(handlesBytes + 4) !== magicHigh) {

@@ -1,5 +1,5 @@
 import type { LogDatabase } from './log-recovery.ts';
-import { EntryKey } from './log-records.ts';
+import { LogEntryKeyEncoder } from './log-records.ts';
 
 /**
  * Reclaims the disk space of deleted records by running a LevelDB compaction concurrently with other log operations.
@@ -42,7 +42,7 @@ export class SpaceReclaimer {
   async #reclaim(last: number): Promise<void> {
     const database = this.#database;
     if (!supportsCompaction(database)) return;
-    const [from, until] = [new EntryKey().encode(0), new EntryKey().encode(last)];
+    const [from, until] = [new LogEntryKeyEncoder().encode(0), new LogEntryKeyEncoder().encode(last)];
     if ((await database.approximateSize(from, until)) < this.#thresholdBytes) return;
     await database.compactRange(from, until);
     this.#thresholdBytes = Math.max(this.#bytesMin, 2 * (await database.approximateSize(from, until)));

@@ -1,7 +1,7 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import type { PeerAddress } from '../peers/peers.ts';
 import { listMemberIds } from '../raft/membership.ts';
-import type { Member, Membership, Roster } from '../raft/types.ts';
+import type { Member, Membership, MemberList } from '../raft/types.ts';
 
 /** An initial cluster member, or an existing member that a joining node connects to. */
 export interface BootstrapMember extends PeerAddress {
@@ -25,7 +25,7 @@ export function buildBootstrapMembership(options: {
 }): Membership {
   if (options.isJoining === true) return emptyMembership;
   const members = options.members.map(toMember).toSorted((a, b) => a.node - b.node);
-  const roster: Roster = { index: LogIndex(0), epoch: 0, members, removed: [] };
+  const roster: MemberList = { index: LogIndex(0), epoch: 0, members, removed: [] };
   return { ...emptyMembership, voters: options.members.map(({ node }) => node), roster };
 }
 
@@ -33,7 +33,7 @@ export function buildBootstrapMembership(options: {
  * Adds the members' names and addresses from the configuration to a membership that an older version stored without
  * them.
  */
-export function backfillRoster(membership: Membership, at: LogIndex, bootstrap: Membership): Membership {
+export function backfillMemberDetails(membership: Membership, at: LogIndex, bootstrap: Membership): Membership {
   if (membership.roster !== undefined || bootstrap.roster === undefined) return membership;
   const nodes = listMemberIds(membership);
   const members = bootstrap.roster.members.filter(({ node }) => nodes.includes(node));
@@ -60,9 +60,13 @@ export function listPeerAddresses(
  * Merges the addresses from a newer member list (`roster`) into the known peer addresses. The newer addresses take
  * precedence, but removed nodes are never added back.
  */
-export function mergeRosterPeers(
+export function mergePeerAddresses(
   known: readonly PeerAddress[],
-  { id, roster, removed }: Pick<Roster, 'removed'> & { readonly id: NodeId; readonly roster: Roster | undefined },
+  {
+    id,
+    roster,
+    removed,
+  }: Pick<MemberList, 'removed'> & { readonly id: NodeId; readonly roster: MemberList | undefined },
 ): readonly PeerAddress[] {
   const excluded = new Set([id, ...removed.map(({ node }) => node)]);
   const introduced = (roster?.members ?? []).filter(

@@ -2,8 +2,8 @@ import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import type { PeerEvents, PeerTransport, FencingRefusal } from '../peers/peers.ts';
 import { TestStateMachine, type TestNodes } from '../test-nodes.fixture.ts';
-import { encodeClaim } from './fencing.ts';
-import { startTestCluster, getTestIncarnation, writeAndWait } from './test-members.fixture.ts';
+import { encodeFencingMacInput } from './fencing.ts';
+import { startTestCluster, getTestDiskId, writeAndWait } from './test-members.fixture.ts';
 
 const [n1, n2, n3] = [NodeId(1), NodeId(2), NodeId(3)];
 const voters = [n1, n2].map((node) => ({ node, address: `${node}:1` }));
@@ -13,11 +13,11 @@ const removed = voters.map(({ node }) => ({ node, pin: '' }));
 function impersonate(nodes: TestNodes, events: Partial<PeerEvents> = {}): PeerTransport {
   nodes.crash(3);
   const silent = { onMessages: () => undefined, onDisconnected: () => undefined };
-  return nodes.network.join(n3, { ...silent, ...events }, { read: () => undefined }, getTestIncarnation(3)).peers;
+  return nodes.network.join(n3, { ...silent, ...events }, { read: () => undefined }, getTestDiskId(3)).peers;
 }
 
 const sign = (by: NodeId, to: NodeId, refusal: FencingRefusal): Uint8Array | undefined =>
-  new TestStateMachine(by).memberSealer()?.mac(encodeClaim(by, to, refusal));
+  new TestStateMachine(by).memberSealer()?.mac(encodeFencingMacInput(by, to, refusal));
 
 const claims: { readonly [membershipStatus: string]: (peers: PeerTransport) => void } = {
   removed: (peers) => peers.setPeers([], { epoch: 0, index: 99, removed }),

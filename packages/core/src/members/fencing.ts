@@ -3,10 +3,10 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { NodeOptions } from '../node-options.ts';
 import type { FencingRefusal } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
-import { findRosterMember } from '../raft/roster.ts';
+import { findMemberById } from '../raft/roster.ts';
 import type { Membership } from '../raft/types.ts';
 
-export interface FencingOptions extends Pick<NodeOptions, 'id' | 'incarnation' | 'machine' | 'log'> {
+export interface NodeFencingOptions extends Pick<NodeOptions, 'id' | 'incarnation' | 'machine' | 'log'> {
   readonly core: Pick<Raft, 'lastIndex'>;
   readonly membership: {
     readonly current: Membership;
@@ -22,14 +22,14 @@ export interface FencingOptions extends Pick<NodeOptions, 'id' | 'incarnation' |
  *
  * Ignoring a genuine refusal does not harm the cluster, whose members reject the node's connections either way.
  */
-export class Fencing {
-  readonly #options: FencingOptions;
+export class NodeFencing {
+  readonly #options: NodeFencingOptions;
   /** The latest connection refusal from each peer that could not be verified because this node was sealed. */
   readonly #pending = new Map<NodeId, { readonly refusal: FencingRefusal; readonly proof: Uint8Array }>();
   /** Peers repeat a refusal on every connection attempt, so each reason is logged once per peer. */
   readonly #logged = new Set<string>();
 
-  constructor(options: FencingOptions) {
+  constructor(options: NodeFencingOptions) {
     this.#options = options;
   }
 
@@ -42,10 +42,10 @@ export class Fencing {
     if (refusal.kind === 'other-disk') {
       // Trust only the disk ID in the committed membership. Disk IDs learned directly from peers could come from an
       // attacker.
-      const committed = findRosterMember(membership.current, to)?.incarnation ?? 0;
+      const committed = findMemberById(membership.current, to)?.incarnation ?? 0;
       if (committed === 0 || committed === refusal.incarnation) return undefined;
     }
-    return machine.memberSealer()?.mac(encodeClaim(id, to, refusal));
+    return machine.memberSealer()?.mac(encodeFencingMacInput(id, to, refusal));
   }
 
   /**
@@ -65,7 +65,7 @@ export class Fencing {
       return this.#logUnproven(by, refusal, 'this node is sealed');
     }
     const expected = sealer.mac(
-      encodeClaim(by, id, refusal.kind === 'removed' ? refusal : { ...refusal, incarnation }),
+      encodeFencingMacInput(by, id, refusal.kind === 'removed' ? refusal : { ...refusal, incarnation }),
     );
     if (proof.length === expected.length && timingSafeEqual(proof, expected)) membership.refused(by, refusal);
     else this.#logUnproven(by, refusal, 'the proof is invalid');
@@ -94,7 +94,7 @@ export class Fencing {
 }
 
 /** Encodes a connection refusal as the input to its MAC. The encoding must be the same in all software versions. */
-export function encodeClaim(by: NodeId, to: NodeId, refusal: FencingRefusal): Uint8Array {
+export function encodeFencingMacInput(by: NodeId, to: NodeId, refusal: FencingRefusal): Uint8Array {
   const details = refusal.kind === 'removed' ? [refusal.epoch, refusal.index] : [refusal.incarnation];
   return Buffer.from([refusal.kind, by, to, ...details].join(' '));
 }

@@ -1,11 +1,11 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
-import { termIncreaseMax, termMax } from '../limits.ts';
+import { raftTermIncreaseMax, raftTermMax } from '../limits.ts';
 import type { StoredLog } from '../log/log-store.ts';
 import { listMemberIds } from '../raft/membership.ts';
-import { tombstonesMax } from '../raft/limits.ts';
+import { removedMemberRecordsMax } from '../raft/limits.ts';
 import { decodeMembers } from '../raft/roster-codec.ts';
-import { isRemoved } from '../raft/roster.ts';
+import { isRemovedMember } from '../raft/roster.ts';
 import type { HardState, Member, Membership, MembershipChange } from '../raft/types.ts';
 
 /** Plan for a forced recovery that reduces the cluster to one node. */
@@ -43,16 +43,16 @@ export function planForcedMembership(
   const refuse = (rule: string): never => {
     throw new LockstepError('failed-precondition', `node ${node} ${rule}`);
   };
-  if (isRemoved(before.roster, node)) refuse('was removed from its cluster: recover another one');
+  if (isRemovedMember(before.roster, node)) refuse('was removed from its cluster: recover another one');
   if (!listMemberIds(before).includes(node)) refuse('does not know of its cluster yet: recover another one');
   const isAlone = before.voters.length === 1 && before.voters[0] === node && before.votersOutgoing.length === 0;
   const { lastIndex, hardState } = stored;
-  const impossibleTerm = hardState.term > termMax ? hardState.term : undefined;
+  const impossibleTerm = hardState.term > raftTermMax ? hardState.term : undefined;
   const lastTerm = stored.termRuns.at(-1)?.term ?? stored.snapshot.term;
-  if (lastTerm > termMax) refuse('has entries with an implausibly high term: restore a saved snapshot');
+  if (lastTerm > raftTermMax) refuse('has entries with an implausibly high term: restore a saved snapshot');
   if (isAlone && impossibleTerm === undefined) refuse('is its cluster’s only voter: no recovery is needed');
   // When replacing a forged term, choose one above any legitimate term in the excluded nodes' logs.
-  const term = Term(impossibleTerm === undefined ? hardState.term + 1 : lastTerm + termIncreaseMax);
+  const term = Term(impossibleTerm === undefined ? hardState.term + 1 : lastTerm + raftTermIncreaseMax);
   const position = { index: LogIndex(lastIndex + 1), term };
   const known = before.roster ?? { index: LogIndex(0), epoch: 0, members: [], removed: [] };
   const leftBehind = listOtherMembers(before, pending, node);
@@ -61,7 +61,7 @@ export function planForcedMembership(
     index: position.index,
     epoch: known.epoch + 1,
     members: known.members.filter((member) => member.node === node),
-    removed: [...tombstones, ...known.removed].slice(0, tombstonesMax),
+    removed: [...tombstones, ...known.removed].slice(0, removedMemberRecordsMax),
   };
   return {
     before,

@@ -1,11 +1,11 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { isJoint } from '../raft/membership.ts';
+import { isJointConfiguration } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
 import { encodeMembers } from '../raft/roster-codec.ts';
 import type { Membership } from '../raft/types.ts';
 import type { MembershipChanges } from './membership-changes.ts';
 
-export interface IncarnationRecorderOptions {
+export interface DiskIdRecorderOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly membership: () => Membership;
@@ -18,11 +18,11 @@ export interface IncarnationRecorderOptions {
  * Collects the incarnations (disk ids) that members present. The leader adds missing ones, such as those of bootstrap
  * members, to the membership. Every node then rejects a different disk under the same node id, even after a restart.
  */
-export class IncarnationRecorder {
-  readonly #options: IncarnationRecorderOptions;
+export class DiskIdRecorder {
+  readonly #options: DiskIdRecorderOptions;
   readonly #observed = new Map<NodeId, number>();
 
-  constructor(options: IncarnationRecorderOptions) {
+  constructor(options: DiskIdRecorderOptions) {
     this.#options = options;
     if (options.own !== undefined) this.#observed.set(options.id, options.own);
   }
@@ -34,7 +34,7 @@ export class IncarnationRecorder {
   /** Proposes a membership update that adds any members' disk IDs that are not yet recorded. Call once per tick. */
   record(): void {
     const { core, membership, changes } = this.#options;
-    if (!core.hasCommittedInTerm || core.isMembershipPending || isJoint(membership())) return;
+    if (!core.hasCommittedInTerm || core.isMembershipPending || isJointConfiguration(membership())) return;
     const updates = (membership().roster?.members ?? []).flatMap((member) => {
       const incarnation = member.incarnation === 0 ? this.#observed.get(member.node) : undefined;
       return incarnation === undefined ? [] : [{ ...member, incarnation }];

@@ -3,7 +3,7 @@ import { findMostUpToDateVoter } from '../driver/leadership.ts';
 import { pendingLeaderRequestsMax } from '../limits.ts';
 import type { LeaderResponse } from '../peers/leader-messages.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { Clock, Timings } from '../clocks/timings.ts';
+import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
 interface PendingTransfer {
   readonly term: Term;
@@ -15,14 +15,14 @@ interface PendingTransfer {
 
 /** Runs requested leadership transfers on the leader and reports the new leader. */
 export class LeaderTransfers {
-  readonly #options: { readonly id: NodeId; readonly core: Raft; readonly clock: Clock; readonly timings: Timings };
+  readonly #options: { readonly id: NodeId; readonly core: Raft; readonly clock: Clock; readonly timings: RaftTimings };
   #pending: PendingTransfer[] = [];
 
   constructor(options: {
     readonly id: NodeId;
     readonly core: Raft;
     readonly clock: Clock;
-    readonly timings: Timings;
+    readonly timings: RaftTimings;
   }) {
     this.#options = options;
   }

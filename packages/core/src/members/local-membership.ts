@@ -3,20 +3,20 @@ import type { LogStore, StoredLog } from '../log/log-store.ts';
 import { MembershipHistory } from './membership-history.ts';
 import type { PeerAddress, PeerTransport, FencingRefusal } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { Membership, Roster } from '../raft/types.ts';
-import { Fencing, type FencingOptions } from './fencing.ts';
-import { listPeerAddresses, mergeRosterPeers } from './bootstrap.ts';
-import { isNewerRoster, shouldAcceptRoster } from './roster-announcer.ts';
+import type { Membership, MemberList } from '../raft/types.ts';
+import { NodeFencing, type NodeFencingOptions } from './fencing.ts';
+import { listPeerAddresses, mergePeerAddresses } from './bootstrap.ts';
+import { isNewerMemberList, shouldAcceptMemberList } from './roster-announcer.ts';
 import { getMembershipIndex } from './plan-change.ts';
 import {
-  isFenced,
-  markExcludedByRecovery,
+  isBarredFromVoting,
+  markExcludedByForcedRecovery,
   type MembershipStatus,
   getStatusAfterRefusal,
   getMembershipStatus,
 } from './membership-status.ts';
 
-export interface LocalMembershipOptions extends Pick<FencingOptions, 'machine' | 'incarnation'> {
+export interface LocalMembershipOptions extends Pick<NodeFencingOptions, 'machine' | 'incarnation'> {
   readonly id: NodeId;
   readonly core: Raft;
   readonly stored: Pick<StoredLog, 'appliedMembershipIndex' | 'membership'>;
@@ -29,7 +29,7 @@ export interface LocalMembershipOptions extends Pick<FencingOptions, 'machine' |
 /** Tracks the applied memberships, and derives this node's peers and membership status from the latest one. */
 export class LocalMembership {
   readonly history: MembershipHistory;
-  readonly fencing: Fencing;
+  readonly fencing: NodeFencing;
   readonly #options: LocalMembershipOptions;
   #peers: PeerTransport | undefined;
   #onRemoved: (index: LogIndex) => void = () => undefined;
@@ -37,14 +37,14 @@ export class LocalMembership {
   #reportedStatus: MembershipStatus | undefined;
   #reportedRemovalIndex: LogIndex | undefined;
   /** Member list received from a peer, if it is newer than the local one. */
-  #announcedRoster: Roster | undefined;
+  #announcedRoster: MemberList | undefined;
   #isRosterProven = false;
   #status: MembershipStatus;
 
   constructor(options: LocalMembershipOptions) {
     const { stored, id } = options;
     this.#options = options;
-    this.fencing = new Fencing({ ...options, membership: this });
+    this.fencing = new NodeFencing({ ...options, membership: this });
     this.history = new MembershipHistory(stored.appliedMembershipIndex, stored.membership);
     this.#status = getMembershipStatus(stored.membership, id);
   }
@@ -59,7 +59,7 @@ export class LocalMembership {
 
   /** Whether the node is barred from voting and acknowledging entries. */
   get isFenced(): boolean {
-    return isFenced(this.#status);
+    return isBarredFromVoting(this.#status);
   }
 
   /**
@@ -100,16 +100,20 @@ export class LocalMembership {
     if (membershipStatus !== 'excluded' || refusal.kind !== 'removed') return;
     // Persist that a forced recovery excluded this node, because after a restart no peer may be reachable to report it
     // again.
-    store.saveMembership(markExcludedByRecovery(this.current, id, refusal.epoch), this.history.index, () => undefined);
+    store.saveMembership(
+      markExcludedByForcedRecovery(this.current, id, refusal.epoch),
+      this.history.index,
+      () => undefined,
+    );
   }
 
   /** Handles a newer member list from a peer: connects to the listed members until the local log catches up. */
-  handleRoster(by: NodeId, roster: Roster, isProven: boolean): void {
+  handleRoster(by: NodeId, roster: MemberList, isProven: boolean): void {
     // The member list replaces the peers' addresses and TLS keys, so its sender must be authenticated. Sealed nodes are
     // exempt: they cannot verify the sender, and need the list to catch up.
     if (!isProven && this.#options.machine.memberSealer() !== undefined) return;
     const known = this.#announcedRoster ?? this.current.roster;
-    if (this.#status === 'removed' || this.isFenced || !shouldAcceptRoster(roster, { id: this.#options.id, known }))
+    if (this.#status === 'removed' || this.isFenced || !shouldAcceptMemberList(roster, { id: this.#options.id, known }))
       return;
     this.#announcedRoster = roster;
     this.#isRosterProven = isProven;
@@ -135,10 +139,10 @@ export class LocalMembership {
     if (this.#status !== before) log(this.#status, { before });
     if (this.#status === 'removed') this.#onRemoved(this.#reportedRemovalIndex ?? getMembershipIndex(this.current));
     const { epoch = 0, index = 0, removed = [] } = this.current.roster ?? {};
-    if (this.#announcedRoster !== undefined && !isNewerRoster(this.#announcedRoster, this.current.roster))
+    if (this.#announcedRoster !== undefined && !isNewerMemberList(this.#announcedRoster, this.current.roster))
       this.#announcedRoster = undefined;
     const known = listPeerAddresses(this.current, { id, contacts: members });
-    const peers = this.isFenced ? [] : mergeRosterPeers(known, { id, roster: this.#announcedRoster, removed });
+    const peers = this.isFenced ? [] : mergePeerAddresses(known, { id, roster: this.#announcedRoster, removed });
     this.#peers?.setPeers(peers, { epoch, index, removed });
   }
 }

@@ -1,6 +1,6 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { MemberReports, type MemberStatusReport } from './member-reports.ts';
+import { StatusReportExchange, type MemberStatusReport } from './member-reports.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 
 const [self, other] = [NodeId(1), NodeId(2)];
@@ -18,10 +18,10 @@ const own: MemberStatusReport = {
 function reports(
   needed = (): number => 0,
   log: (event: string) => void = () => undefined,
-): { readonly reports: MemberReports; readonly sent: PeerMessage[] } {
+): { readonly reports: StatusReportExchange; readonly sent: PeerMessage[] } {
   const sent: PeerMessage[] = [];
   const members = { voters: [self, other], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
-  const tracker = new MemberReports({
+  const tracker = new StatusReportExchange({
     id: self,
     clock: { nowMs: () => 0, wallMs: () => 0, setTimer: () => () => undefined },
     membership: () => members,

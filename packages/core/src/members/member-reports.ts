@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { statusReportIntervalMs, reportStaleMs } from '../limits.ts';
-import type { BuildInfo, NodeReport } from '../peers/node-report.ts';
+import { statusReportIntervalMs, statusReportAgeMsMax } from '../limits.ts';
+import type { BuildInfo, NodeStatusReport } from '../peers/node-report.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { listMemberIds } from '../raft/membership.ts';
 import type { Membership } from '../raft/types.ts';
@@ -10,7 +10,7 @@ import type { Clock } from '../clocks/timings.ts';
  * Highest durable term and commit index (`floor`) that a node has reported. Its log falls below them only after a disk
  * rollback.
  */
-export interface HighWaterMark {
+export interface PeerHighWaterMark {
   readonly term: number;
   readonly floor: number;
 }
@@ -19,17 +19,17 @@ export interface HighWaterMark {
  * Persists the highest term and commit index that each peer has reported. Losing this data only weakens the detection
  * of disk rollbacks.
  */
-export interface HighWaterMarkStore {
+export interface PeerHighWaterMarkStore {
   /** Highest term and commit index reported by each peer, as loaded at startup. */
-  readonly highWaterMarks: ReadonlyMap<NodeId, HighWaterMark>;
+  readonly highWaterMarks: ReadonlyMap<NodeId, PeerHighWaterMark>;
   /** Stores the highest term and commit index that a node has reported. The write may be delayed. */
-  readonly save: (node: NodeId, highWaterMark: HighWaterMark) => void;
+  readonly save: (node: NodeId, highWaterMark: PeerHighWaterMark) => void;
 }
 
 /** A node's status report, without the process id and sequence number that are added when it is sent. */
-export type MemberStatusReport = Omit<NodeReport, 'run' | 'sequence'>;
+export type MemberStatusReport = Omit<NodeStatusReport, 'run' | 'sequence'>;
 
-export interface MemberReportsOptions {
+export interface StatusReportExchangeOptions {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly membership: () => Membership;
@@ -39,7 +39,7 @@ export interface MemberReportsOptions {
   readonly own: () => MemberStatusReport;
   /** Random id of this process, generated at startup. */
   readonly run: number;
-  readonly memory: HighWaterMarkStore | undefined;
+  readonly memory: PeerHighWaterMarkStore | undefined;
   /** Returns the cluster version that every member must support, or 0 if it is unknown. */
   readonly needed: () => number;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
@@ -52,10 +52,10 @@ export interface MemberReportsOptions {
  * behind what it reported earlier, it was restored from an older disk copy and has lost votes or entries. It is
  * notified, and its Raft messages are ignored.
  */
-export class MemberReports {
-  readonly #options: MemberReportsOptions;
-  readonly #reports = new Map<NodeId, { readonly report: NodeReport; readonly atMs: number }>();
-  readonly #highWaterMarks: Map<NodeId, HighWaterMark>;
+export class StatusReportExchange {
+  readonly #options: StatusReportExchangeOptions;
+  readonly #reports = new Map<NodeId, { readonly report: NodeStatusReport; readonly atMs: number }>();
+  readonly #highWaterMarks: Map<NodeId, PeerHighWaterMark>;
   /** Nodes whose term or log has fallen behind what they reported earlier, which indicates a disk rollback. */
   readonly #rolledBack = new Set<NodeId>();
   /** Nodes whose software is too old for the cluster. */
@@ -65,7 +65,7 @@ export class MemberReports {
   #sequence = 0;
   #lastSentMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: MemberReportsOptions) {
+  constructor(options: StatusReportExchangeOptions) {
     this.#options = options;
     this.#highWaterMarks = new Map(options.memory?.highWaterMarks);
   }
@@ -89,7 +89,7 @@ export class MemberReports {
    * Processes a peer's status report. Reports may be late or duplicated, but one sent before the peer restarted never
    * arrives after one sent since.
    */
-  handleReport(from: NodeId, report: NodeReport): void {
+  handleReport(from: NodeId, report: NodeStatusReport): void {
     const { clock, id, send, log } = this.#options;
     const before = this.#reports.get(from)?.report;
     if (before?.run === report.run && before.sequence >= report.sequence) return;
@@ -129,7 +129,7 @@ export class MemberReports {
    * Checks the local log against the term and commit index that this node earlier reported to a peer, and reports a
    * disk rollback if the log is now behind them.
    */
-  handleRollbackClaim(from: NodeId, known: HighWaterMark): void {
+  handleRollbackClaim(from: NodeId, known: PeerHighWaterMark): void {
     const { term, lastIndex } = this.#options.own();
     if (lastIndex >= known.floor && term >= known.term) return;
     this.#options.onRolledBack(
@@ -158,7 +158,7 @@ export class MemberReports {
   get(node: NodeId): MemberStatusReport | undefined {
     if (node === this.#options.id) return this.#options.own();
     const received = this.#reports.get(node);
-    if (received === undefined || this.#options.clock.nowMs() - received.atMs > reportStaleMs) return undefined;
+    if (received === undefined || this.#options.clock.nowMs() - received.atMs > statusReportAgeMsMax) return undefined;
     return received.report;
   }
 

@@ -2,14 +2,14 @@ import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
 import { findMostUpToDateVoter } from '../driver/leadership.ts';
 import { pendingLeaderRequestsMax } from '../limits.ts';
 import type { LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
-import { isJoint } from '../raft/membership.ts';
+import { isJointConfiguration } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
 import { decodeMembers } from '../raft/roster-codec.ts';
 import type { Entry, Membership, MembershipChange, ProposeResult } from '../raft/types.ts';
-import type { Clock, Timings } from '../clocks/timings.ts';
+import type { Clock, RaftTimings } from '../clocks/timings.ts';
 import type { MembersView } from './members-view.ts';
 import {
-  getDefaultChangeRules,
+  getDefaultMembershipChangeRules,
   getMembershipIndex,
   planMembershipChange,
   type MembershipChangeRefusal,
@@ -31,7 +31,7 @@ export interface MembershipChangesOptions {
   readonly core: Raft;
   readonly membership: () => Membership;
   readonly clock: Clock;
-  readonly timings: Timings;
+  readonly timings: RaftTimings;
   /** Returns the monotonic time of the last contact with a node, if any. */
   readonly lastContactAtMs: (node: NodeId) => number | undefined;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
@@ -75,7 +75,7 @@ export class MembershipChanges {
     const { change, ifMembershipIndex, votersMin } = request;
     const wanted = { steps: change.steps, members: decodeMembers(change.context) };
     const plan = planMembershipChange(this.view(), wanted, {
-      ...getDefaultChangeRules(this.#options.timings),
+      ...getDefaultMembershipChangeRules(this.#options.timings),
       ifMembershipIndex: ifMembershipIndex === 0 ? undefined : LogIndex(ifMembershipIndex),
       votersMin,
     });
@@ -121,7 +121,7 @@ export class MembershipChanges {
     this.#pending = this.#pending.flatMap((pending) => {
       if (isSuperseded(pending)) return [];
       const isApplied = pending.isApplied || (pending.index === index && pending.term === term);
-      if (isApplied && isJoint(membership)) return [{ ...pending, isApplied: true }];
+      if (isApplied && isJointConfiguration(membership)) return [{ ...pending, isApplied: true }];
       const changed: LeaderResponse = { kind: 'changed', index: getMembershipIndex(membership) };
       if (isApplied) this.#unsaved.push({ index, respond: () => pending.done(changed) });
       else if (pending.index === index) pending.done(overwrittenRefusal);

@@ -1,25 +1,25 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { promotionLagEntriesMax } from '../limits.ts';
-import { membershipStepsMax } from '../raft/limits.ts';
-import type { LeaderTransferOutcome, HostRequestOutcome } from '../port.ts';
+import { stepsPerMembershipChangeMax } from '../raft/limits.ts';
+import type { LeaderTransferOutcome, ApplicationRequestOutcome } from '../port.ts';
 import { TestNodes } from '../test-nodes.fixture.ts';
-import { defaultTimings } from '../clocks/timings.ts';
+import { defaultRaftTimings } from '../clocks/timings.ts';
 import {
   waitForCatchUp,
   runMembershipChange,
   startMembershipChange,
   startTestCluster,
-  getTestIncarnation,
+  getTestDiskId,
   runLeaderTransfer,
   joinAsLearner,
-  addLearnerStep,
+  buildAddLearnerStep,
   buildMember,
   queryMembers,
   getNodeMembership,
-  promoteStep,
-  removeStep,
-  updateStep,
+  buildPromoteStep,
+  buildRemoveStep,
+  buildUpdateStep,
   writeAndWait,
 } from './test-members.fixture.ts';
 
@@ -32,13 +32,13 @@ describe('refuses a membership change', () => {
     const index = roster?.index ?? expect.unreachable();
     for (const { node } of nodes.nodes) {
       const outcome = runMembershipChange(nodes, nodes.get(1), {
-        steps: [removeStep(3)],
+        steps: [buildRemoveStep(3)],
         ifMembershipIndex: LogIndex(index - 1),
       });
       expect(outcome).toMatchObject({ kind: 'refused', reason: 'membership-index-mismatch' });
       expect(node.status().membership.voters).toEqual([1, 2, 3]);
     }
-    const done = runMembershipChange(nodes, nodes.get(2), { steps: [updateStep(1)], ifMembershipIndex: index });
+    const done = runMembershipChange(nodes, nodes.get(2), { steps: [buildUpdateStep(1)], ifMembershipIndex: index });
     expect(done).toEqual({ kind: 'changed', index: index + 1 });
   });
 
@@ -46,8 +46,8 @@ describe('refuses a membership change', () => {
     const nodes = startTestCluster(3);
     for (const id of [1, 2]) nodes.crash(id);
     nodes.until(() => nodes.get(3).node.status().raft.leader === 0);
-    const request = startMembershipChange(nodes.get(3), { steps: [removeStep(1)] });
-    nodes.time.pass(defaultTimings.leaderWaitMs - 100);
+    const request = startMembershipChange(nodes.get(3), { steps: [buildRemoveStep(1)] });
+    nodes.time.pass(defaultRaftTimings.leaderWaitMs - 100);
     expect(request.outcome).toBeUndefined();
     nodes.time.pass(200);
     expect(request.outcome).toMatchObject({ kind: 'refused', reason: 'no-leader' });
@@ -59,14 +59,14 @@ describe('refuses a membership change', () => {
     const [dead = 0, alive = 0] = nodes.running.map(({ id }) => id).filter((id) => id !== leader.id);
     nodes.crash(dead);
     nodes.time.pass(5_000);
-    expect(runMembershipChange(nodes, leader, { steps: [removeStep(alive)] })).toEqual({
+    expect(runMembershipChange(nodes, leader, { steps: [buildRemoveStep(alive)] })).toEqual({
       kind: 'refused',
       reason: 'quorum-lost',
       text: 'only 1 of 2 voters would be reachable, and the quorum is 2',
     });
-    const few = runMembershipChange(nodes, leader, { steps: [removeStep(dead)], votersMin: 3 });
+    const few = runMembershipChange(nodes, leader, { steps: [buildRemoveStep(dead)], votersMin: 3 });
     expect(few).toMatchObject({ reason: 'voters-min', text: '2 voters would be left, but at least 3 are required' });
-    expect(runMembershipChange(nodes, leader, { steps: [removeStep(dead)], votersMin: 2 })).toMatchObject({
+    expect(runMembershipChange(nodes, leader, { steps: [buildRemoveStep(dead)], votersMin: 2 })).toMatchObject({
       kind: 'changed',
     });
   });
@@ -79,21 +79,25 @@ describe('refuses a membership change', () => {
     for (let entry = 0; entry <= promotionLagEntriesMax; entry++) {
       leader.node.proposeControl(Buffer.from('x'), () => undefined);
     }
-    expect(runMembershipChange(nodes, leader, { steps: [promoteStep(2)] })).toMatchObject({
+    expect(runMembershipChange(nodes, leader, { steps: [buildPromoteStep(2)] })).toMatchObject({
       reason: 'not-caught-up',
       text: `node 2 is ${promotionLagEntriesMax + 1} entries behind, at most ${promotionLagEntriesMax} are allowed`,
     });
     nodes.time.pass(5_000);
-    expect(runMembershipChange(nodes, leader, { steps: [promoteStep(2)] })).toMatchObject({ reason: 'not-caught-up' });
-    expect(runMembershipChange(nodes, leader, { steps: [promoteStep(3)] })).toMatchObject({ reason: 'not-member' });
+    expect(runMembershipChange(nodes, leader, { steps: [buildPromoteStep(2)] })).toMatchObject({
+      reason: 'not-caught-up',
+    });
+    expect(runMembershipChange(nodes, leader, { steps: [buildPromoteStep(3)] })).toMatchObject({
+      reason: 'not-member',
+    });
     nodes.partitioned.clear();
     waitForCatchUp(nodes, 2);
-    expect(runMembershipChange(nodes, leader, { steps: [promoteStep(2)] })).toMatchObject({ kind: 'changed' });
+    expect(runMembershipChange(nodes, leader, { steps: [buildPromoteStep(2)] })).toMatchObject({ kind: 'changed' });
   });
 
   test('that removes the last voter', () => {
     const nodes = startTestCluster(1);
-    expect(runMembershipChange(nodes, nodes.get(1), { steps: [removeStep(1)] })).toMatchObject({
+    expect(runMembershipChange(nodes, nodes.get(1), { steps: [buildRemoveStep(1)] })).toMatchObject({
       reason: 'last-voter',
     });
   });
@@ -101,11 +105,11 @@ describe('refuses a membership change', () => {
   test('by throwing if it cannot be encoded', () => {
     const nodes = startTestCluster(1);
     const { node } = nodes.get(1);
-    const steps = Array.from({ length: membershipStepsMax + 1 }, () => updateStep(1));
+    const steps = Array.from({ length: stepsPerMembershipChangeMax + 1 }, () => buildUpdateStep(1));
     const done = (): void => expect.unreachable();
-    expect(() => node.changeMembership({ steps, members: [] }, done)).toThrow(`at most ${membershipStepsMax}`);
+    expect(() => node.changeMembership({ steps, members: [] }, done)).toThrow(`at most ${stepsPerMembershipChangeMax}`);
     const members = [buildMember(1, { name: oversizedName })];
-    expect(() => node.changeMembership({ steps: [updateStep(1)], members }, done)).toThrow('name is 65 bytes');
+    expect(() => node.changeMembership({ steps: [buildUpdateStep(1)], members }, done)).toThrow('name is 65 bytes');
   });
 });
 
@@ -119,7 +123,9 @@ describe('adding nodes', () => {
     expect(nodes.time.nowMs).toBeLessThan(10_000);
     expect(getNodeMembership(nodes.get(3))).toMatchObject({ voters: [1], learners: [2, 3] });
     for (const id of [2, 3])
-      expect(runMembershipChange(nodes, nodes.get(3), { steps: [promoteStep(id)] })).toMatchObject({ kind: 'changed' });
+      expect(runMembershipChange(nodes, nodes.get(3), { steps: [buildPromoteStep(id)] })).toMatchObject({
+        kind: 'changed',
+      });
     writeAndWait(nodes, nodes.get(3), 'after');
     nodes.time.pass(200);
     for (const { machine, node } of nodes.nodes) {
@@ -132,7 +138,7 @@ describe('adding nodes', () => {
     const nodes = startTestCluster(1);
     joinAsLearner(nodes, 2);
     const moved = buildMember(2, { peerAddress: 'elsewhere:1', pin: 'renewed' });
-    expect(runMembershipChange(nodes, nodes.get(2), { steps: [updateStep(2)], members: [moved] })).toMatchObject({
+    expect(runMembershipChange(nodes, nodes.get(2), { steps: [buildUpdateStep(2)], members: [moved] })).toMatchObject({
       kind: 'changed',
     });
     nodes.time.pass(200);
@@ -142,17 +148,17 @@ describe('adding nodes', () => {
   test('completes a join after a restart before the first snapshot', () => {
     const nodes = startTestCluster(1);
     nodes.partitioned.add(NodeId(2));
-    nodes.join(NodeId(2), { incarnation: getTestIncarnation(2) });
+    nodes.join(NodeId(2), { incarnation: getTestDiskId(2) });
     expect(
-      runMembershipChange(nodes, nodes.get(1), { steps: [addLearnerStep(2)], members: [buildMember(2)] }),
+      runMembershipChange(nodes, nodes.get(1), { steps: [buildAddLearnerStep(2)], members: [buildMember(2)] }),
     ).toMatchObject({ kind: 'changed' });
     const disk = nodes.crash(2);
     nodes.partitioned.clear();
-    nodes.join(NodeId(2), { incarnation: getTestIncarnation(2), ...disk });
+    nodes.join(NodeId(2), { incarnation: getTestDiskId(2), ...disk });
     waitForCatchUp(nodes, 2);
     expect(getNodeMembership(nodes.get(2))).toMatchObject({ voters: [1], learners: [2] });
     const again = nodes.crash(2);
-    nodes.join(NodeId(2), { incarnation: getTestIncarnation(2), ...again });
+    nodes.join(NodeId(2), { incarnation: getTestDiskId(2), ...again });
     expect(getNodeMembership(nodes.get(2))).toMatchObject({ voters: [1], learners: [2] });
   });
 });
@@ -176,7 +182,7 @@ describe('member information', () => {
       expect(outcome.view.health.map(({ node }) => node)).toEqual([1, 2, 3]);
       for (const { match, silentMs, isBehindLog } of outcome.view.health) {
         expect(match).toBe(outcome.view.lastIndex);
-        expect(silentMs).toBeLessThan(defaultTimings.tickMs * defaultTimings.heartbeatTicks * 2);
+        expect(silentMs).toBeLessThan(defaultRaftTimings.tickMs * defaultRaftTimings.heartbeatTicks * 2);
         expect(isBehindLog).toBe(false);
       }
     }
@@ -186,7 +192,7 @@ describe('member information', () => {
     const nodes = startTestCluster(3);
     const leader = nodes.leader();
     for (const { node } of nodes.nodes) {
-      const outcomes: HostRequestOutcome[] = [];
+      const outcomes: ApplicationRequestOutcome[] = [];
       node.callLeaderHost(Buffer.from('hello'), (outcome) => outcomes.push(outcome));
       nodes.until(() => outcomes.length > 0);
       expect(outcomes.map((one) => one.kind === 'host' && Buffer.from(one.data).toString())).toEqual([
@@ -220,7 +226,9 @@ describe('a node that was partitioned while an unknown node became leader', () =
   function electUnknownLeader(nodes: TestNodes, partitioned: NodeId): void {
     nodes.partitioned.add(partitioned);
     joinAsLearner(nodes, 4);
-    expect(runMembershipChange(nodes, nodes.leader(), { steps: [promoteStep(4)] })).toMatchObject({ kind: 'changed' });
+    expect(runMembershipChange(nodes, nodes.leader(), { steps: [buildPromoteStep(4)] })).toMatchObject({
+      kind: 'changed',
+    });
     expect(runLeaderTransfer(nodes, nodes.leader(), 4)).toMatchObject({ kind: 'transferred', to: 4 });
     nodes.time.pass(1_000);
     nodes.partitioned.delete(partitioned);
@@ -261,8 +269,12 @@ describe('a node that was partitioned while an unknown node became leader', () =
     if (nodes.leader().id === 3) runLeaderTransfer(nodes, nodes.leader(), 1);
     nodes.partitioned.add(NodeId(3));
     joinAsLearner(nodes, 4);
-    expect(runMembershipChange(nodes, nodes.leader(), { steps: [promoteStep(4)] })).toMatchObject({ kind: 'changed' });
-    expect(runMembershipChange(nodes, nodes.leader(), { steps: [removeStep(3)] })).toMatchObject({ kind: 'changed' });
+    expect(runMembershipChange(nodes, nodes.leader(), { steps: [buildPromoteStep(4)] })).toMatchObject({
+      kind: 'changed',
+    });
+    expect(runMembershipChange(nodes, nodes.leader(), { steps: [buildRemoveStep(3)] })).toMatchObject({
+      kind: 'changed',
+    });
     nodes.partitioned.clear();
     nodes.until(() => nodes.get(3).events.includes('removed'));
     expect(nodes.get(3).events).not.toContain('roster-received');
@@ -270,10 +282,10 @@ describe('a node that was partitioned while an unknown node became leader', () =
 
   test('catches up even if it has only just joined', () => {
     const nodes = startTestCluster(3);
-    nodes.join(NodeId(5), { incarnation: getTestIncarnation(5) });
+    nodes.join(NodeId(5), { incarnation: getTestDiskId(5) });
     nodes.partitioned.add(NodeId(5));
     const outcome = runMembershipChange(nodes, nodes.leader(), {
-      steps: [addLearnerStep(5)],
+      steps: [buildAddLearnerStep(5)],
       members: [buildMember(5)],
     });
     expect(outcome).toMatchObject({ kind: 'changed' });
@@ -288,7 +300,9 @@ describe('a leader', () => {
     const nodes = startTestCluster(3);
     const leader = nodes.leader();
     const { term } = leader.node.status().raft;
-    expect(runMembershipChange(nodes, leader, { steps: [removeStep(leader.id)] })).toMatchObject({ kind: 'changed' });
+    expect(runMembershipChange(nodes, leader, { steps: [buildRemoveStep(leader.id)] })).toMatchObject({
+      kind: 'changed',
+    });
     const next = nodes.leader();
     expect(next.node.status().raft.term).toBe(term + 1);
     expect(getNodeMembership(next).voters).toEqual([1, 2, 3].filter((id) => id !== leader.id));
@@ -301,7 +315,7 @@ describe('a leader', () => {
     const leader = nodes.leader();
     const [leaving = 0] = [1, 2, 3].filter((id) => id !== leader.id);
     let isDurable: boolean | undefined;
-    leader.node.changeMembership({ steps: [removeStep(leaving)], members: [] }, () => {
+    leader.node.changeMembership({ steps: [buildRemoveStep(leaving)], members: [] }, () => {
       isDurable = !leader.log.durableImage().membership.voters.includes(NodeId(leaving));
     });
     nodes.until(() => isDurable !== undefined);
@@ -312,10 +326,12 @@ describe('a leader', () => {
     const nodes = startTestCluster(1);
     joinAsLearner(nodes, 2);
     // Only node 1 would know that the change committed. If it stopped, node 2 would wait for its vote forever.
-    expect(runMembershipChange(nodes, nodes.get(1), { steps: [promoteStep(2), removeStep(1)] })).toMatchObject({
+    expect(
+      runMembershipChange(nodes, nodes.get(1), { steps: [buildPromoteStep(2), buildRemoveStep(1)] }),
+    ).toMatchObject({
       reason: 'invalid',
     });
-    for (const steps of [[promoteStep(2)], [removeStep(1)]])
+    for (const steps of [[buildPromoteStep(2)], [buildRemoveStep(1)]])
       expect(runMembershipChange(nodes, nodes.get(1), { steps })).toMatchObject({ kind: 'changed' });
     expect(nodes.leader().id).toBe(2);
     expect(getNodeMembership(nodes.get(2))).toEqual({ voters: [2], votersOutgoing: [], learners: [] });
@@ -351,7 +367,7 @@ describe('a leader', () => {
     joinAsLearner(nodes, 4);
     const leader = nodes.leader();
     const leaving = nodes.running.find(({ id }) => id !== leader.id && id !== 4)?.id ?? expect.unreachable();
-    startMembershipChange(leader, { steps: [promoteStep(4), removeStep(leaving)] });
+    startMembershipChange(leader, { steps: [buildPromoteStep(4), buildRemoveStep(leaving)] });
     nodes.until(() => getNodeMembership(leader).votersOutgoing.includes(leaving), 1);
     expect(getNodeMembership(leader).voters).not.toContain(leaving);
     let outcome: LeaderTransferOutcome | undefined;
@@ -399,7 +415,7 @@ describe('the outcome of a change', () => {
     const nodes = startTestCluster(3);
     const leader = nodes.leader();
     const request = nodes.running.find(({ id }) => id !== leader.id) ?? expect.unreachable();
-    const change3 = startMembershipChange(request, { steps: [removeStep(leader.id === 3 ? 1 : 3)] });
+    const change3 = startMembershipChange(request, { steps: [buildRemoveStep(leader.id === 3 ? 1 : 3)] });
     nodes.time.pass(0);
     nodes.crash(leader.id);
     nodes.until(() => change3.outcome !== undefined);
@@ -412,7 +428,7 @@ describe('the outcome of a change', () => {
     const [leaving, other] = nodes.running.filter(({ id }) => id !== leader.id);
     if (leaving === undefined || other === undefined) return expect.unreachable();
     const { lastIndex } = leader.node.status().raft;
-    const request = startMembershipChange(leaving, { steps: [removeStep(leaving.id)] });
+    const request = startMembershipChange(leaving, { steps: [buildRemoveStep(leaving.id)] });
     nodes.until(() => other.node.status().raft.lastIndex > lastIndex, 1);
     nodes.partitioned.add(leader.id);
     nodes.until(() => leaving.node.status().membershipStatus === 'removed');
@@ -424,7 +440,7 @@ describe('the outcome of a change', () => {
     const leader = nodes.leader();
     const leaving = nodes.running.find(({ id }) => id !== leader.id) ?? expect.unreachable();
     const { lastIndex } = leader.node.status().raft;
-    const request = startMembershipChange(leaving, { steps: [removeStep(leaving.id)] });
+    const request = startMembershipChange(leaving, { steps: [buildRemoveStep(leaving.id)] });
     // Disconnect the leader after it receives the request.
     nodes.until(() => leader.node.status().raft.lastIndex > lastIndex, 1);
     nodes.network.disconnect(leader.id, leaving.id);
@@ -438,7 +454,7 @@ describe('the outcome of a change', () => {
     joinAsLearner(nodes, 4);
     const old = nodes.leader();
     const removed = old.id === 3 ? 1 : 3;
-    const request = startMembershipChange(old, { steps: [promoteStep(4), removeStep(removed)] });
+    const request = startMembershipChange(old, { steps: [buildPromoteStep(4), buildRemoveStep(removed)] });
     nodes.until(() => getNodeMembership(old).votersOutgoing.length > 0, 1);
     nodes.partitioned.add(old.id);
     nodes.until(() => nodes.leader().id !== old.id && getNodeMembership(nodes.leader()).votersOutgoing.length === 0);
@@ -452,7 +468,9 @@ describe('the outcome of a change', () => {
     nodes.until(() => old.node.status().snapshotsInstalled > 0);
     const leader = nodes.leader();
     const undone = leader.id === 4 ? next.id : 4;
-    expect(runMembershipChange(nodes, leader, { steps: [addLearnerStep(undone)] })).toMatchObject({ kind: 'changed' });
+    expect(runMembershipChange(nodes, leader, { steps: [buildAddLearnerStep(undone)] })).toMatchObject({
+      kind: 'changed',
+    });
     nodes.until(() => request.outcome !== undefined);
     expect(request.outcome).toEqual({ kind: 'unknown' });
   });
@@ -462,7 +480,7 @@ describe('the outcome of a change', () => {
     joinAsLearner(nodes, 4);
     const leader = nodes.leader();
     const removed = leader.id === 3 ? 1 : 3;
-    const request = startMembershipChange(leader, { steps: [promoteStep(4), removeStep(removed)] });
+    const request = startMembershipChange(leader, { steps: [buildPromoteStep(4), buildRemoveStep(removed)] });
     nodes.until(() => request.outcome !== undefined);
     expect(request.outcome).toMatchObject({ kind: 'changed' });
     expect(getNodeMembership(leader).votersOutgoing).toEqual([]);

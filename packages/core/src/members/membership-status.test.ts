@@ -1,10 +1,15 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import type { Membership, Roster } from '../raft/types.ts';
-import { isFenced, markExcludedByRecovery, getStatusAfterRefusal, getMembershipStatus } from './membership-status.ts';
+import type { Membership, MemberList } from '../raft/types.ts';
+import {
+  isBarredFromVoting,
+  markExcludedByForcedRecovery,
+  getStatusAfterRefusal,
+  getMembershipStatus,
+} from './membership-status.ts';
 import { buildMember } from './test-members.fixture.ts';
 
-const roster: Roster = {
+const roster: MemberList = {
   index: LogIndex(5),
   epoch: 2,
   members: [buildMember(1), buildMember(2)],
@@ -37,14 +42,13 @@ describe('a peer’s refusal', () => {
 
   test('fences a node with a different disk', () => {
     expect(getStatusAfterRefusal({ kind: 'other-disk', incarnation: 7 }, roster)).toBe('disk-mismatch');
-    expect((['joining', 'member', 'removed', 'excluded', 'disk-mismatch'] as const).filter(isFenced)).toEqual([
-      'excluded',
-      'disk-mismatch',
-    ]);
+    expect((['joining', 'member', 'removed', 'excluded', 'disk-mismatch'] as const).filter(isBarredFromVoting)).toEqual(
+      ['excluded', 'disk-mismatch'],
+    );
   });
 
   test('from a later epoch persists across restarts', () => {
-    const stored = markExcludedByRecovery(membership, NodeId(2), 3);
+    const stored = markExcludedByForcedRecovery(membership, NodeId(2), 3);
     expect(getMembershipStatus(stored, NodeId(2))).toBe('excluded');
     expect(stored).toMatchObject({
       voters: [1, 2],
@@ -55,6 +59,6 @@ describe('a peer’s refusal', () => {
 
   test('persists on a node with an empty membership', () => {
     const { roster: _, ...empty } = { ...membership, voters: [], learners: [] };
-    expect(getMembershipStatus(markExcludedByRecovery(empty, NodeId(9), 1), NodeId(9))).toBe('removed');
+    expect(getMembershipStatus(markExcludedByForcedRecovery(empty, NodeId(9), 1), NodeId(9))).toBe('removed');
   });
 });

@@ -1,9 +1,9 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import type { FencingRefusal } from '../peers/peers.ts';
 import { listMemberIds } from '../raft/membership.ts';
-import { isRemoved } from '../raft/roster.ts';
-import { tombstonesMax } from '../raft/limits.ts';
-import type { Membership, Roster } from '../raft/types.ts';
+import { isRemovedMember } from '../raft/roster.ts';
+import { removedMemberRecordsMax } from '../raft/limits.ts';
+import type { Membership, MemberList } from '../raft/types.ts';
 
 /**
  * A node's status in its cluster.
@@ -17,7 +17,7 @@ export type MembershipStatus = 'joining' | 'member' | 'removed' | 'excluded' | '
 export function getMembershipStatus(membership: Membership, node: NodeId): MembershipStatus {
   const isMember = listMemberIds(membership).includes(node);
   // A node is listed as both a member and removed only if a forced recovery excluded it.
-  if (isRemoved(membership.roster, node)) return isMember ? 'excluded' : 'removed';
+  if (isRemovedMember(membership.roster, node)) return isMember ? 'excluded' : 'removed';
   return isMember ? 'member' : 'joining';
 }
 
@@ -27,7 +27,7 @@ export function getMembershipStatus(membership: Membership, node: NodeId): Membe
  */
 export function getStatusAfterRefusal(
   refusal: FencingRefusal,
-  roster: Roster | undefined,
+  roster: MemberList | undefined,
 ): MembershipStatus | undefined {
   if (refusal.kind === 'other-disk') return 'disk-mismatch';
   const epoch = roster?.epoch ?? 0;
@@ -39,15 +39,15 @@ export function getStatusAfterRefusal(
  * Returns whether the status forbids voting and acknowledging, because the node has an obsolete membership or a
  * replaced disk.
  */
-export function isFenced(membershipStatus: MembershipStatus): boolean {
+export function isBarredFromVoting(membershipStatus: MembershipStatus): boolean {
   return membershipStatus === 'excluded' || membershipStatus === 'disk-mismatch';
 }
 
 /** Returns a membership that records the node's exclusion by a forced recovery, so that it survives a restart. */
-export function markExcludedByRecovery(membership: Membership, node: NodeId, epoch: number): Membership {
+export function markExcludedByForcedRecovery(membership: Membership, node: NodeId, epoch: number): Membership {
   const { index, members, removed } = membership.roster ?? { index: LogIndex(0), members: [], removed: [] };
   const pin = members.find((member) => member.node === node)?.pin ?? '';
   const rest = removed.filter((tombstone) => tombstone.node !== node);
-  const roster = { index, epoch, members, removed: [{ node, pin }, ...rest].slice(0, tombstonesMax) };
+  const roster = { index, epoch, members, removed: [{ node, pin }, ...rest].slice(0, removedMemberRecordsMax) };
   return { ...membership, roster };
 }

@@ -3,10 +3,10 @@ import type { LeaderRequestOutcome } from '../proposals/leader-client.ts';
 import type { LeaderRefusalReason } from '../peers/leader-messages.ts';
 import type { RefusedReason } from '../peers/peers.ts';
 import type {
-  AutopilotOutcome,
+  AutopilotQueryOutcome,
   LeaderTransferOutcome,
-  HostRequestOutcome,
-  MembersOutcome,
+  ApplicationRequestOutcome,
+  MembersQueryOutcome,
   MembershipOutcome,
   ProposeOutcome,
 } from '../port.ts';
@@ -23,17 +23,17 @@ export function toLeaderTransferOutcome(response: LeaderRequestOutcome): LeaderT
   return response.kind === 'transferred' ? { kind: 'transferred', to: response.to } : { kind: 'unknown' };
 }
 
-export function toMembersOutcome(response: LeaderRequestOutcome): MembersOutcome {
+export function toMembersQueryOutcome(response: LeaderRequestOutcome): MembersQueryOutcome {
   if (response.kind === 'members' || response.kind === 'refused') return response;
   return { kind: 'refused', reason: 'no-leader', text: 'the leader was lost before it answered' };
 }
 
-export function toAutopilotOutcome(response: LeaderRequestOutcome): AutopilotOutcome {
+export function toAutopilotQueryOutcome(response: LeaderRequestOutcome): AutopilotQueryOutcome {
   if (response.kind === 'autopilot' || response.kind === 'refused') return response;
   return { kind: 'refused', reason: 'no-leader', text: 'the leader was lost before it answered' };
 }
 
-export function toHostOutcome(response: LeaderRequestOutcome): HostRequestOutcome {
+export function toApplicationRequestOutcome(response: LeaderRequestOutcome): ApplicationRequestOutcome {
   return response.kind === 'host' || response.kind === 'refused' ? response : { kind: 'unknown' };
 }
 

@@ -1,6 +1,6 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import type { MembershipStep, Roster } from '../raft/types.ts';
+import type { MembershipStep, MemberList } from '../raft/types.ts';
 import type { MembersView } from './members-view.ts';
 import {
   type MembershipChangePlan,
@@ -8,7 +8,13 @@ import {
   planMembershipChange,
   type RequestedMembershipChange,
 } from './plan-change.ts';
-import { addLearnerStep, buildMember, promoteStep, removeStep, updateStep } from './test-members.fixture.ts';
+import {
+  buildAddLearnerStep,
+  buildMember,
+  buildPromoteStep,
+  buildRemoveStep,
+  buildUpdateStep,
+} from './test-members.fixture.ts';
 
 const silentMsMax = 2_000;
 const lagEntriesMax = 10;
@@ -33,7 +39,7 @@ interface ClusterSpec {
 function buildView(spec: ClusterSpec): MembersView {
   const { voters, learners = [], outgoing = [], dead = [], neverContacted = [], behind = {}, snapshotting = [] } = spec;
   const nodes = [...new Set([...voters, ...outgoing, ...learners])].sort((a, b) => a - b);
-  const roster: Roster = {
+  const roster: MemberList = {
     index: LogIndex(7),
     epoch: 0,
     members: nodes.map((node) => buildMember(node)),
@@ -80,106 +86,106 @@ describe('refuses a change', () => {
   const cases: readonly (readonly [string, MembershipChangePlan, string, string])[] = [
     [
       'with a stale membership index',
-      plan(three, [removeStep(3)], { ifMembershipIndex: LogIndex(6) }),
+      plan(three, [buildRemoveStep(3)], { ifMembershipIndex: LogIndex(6) }),
       'membership-index-mismatch',
       'the membership index is 7, not 6: read the membership again',
     ],
     [
       'by a new leader',
-      plan({ ...three, isReady: false, isChangePending: true }, [removeStep(3)]),
+      plan({ ...three, isReady: false, isChangePending: true }, [buildRemoveStep(3)]),
       'not-ready',
       'the leader is new: no entry of its term is committed yet',
     ],
     [
       'while another is pending',
-      plan({ ...three, isChangePending: true }, [removeStep(3)]),
+      plan({ ...three, isChangePending: true }, [buildRemoveStep(3)]),
       'change-pending',
       'another membership change is pending',
     ],
     [
       'while joint',
-      plan({ voters: [1, 2], outgoing: [1, 3] }, [removeStep(2)]),
+      plan({ voters: [1, 2], outgoing: [1, 3] }, [buildRemoveStep(2)]),
       'joint',
       'another change is in progress: the joint configuration must be left first',
     ],
     [
       'that re-adds a removed node',
-      plan({ ...three, removed: [4] }, [addLearnerStep(4)]),
+      plan({ ...three, removed: [4] }, [buildAddLearnerStep(4)]),
       'removed',
       'node 4 was removed: it must join under a new id',
     ],
-    ['that removes a non-member', plan(three, [removeStep(4)]), 'not-member', 'node 4 is not a member'],
-    ['that updates a non-member', plan(three, [updateStep(4)]), 'not-member', 'node 4 is not a member'],
+    ['that removes a non-member', plan(three, [buildRemoveStep(4)]), 'not-member', 'node 4 is not a member'],
+    ['that updates a non-member', plan(three, [buildUpdateStep(4)]), 'not-member', 'node 4 is not a member'],
     [
       'that promotes a non-member',
-      plan(three, [promoteStep(4)]),
+      plan(three, [buildPromoteStep(4)]),
       'not-member',
       'node 4 is not a member: add it as a learner first',
     ],
-    ['that promotes a voter', plan(three, [promoteStep(3)]), 'no-change', 'node 3 is a voter already'],
+    ['that promotes a voter', plan(three, [buildPromoteStep(3)]), 'no-change', 'node 3 is a voter already'],
     [
       'that adds an existing learner',
-      plan({ ...three, learners: [4] }, [addLearnerStep(4)]),
+      plan({ ...three, learners: [4] }, [buildAddLearnerStep(4)]),
       'no-change',
       'node 4 is a learner already',
     ],
     [
       'that promotes an unreachable learner',
-      plan({ ...three, learners: [4], dead: [4] }, [promoteStep(4)]),
+      plan({ ...three, learners: [4], dead: [4] }, [buildPromoteStep(4)]),
       'not-caught-up',
       'node 4 has been unreachable for 2000 ms',
     ],
     [
       'that promotes a learner that never connected',
-      plan({ ...three, learners: [4], neverContacted: [4] }, [promoteStep(4)]),
+      plan({ ...three, learners: [4], neverContacted: [4] }, [buildPromoteStep(4)]),
       'not-caught-up',
       'node 4 has been unreachable for 2000 ms',
     ],
     [
       'that promotes a learner during a snapshot transfer',
-      plan({ ...three, learners: [4], snapshotting: [4] }, [promoteStep(4)]),
+      plan({ ...three, learners: [4], snapshotting: [4] }, [buildPromoteStep(4)]),
       'not-caught-up',
       'node 4 is still being sent a snapshot',
     ],
     [
       'that promotes one entry too early',
-      plan({ ...three, learners: [4], behind: { 4: 11 } }, [promoteStep(4)]),
+      plan({ ...three, learners: [4], behind: { 4: 11 } }, [buildPromoteStep(4)]),
       'not-caught-up',
       'node 4 is 11 entries behind, at most 10 are allowed',
     ],
     [
       'that removes the last voter',
-      plan({ voters: [1], learners: [2] }, [removeStep(1)]),
+      plan({ voters: [1], learners: [2] }, [buildRemoveStep(1)]),
       'last-voter',
       'a cluster keeps at least one voter',
     ],
     [
       'that demotes the last voter',
-      plan({ voters: [1] }, [addLearnerStep(1)]),
+      plan({ voters: [1] }, [buildAddLearnerStep(1)]),
       'last-voter',
       'a cluster keeps at least one voter',
     ],
     [
       'that leaves too few voters',
-      plan(three, [removeStep(3)], { votersMin: 3 }),
+      plan(three, [buildRemoveStep(3)], { votersMin: 3 }),
       'voters-min',
       '2 voters would be left, but at least 3 are required',
     ],
     [
       'that loses the quorum',
-      plan({ ...three, dead: [3] }, [removeStep(2)]),
+      plan({ ...three, dead: [3] }, [buildRemoveStep(2)]),
       'quorum-lost',
       'only 1 of 2 voters would be reachable, and the quorum is 2',
     ],
     [
       'that loses the quorum through a demotion',
-      plan({ ...three, dead: [3] }, [addLearnerStep(2)]),
+      plan({ ...three, dead: [3] }, [buildAddLearnerStep(2)]),
       'quorum-lost',
       'only 1 of 2 voters would be reachable, and the quorum is 2',
     ],
     [
       'that replaces an incarnation',
-      plan(three, [updateStep(2)], { members: [buildMember(2, { incarnation: 9 })] }),
+      plan(three, [buildUpdateStep(2)], { members: [buildMember(2, { incarnation: 9 })] }),
       'invalid',
       'node 2 came back with another disk: it must join under a new id',
     ],
@@ -189,7 +195,7 @@ describe('refuses a change', () => {
   });
 
   test('and lists all applicable reasons', () => {
-    const { refusals } = plan({ ...three, dead: [2, 3], isReady: false }, [promoteStep(4), removeStep(1)], {
+    const { refusals } = plan({ ...three, dead: [2, 3], isReady: false }, [buildPromoteStep(4), buildRemoveStep(1)], {
       ifMembershipIndex: LogIndex(1),
       votersMin: 5,
     });
@@ -204,19 +210,29 @@ describe('refuses a change', () => {
 
 describe('allows a change', () => {
   test.each([
-    ['with a matching membership index', three, [removeStep(3)], { ifMembershipIndex: LogIndex(7) }],
-    ['that removes a dead voter of three', { ...three, dead: [3] }, [removeStep(3)], {}],
-    ['that removes a dead voter of two', { voters: [1, 2], dead: [2] }, [removeStep(2)], {}],
-    ['that removes a dead voter of five', { voters: [1, 2, 3, 4, 5], dead: [4, 5] }, [removeStep(5)], {}],
-    ['that leaves exactly votersMin voters', three, [removeStep(3)], { votersMin: 2 }],
-    ['that adds a learner while below votersMin', three, [addLearnerStep(4)], { votersMin: 5 }],
-    ['that adds a voter while below votersMin', { voters: [1], learners: [2] }, [promoteStep(2)], { votersMin: 3 }],
-    ['that promotes a learner at the lag limit', { ...three, learners: [4], behind: { 4: 10 } }, [promoteStep(4)], {}],
-    ['that removes a learner, dead or not', { ...three, learners: [4], dead: [4] }, [removeStep(4)], {}],
+    ['with a matching membership index', three, [buildRemoveStep(3)], { ifMembershipIndex: LogIndex(7) }],
+    ['that removes a dead voter of three', { ...three, dead: [3] }, [buildRemoveStep(3)], {}],
+    ['that removes a dead voter of two', { voters: [1, 2], dead: [2] }, [buildRemoveStep(2)], {}],
+    ['that removes a dead voter of five', { voters: [1, 2, 3, 4, 5], dead: [4, 5] }, [buildRemoveStep(5)], {}],
+    ['that leaves exactly votersMin voters', three, [buildRemoveStep(3)], { votersMin: 2 }],
+    ['that adds a learner while below votersMin', three, [buildAddLearnerStep(4)], { votersMin: 5 }],
+    [
+      'that adds a voter while below votersMin',
+      { voters: [1], learners: [2] },
+      [buildPromoteStep(2)],
+      { votersMin: 3 },
+    ],
+    [
+      'that promotes a learner at the lag limit',
+      { ...three, learners: [4], behind: { 4: 10 } },
+      [buildPromoteStep(4)],
+      {},
+    ],
+    ['that removes a learner, dead or not', { ...three, learners: [4], dead: [4] }, [buildRemoveStep(4)], {}],
     [
       'that updates an address while the quorum is lost',
       { ...three, dead: [2, 3] },
-      [updateStep(2)],
+      [buildUpdateStep(2)],
       { members: [buildMember(2, { peerAddress: 'x:1' })] },
     ],
   ] as const)('%s', (_claim, spec, steps, more) => {
@@ -226,7 +242,9 @@ describe('allows a change', () => {
 
 describe('a plan', () => {
   test('reports the quorum before and after', () => {
-    const { before, after, isJoint, membershipIndex } = plan({ ...three, learners: [4], dead: [3] }, [promoteStep(4)]);
+    const { before, after, isJoint, membershipIndex } = plan({ ...three, learners: [4], dead: [3] }, [
+      buildPromoteStep(4),
+    ]);
     expect(membershipIndex).toBe(7);
     expect(isJoint).toBe(false);
     expect(before).toEqual({
@@ -248,32 +266,32 @@ describe('a plan', () => {
   });
 
   test('reports the effect of a refused change', () => {
-    const { after, refusals } = plan({ ...three, dead: [3] }, [removeStep(2)]);
+    const { after, refusals } = plan({ ...three, dead: [3] }, [buildRemoveStep(2)]);
     expect(refusals).toHaveLength(1);
     expect(after).toMatchObject({ voters: [1, 3], quorum: 2, reachable: 1, failuresTolerated: 0, failuresLeft: -1 });
   });
 
   test('uses joint consensus for several steps and reports the final failure tolerance', () => {
-    const replaced = plan({ ...three, learners: [4] }, [promoteStep(4), removeStep(3)]);
+    const replaced = plan({ ...three, learners: [4] }, [buildPromoteStep(4), buildRemoveStep(3)]);
     expect(replaced).toMatchObject({ isJoint: true, refusals: [] });
     expect(replaced.after).toMatchObject({ voters: [1, 2, 4], failuresTolerated: 1 });
   });
 
   test('reports the weaker voter set of a joint configuration', () => {
-    const { before } = plan({ voters: [1, 4, 5], outgoing: [1, 2, 3], dead: [2, 3] }, [removeStep(5)]);
+    const { before } = plan({ voters: [1, 4, 5], outgoing: [1, 2, 3], dead: [2, 3] }, [buildRemoveStep(5)]);
     expect(before).toMatchObject({ voters: [1, 2, 3], reachable: 1, failuresLeft: -1 });
   });
 
   test('reports the leader’s removal or demotion', () => {
-    expect(plan(three, [removeStep(1)]).isLeaderLeaving).toBe(true);
-    expect(plan(three, [addLearnerStep(1)]).isLeaderLeaving).toBe(true);
-    expect(plan(three, [removeStep(2)]).isLeaderLeaving).toBe(false);
+    expect(plan(three, [buildRemoveStep(1)]).isLeaderLeaving).toBe(true);
+    expect(plan(three, [buildAddLearnerStep(1)]).isLeaderLeaving).toBe(true);
+    expect(plan(three, [buildRemoveStep(2)]).isLeaderLeaving).toBe(false);
   });
 
   test('requires an existing voter to remain if the leader leaves', () => {
     const spec = { voters: [1, 2], learners: [3] };
-    expect(plan(spec, [promoteStep(3), removeStep(1)]).refusals).toEqual([]);
-    expect(plan(spec, [promoteStep(3), removeStep(1), removeStep(2)]).refusals).toEqual([
+    expect(plan(spec, [buildPromoteStep(3), buildRemoveStep(1)]).refusals).toEqual([]);
+    expect(plan(spec, [buildPromoteStep(3), buildRemoveStep(1), buildRemoveStep(2)]).refusals).toEqual([
       {
         reason: 'invalid',
         text: 'node 1 is the leader and no current voter would remain to succeed it: promote the new voter in a separate change first',

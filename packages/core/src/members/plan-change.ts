@@ -1,10 +1,10 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import { promotionLagEntriesMax } from '../limits.ts';
-import { changeMembership, isJoint, listMemberIds } from '../raft/membership.ts';
+import { changeMembership, isJointConfiguration, listMemberIds } from '../raft/membership.ts';
 import { encodeMembers } from '../raft/roster-codec.ts';
-import { isRemoved } from '../raft/roster.ts';
+import { isRemovedMember } from '../raft/roster.ts';
 import type { Member, Membership, MembershipChange, MembershipStep } from '../raft/types.ts';
-import type { Timings } from '../clocks/timings.ts';
+import type { RaftTimings } from '../clocks/timings.ts';
 import { findMemberHealth, getReplicationLag, type MembersView } from './members-view.ts';
 
 /** Reason for refusing a membership change. A refused change has no effect. */
@@ -110,7 +110,7 @@ export function planMembershipChange(
   return {
     membershipIndex: getMembershipIndex(membership),
     ...states,
-    isJoint: outcome.kind === 'changed' && isJoint(outcome.membership),
+    isJoint: outcome.kind === 'changed' && isJointConfiguration(outcome.membership),
     isLeaderLeaving: isLeaderLeaving(view, after),
     refusals,
   };
@@ -122,10 +122,10 @@ export function getCurrentQuorum(view: MembersView, rules: MembershipChangeRules
 }
 
 /** Returns the default constraints. A member is unreachable after two election timeouts without contact. */
-export function getDefaultChangeRules({
+export function getDefaultMembershipChangeRules({
   tickMs,
   electionTicks,
-}: Pick<Timings, 'tickMs' | 'electionTicks'>): MembershipChangeRules {
+}: Pick<RaftTimings, 'tickMs' | 'electionTicks'>): MembershipChangeRules {
   return {
     ifMembershipIndex: undefined,
     votersMin: 1,
@@ -207,7 +207,7 @@ function checkPreconditions(
   }
   if (!view.isReady)
     refusals.push({ reason: 'not-ready', text: 'the leader is new: no entry of its term is committed yet' });
-  else if (isJoint(view.membership))
+  else if (isJointConfiguration(view.membership))
     refusals.push({
       reason: 'joint',
       text: 'another change is in progress: the joint configuration must be left first',
@@ -225,7 +225,7 @@ function checkStep(
   const { membership } = view;
   const isVoter = membership.voters.includes(node);
   const isMember = listMemberIds(membership).includes(node);
-  if (kind !== 'remove' && isRemoved(membership.roster, node))
+  if (kind !== 'remove' && isRemovedMember(membership.roster, node))
     return [{ reason: 'removed', text: `node ${node} was removed: it must join under a new id` }];
   if ((kind === 'remove' || kind === 'update') && !isMember)
     return [{ reason: 'not-member', text: `node ${node} is not a member` }];

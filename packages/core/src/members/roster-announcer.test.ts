@@ -1,14 +1,14 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import type { PeerMessage } from '../peers/peers.ts';
-import type { Membership, Roster } from '../raft/types.ts';
-import { mergeRosterPeers } from './bootstrap.ts';
-import { RosterAnnouncer, shouldAcceptRoster } from './roster-announcer.ts';
+import type { Membership, MemberList } from '../raft/types.ts';
+import { mergePeerAddresses } from './bootstrap.ts';
+import { MemberListAnnouncer, shouldAcceptMemberList } from './roster-announcer.ts';
 import { buildMember } from './test-members.fixture.ts';
 
 const [n1, n2, n3, n4] = [NodeId(1), NodeId(2), NodeId(3), NodeId(4)];
 
-function roster(index: number, changes: Partial<Roster> = {}): Roster {
+function roster(index: number, changes: Partial<MemberList> = {}): MemberList {
   return {
     index: LogIndex(index),
     epoch: 1,
@@ -34,7 +34,7 @@ function collectResponses(from: NodeId, floor: number, known: Membership = membe
     expect(to).toBe(from);
     sent.push(message);
   };
-  new RosterAnnouncer({ id: n1, membership: () => known, send }).handleReport(from, { floor });
+  new MemberListAnnouncer({ id: n1, membership: () => known, send }).handleReport(from, { floor });
   return sent;
 }
 
@@ -51,20 +51,21 @@ describe('the roster', () => {
   });
 
   test('is accepted over a lower index, an earlier epoch or no roster', () => {
-    const isAcceptedOver = (known: Roster | undefined): boolean => shouldAcceptRoster(roster(5), { id: n2, known });
+    const isAcceptedOver = (known: MemberList | undefined): boolean =>
+      shouldAcceptMemberList(roster(5), { id: n2, known });
     expect([roster(4), roster(9, { epoch: 0 }), undefined].map(isAcceptedOver)).toEqual([true, true, true]);
     expect([roster(5), roster(6), roster(1, { epoch: 2 })].map(isAcceptedOver)).toEqual([false, false, false]);
   });
 
   test('is ignored by a node that it does not list', () => {
-    expect(shouldAcceptRoster(roster(5), { id: n4, known: undefined })).toBe(false);
+    expect(shouldAcceptMemberList(roster(5), { id: n4, known: undefined })).toBe(false);
   });
 });
 
 describe('merging an announced roster', () => {
   const known = [n2, n3].map((node) => ({ node, address: `old${node}:1`, pin: `old${node}` }));
-  const mergePeers = (changes: Partial<Roster>, removed: Roster['removed'] = []): string[] =>
-    mergeRosterPeers(known, { id: n1, roster: roster(5, changes), removed }).map(
+  const mergePeers = (changes: Partial<MemberList>, removed: MemberList['removed'] = []): string[] =>
+    mergePeerAddresses(known, { id: n1, roster: roster(5, changes), removed }).map(
       ({ node, address }) => `${node} ${address}`,
     );
 

@@ -1,10 +1,10 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { NodeReport } from '../peers/node-report.ts';
+import type { NodeStatusReport } from '../peers/node-report.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { listMemberIds } from '../raft/membership.ts';
-import type { Membership, Roster } from '../raft/types.ts';
+import type { Membership, MemberList } from '../raft/types.ts';
 
-export interface RosterAnnouncerOptions {
+export interface MemberListAnnouncerOptions {
   readonly id: NodeId;
   readonly membership: () => Membership;
   readonly send: (to: NodeId, message: PeerMessage) => void;
@@ -14,17 +14,17 @@ export interface RosterAnnouncerOptions {
  * Sends the current member list to lagging members. A node connects only to peers that it knows, so it could not
  * otherwise reach a leader that joined later.
  */
-export class RosterAnnouncer {
-  readonly #options: RosterAnnouncerOptions;
+export class MemberListAnnouncer {
+  readonly #options: MemberListAnnouncerOptions;
 
-  constructor(options: RosterAnnouncerOptions) {
+  constructor(options: MemberListAnnouncerOptions) {
     this.#options = options;
   }
 
   /**
    * Responds to a peer's status report with the member list, if the peer has not committed the last membership change.
    */
-  handleReport(from: NodeId, { floor }: Pick<NodeReport, 'floor'>): void {
+  handleReport(from: NodeId, { floor }: Pick<NodeStatusReport, 'floor'>): void {
     const { id, membership, send } = this.#options;
     const { roster } = membership();
     // Compare the commit index, because the peer's log may end in conflicting uncommitted entries.
@@ -34,18 +34,18 @@ export class RosterAnnouncer {
 }
 
 /** Returns whether `received` lists this node and is newer than `known`. */
-export function shouldAcceptRoster(
-  received: Roster,
-  { id, known }: { readonly id: NodeId; readonly known: Roster | undefined },
+export function shouldAcceptMemberList(
+  received: MemberList,
+  { id, known }: { readonly id: NodeId; readonly known: MemberList | undefined },
 ): boolean {
-  return received.members.some(({ node }) => node === id) && isNewerRoster(received, known);
+  return received.members.some(({ node }) => node === id) && isNewerMemberList(received, known);
 }
 
 /**
  * Returns whether member list `other` is newer than `than`. Compares the number of forced recoveries (`epoch`) first,
  * then the log index.
  */
-export function isNewerRoster(other: Roster, than: Roster | undefined): boolean {
+export function isNewerMemberList(other: MemberList, than: MemberList | undefined): boolean {
   if (than === undefined) return true;
   return other.epoch === than.epoch ? other.index > than.index : other.epoch > than.epoch;
 }

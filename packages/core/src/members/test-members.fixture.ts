@@ -1,28 +1,28 @@
 import { NodeId } from '@lockstep/contract/ids';
-import type { MembershipOutcome, MembershipRequest, MembersOutcome, LeaderTransferOutcome } from '../port.ts';
+import type { MembershipOutcome, MembershipRequest, MembersQueryOutcome, LeaderTransferOutcome } from '../port.ts';
 import type { Member, Membership, MembershipStep } from '../raft/types.ts';
 import { type TestNode, TestNodes, type TestNodeOptions } from '../test-nodes.fixture.ts';
 
 /* Fixtures for membership tests. */
 
-export const promoteStep = (node: number): MembershipStep => ({ kind: 'add-voter', node: NodeId(node) });
-export const addLearnerStep = (node: number): MembershipStep => ({ kind: 'add-learner', node: NodeId(node) });
-export const removeStep = (node: number): MembershipStep => ({ kind: 'remove', node: NodeId(node) });
-export const updateStep = (node: number): MembershipStep => ({ kind: 'update', node: NodeId(node) });
+export const buildPromoteStep = (node: number): MembershipStep => ({ kind: 'add-voter', node: NodeId(node) });
+export const buildAddLearnerStep = (node: number): MembershipStep => ({ kind: 'add-learner', node: NodeId(node) });
+export const buildRemoveStep = (node: number): MembershipStep => ({ kind: 'remove', node: NodeId(node) });
+export const buildUpdateStep = (node: number): MembershipStep => ({ kind: 'update', node: NodeId(node) });
 
 /** Returns the ID of a test node's original disk. */
-export const getTestIncarnation = (node: number): number => 100 + node;
+export const getTestDiskId = (node: number): number => 100 + node;
 
 export function buildMember(node: number, changes: Partial<Member> = {}): Member {
   const texts = { name: `n${node}`, peerAddress: `n${node}:1`, apiAddress: '', grpcAddress: '', pin: `pin${node}` };
-  return { node: NodeId(node), incarnation: getTestIncarnation(node), ...texts, ...changes };
+  return { node: NodeId(node), incarnation: getTestDiskId(node), ...texts, ...changes };
 }
 
 /** Starts `count` nodes and waits until a leader is elected and has recorded every node's disk ID. */
 export function startTestCluster(count: number, options: TestNodeOptions = {}): TestNodes {
   const nodes = new TestNodes(0, options);
   const ids = Array.from({ length: count }, (_, at) => NodeId(at + 1));
-  for (const id of ids) nodes.start(id, ids, { incarnation: getTestIncarnation(id) });
+  for (const id of ids) nodes.start(id, ids, { incarnation: getTestDiskId(id) });
   nodes.leader();
   nodes.until(() => nodes.nodes.every(({ node }) => node.status().members.every(({ incarnation }) => incarnation > 0)));
   return nodes;
@@ -30,9 +30,9 @@ export function startTestCluster(count: number, options: TestNodeOptions = {}): 
 
 /** Starts a node, adds it as a learner and waits until it has caught up. */
 export function joinAsLearner(nodes: TestNodes, id: number, value: TestNodeOptions = {}): TestNode {
-  const joiningNode = nodes.join(NodeId(id), { incarnation: getTestIncarnation(id), ...value });
+  const joiningNode = nodes.join(NodeId(id), { incarnation: getTestDiskId(id), ...value });
   const outcome = runMembershipChange(nodes, nodes.leader(), {
-    steps: [addLearnerStep(id)],
+    steps: [buildAddLearnerStep(id)],
     members: [buildMember(id)],
   });
   if (outcome.kind !== 'changed') throw new Error(JSON.stringify(outcome));
@@ -81,8 +81,8 @@ export function runLeaderTransfer(nodes: TestNodes, by: TestNode, to?: number): 
   return outcome;
 }
 
-export function queryMembers(nodes: TestNodes, by: TestNode): MembersOutcome {
-  let outcome: MembersOutcome | undefined;
+export function queryMembers(nodes: TestNodes, by: TestNode): MembersQueryOutcome {
+  let outcome: MembersQueryOutcome | undefined;
   by.node.members((value) => {
     outcome = value;
   });

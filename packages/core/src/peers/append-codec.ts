@@ -3,7 +3,7 @@ import type { Entry, Message } from '../raft/types.ts';
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import { appendEntriesMax } from './limits.ts';
-import { detachSmallEntries } from './detach-small-entries.ts';
+import { copySmallEntriesFromFrame } from './detach-small-entries.ts';
 
 /* Codec for append messages. See peer-codec.ts for the format. */
 
@@ -32,7 +32,14 @@ export function readAppend(reader: FrameReader, head: Pick<Message, 'from' | 'to
   const start = reader.offset;
   const entries: Entry[] = [];
   for (let i = 1; i <= count; i++) entries.push(readEntry(reader, reader.indexAfter(prevIndex, i)));
-  return { ...head, type: 'append', prevIndex, prevTerm, commit, entries: detachSmallEntries(reader, start, entries) };
+  return {
+    ...head,
+    type: 'append',
+    prevIndex,
+    prevTerm,
+    commit,
+    entries: copySmallEntriesFromFrame(reader, start, entries),
+  };
 }
 
 function readEntry(reader: FrameReader, index: LogIndex): Entry {

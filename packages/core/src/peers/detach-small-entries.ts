@@ -1,14 +1,18 @@
 import type { Entry } from '../raft/types.ts';
 import type { FrameReader } from './frame-reader.ts';
-import { frameUtilizationMin } from './limits.ts';
+import { sharedFrameFillRatioMin } from './limits.ts';
 
 /**
  * Copies the entries into one new buffer if they fill only a small part of the frame, so that the frame can be garbage
  * collected.
  */
-export function detachSmallEntries(reader: FrameReader, start: number, entries: readonly Entry[]): readonly Entry[] {
+export function copySmallEntriesFromFrame(
+  reader: FrameReader,
+  start: number,
+  entries: readonly Entry[],
+): readonly Entry[] {
   const { frame, offset } = reader;
-  if (entries.length === 0 || offset - start >= frame.buffer.byteLength * frameUtilizationMin) return entries;
+  if (entries.length === 0 || offset - start >= frame.buffer.byteLength * sharedFrameFillRatioMin) return entries;
   const copy = frame.slice(start, offset);
   const base = frame.byteOffset + start;
   return entries.map((entry) => {

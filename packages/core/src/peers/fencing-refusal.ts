@@ -42,7 +42,7 @@ export function parseFencingRefusal(metadata: Metadata | undefined): FencingRefu
 }
 
 /** Returns the MAC that authenticates a peer's connection refusal. Sealed nodes and older versions send none. */
-export function readFencingProof(metadata: Metadata | undefined): Uint8Array | undefined {
+export function readFencingMac(metadata: Metadata | undefined): Uint8Array | undefined {
   const [proof] = metadata?.get(proofKey) ?? [];
   return typeof proof === 'string' ? undefined : proof;
 }

@@ -2,7 +2,7 @@ import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { FrameEncoder } from './frame-encoder.ts';
 import { type Frame, packFrames } from './pack-frames.ts';
-import { frameScratchBytesMax } from './limits.ts';
+import { frameEncodeBufferBytesMax } from './limits.ts';
 import { encodeMessages, frameHeaderBytes } from './peer-codec.ts';
 
 /** Builds a frame of exactly `bytes` bytes that contains one proposal. */
@@ -18,8 +18,8 @@ function buildFrame(bytes: number): Frame {
 
 test.each([
   ['a small frame', buildFrame(100)],
-  ['a frame at the buffer limit', buildFrame(frameScratchBytesMax)],
-  ['a frame above the buffer limit', buildFrame(frameScratchBytesMax + 1)],
+  ['a frame at the buffer limit', buildFrame(frameEncodeBufferBytesMax)],
+  ['a frame above the buffer limit', buildFrame(frameEncodeBufferBytesMax + 1)],
 ])('encodes %s like encodeMessages', (_what, frame) => {
   const encoder = new FrameEncoder();
   encoder.encode(buildFrame(5_000));
@@ -32,6 +32,6 @@ test('reuses its buffer across frames', () => {
   const encoder = new FrameEncoder();
   const { buffer } = encoder.encode(buildFrame(10_000));
   expect(encoder.encode(buildFrame(9_000)).buffer).toBe(buffer);
-  expect(encoder.encode(buildFrame(frameScratchBytesMax + 1)).buffer).not.toBe(buffer);
+  expect(encoder.encode(buildFrame(frameEncodeBufferBytesMax + 1)).buffer).not.toBe(buffer);
   expect(encoder.encode(buildFrame(frameHeaderBytes + 100)).buffer).toBe(buffer);
 });

@@ -1,4 +1,4 @@
-import { frameScratchBytesMax } from './limits.ts';
+import { frameEncodeBufferBytesMax } from './limits.ts';
 import type { Frame } from './pack-frames.ts';
 import { encodeMessages, writeFrame } from './peer-codec.ts';
 import { toBuffer } from './peer-method.ts';
@@ -12,9 +12,9 @@ export class FrameEncoder {
 
   /** Returns the encoded frame. The bytes are valid only until the next call. */
   encode(frame: Frame): Buffer {
-    if (frame.bytes > frameScratchBytesMax) return toBuffer(encodeMessages(frame.messages));
+    if (frame.bytes > frameEncodeBufferBytesMax) return toBuffer(encodeMessages(frame.messages));
     if (frame.bytes > this.#buffer.length)
-      this.#buffer = Buffer.allocUnsafeSlow(Math.min(frameScratchBytesMax, 2 * frame.bytes));
+      this.#buffer = Buffer.allocUnsafeSlow(Math.min(frameEncodeBufferBytesMax, 2 * frame.bytes));
     const bytes = this.#buffer.subarray(0, frame.bytes);
     writeFrame(bytes, frame.messages);
     return bytes;

@@ -19,7 +19,7 @@ import {
   frameBytesMax,
   keepaliveTimeMs,
   keepaliveTimeoutMs,
-  requestBytesMax,
+  peerRequestBytesMax,
   snapshotChunkBytesMax,
   unauthenticatedPeerConnectionsMax,
 } from './limits.ts';
@@ -320,7 +320,7 @@ describe('gRPC peers refuse', () => {
     call.write(toBuffer(encodeMessages([heartbeat(n3, n1, 1)])));
     expect(await waitForError(call)).toMatch(/sent a frame after its hello/);
     const large = rawReceive(a.port, getTls(n3));
-    large.write(Buffer.alloc(requestBytesMax + 1));
+    large.write(Buffer.alloc(peerRequestBytesMax + 1));
     expect(await waitForError(large)).toMatch(/RESOURCE_EXHAUSTED.*larger than max/);
     expect(a.received).toEqual([]);
     await expectConnectivity(a, b);

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { Handshake, buildHelloFrame, type PeerIdentity } from './handshake.ts';
+import { PeerHandshakeValidator, buildHelloFrame, type PeerIdentity } from './handshake.ts';
 import { removedPeerGraceMs, handshakeTimeoutMs } from './limits.ts';
 import { createPeerDialer, type PeerDialer } from './peer-dialer.ts';
 import { type PeerLog, RefusalLog } from './peer-log.ts';
@@ -11,7 +11,7 @@ import type { PeerTls } from './pinned-credentials.ts';
 import { ReceivingStream } from './receiving-stream.ts';
 import { type FrameStream, SendingStream } from './sending-stream.ts';
 import { pullSnapshotFromPeer, serveSnapshot } from './snapshot-call.ts';
-import type { SnapshotPullHandlers, PullSnapshot, SnapshotSource } from './snapshot-transfer.ts';
+import type { SnapshotPullHandlers, SnapshotDownloader, SnapshotSource } from './snapshot-transfer.ts';
 import { FencingError } from './fencing-refusal.ts';
 
 export interface GrpcPeersOptions {
@@ -31,7 +31,7 @@ export interface GrpcPeers {
   readonly peers: PeerTransport;
   /** The bound port, which the system chooses if port 0 was requested. */
   readonly port: number;
-  readonly pullSnapshot: PullSnapshot;
+  readonly pullSnapshot: SnapshotDownloader;
 }
 
 /**
@@ -78,7 +78,7 @@ class PeerConnections {
   /** Pinned TLS public key hashes of current and removed members. Checked on every connection and call. */
   readonly pins: Map<NodeId, string> = new Map();
   readonly #options: GrpcPeersOptions;
-  readonly #handshake: Handshake;
+  readonly #handshake: PeerHandshakeValidator;
   readonly #dialer: PeerDialer;
   readonly #members = new Map<NodeId, PeerAddress>();
   readonly #sending = new Map<NodeId, SendingStream>();
@@ -89,7 +89,7 @@ class PeerConnections {
 
   constructor(options: GrpcPeersOptions) {
     this.#options = options;
-    this.#handshake = new Handshake(options.self);
+    this.#handshake = new PeerHandshakeValidator(options.self);
     this.#dialer = createPeerDialer(options.tls, this.pins);
     this.refusals = new RefusalLog(options.log, options.now ?? (() => performance.now()));
   }

@@ -1,30 +1,30 @@
 import { expect, test } from 'vitest';
 import {
-  busyUtilizationThreshold,
+  busyEventLoopUtilization,
   handshakesPerWindowMax,
   handshakesWhenBusyMax,
-  handshakeWindowMs,
-  handshakeExemptionMs,
-  exemptNetworksMax,
+  handshakeRateLimitWindowMs,
+  handshakeRateLimitExemptionMs,
+  rateLimitExemptNetworksMax,
 } from './limits.ts';
 import { HandshakeLimiter } from './handshake-limiter.ts';
 
 test('lowers the per-network limit while the node is busy', () => {
-  let nowMs = handshakeWindowMs;
-  let utilization = busyUtilizationThreshold + 0.01;
+  let nowMs = handshakeRateLimitWindowMs;
+  let utilization = busyEventLoopUtilization + 0.01;
   const limiter = new HandshakeLimiter({ nowMs: () => nowMs, utilization: () => utilization });
   const countAdmitted = (network: string): number =>
     Array.from({ length: handshakesPerWindowMax + 5 }, () => limiter.tryAdmit(network)).filter(Boolean).length;
   expect([countAdmitted('a'), countAdmitted('b')]).toEqual([handshakesWhenBusyMax, handshakesWhenBusyMax]);
-  nowMs += handshakeWindowMs;
+  nowMs += handshakeRateLimitWindowMs;
   expect(countAdmitted('a')).toBe(handshakesWhenBusyMax);
-  nowMs += handshakeWindowMs;
-  utilization = busyUtilizationThreshold;
+  nowMs += handshakeRateLimitWindowMs;
+  utilization = busyEventLoopUtilization;
   expect(countAdmitted('a')).toBe(handshakesPerWindowMax);
 });
 
 test('exempts a bounded number of recently authenticated networks', () => {
-  let nowMs = handshakeWindowMs;
+  let nowMs = handshakeRateLimitWindowMs;
   const limiter = new HandshakeLimiter({ nowMs: () => nowMs, utilization: () => 1 });
   const countAdmitted = (network: string): number =>
     Array.from({ length: handshakesPerWindowMax + 5 }, () => limiter.tryAdmit(network)).filter(Boolean).length;
@@ -33,9 +33,9 @@ test('exempts a bounded number of recently authenticated networks', () => {
     handshakesPerWindowMax + 5,
     handshakesWhenBusyMax,
   ]);
-  nowMs += handshakeExemptionMs;
+  nowMs += handshakeRateLimitExemptionMs;
   expect(countAdmitted('office')).toBe(handshakesWhenBusyMax);
   limiter.exempt('office');
-  for (let n = 0; n < exemptNetworksMax; n++) limiter.exempt(`network ${n}`);
+  for (let n = 0; n < rateLimitExemptNetworksMax; n++) limiter.exempt(`network ${n}`);
   expect(countAdmitted('office')).toBe(0);
 });

@@ -1,11 +1,11 @@
 import { performance } from 'node:perf_hooks';
 import {
-  busyUtilizationThreshold,
+  busyEventLoopUtilization,
   handshakesPerWindowMax,
   handshakesWhenBusyMax,
-  handshakeWindowMs,
-  handshakeExemptionMs,
-  exemptNetworksMax,
+  handshakeRateLimitWindowMs,
+  handshakeRateLimitExemptionMs,
+  rateLimitExemptNetworksMax,
 } from './limits.ts';
 
 interface EventLoopMonitor {
@@ -32,9 +32,9 @@ export class HandshakeLimiter {
 
   tryAdmit(network: string): boolean {
     const nowMs = this.#loop.nowMs();
-    if (nowMs - this.#windowStartMs >= handshakeWindowMs) {
+    if (nowMs - this.#windowStartMs >= handshakeRateLimitWindowMs) {
       this.#windowStartMs = nowMs;
-      this.#isBusy = this.#loop.utilization() > busyUtilizationThreshold;
+      this.#isBusy = this.#loop.utilization() > busyEventLoopUtilization;
       this.#attempts.clear();
     }
     const attempts = (this.#attempts.get(network) ?? 0) + 1;
@@ -46,9 +46,10 @@ export class HandshakeLimiter {
   /** Temporarily exempts a network after one of its clients authenticates. */
   exempt(network: string): void {
     this.#exemptUntilMs.delete(network);
-    this.#exemptUntilMs.set(network, this.#loop.nowMs() + handshakeExemptionMs);
+    this.#exemptUntilMs.set(network, this.#loop.nowMs() + handshakeRateLimitExemptionMs);
     const [oldest] = this.#exemptUntilMs.keys();
-    if (this.#exemptUntilMs.size > exemptNetworksMax && oldest !== undefined) this.#exemptUntilMs.delete(oldest);
+    if (this.#exemptUntilMs.size > rateLimitExemptNetworksMax && oldest !== undefined)
+      this.#exemptUntilMs.delete(oldest);
   }
 }
 

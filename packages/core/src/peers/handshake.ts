@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { protocolVersionMax, protocolVersionMin } from './limits.ts';
+import { peerProtocolVersionMax, peerProtocolVersionMin } from './limits.ts';
 import { decodeHello, encodeHello, type PeerHello } from './hello.ts';
 import type { PeerAddress } from './peers.ts';
 import { FencingError } from './fencing-refusal.ts';
@@ -15,14 +15,20 @@ export interface PeerIdentity {
 
 export function buildHelloFrame(self: PeerIdentity): Uint8Array {
   const { node, clusterId, incarnation } = self;
-  return encodeHello({ node, clusterId, incarnation, versionMin: protocolVersionMin, versionMax: protocolVersionMax });
+  return encodeHello({
+    node,
+    clusterId,
+    incarnation,
+    versionMin: peerProtocolVersionMin,
+    versionMax: peerProtocolVersionMax,
+  });
 }
 
 /**
  * Validates a peer's handshake message against its certificate and its expected disk ID. The expected ID comes from the
  * membership, or else from the peer's first handshake with this process.
  */
-export class Handshake {
+export class PeerHandshakeValidator {
   readonly #self: PeerIdentity;
   readonly #incarnations = new Map<NodeId, number>();
 
@@ -47,10 +53,10 @@ export class Handshake {
     if (hello.node !== node) {
       throw new LockstepError('denied', `the certificate is node ${node}'s, but the hello says node ${hello.node}`);
     }
-    if (hello.versionMin > protocolVersionMax || hello.versionMax < protocolVersionMin) {
+    if (hello.versionMin > peerProtocolVersionMax || hello.versionMax < peerProtocolVersionMin) {
       throw new LockstepError(
         'failed-precondition',
-        `node ${node} supports peer protocol ${hello.versionMin} to ${hello.versionMax}, this node ${protocolVersionMin} to ${protocolVersionMax}: ${describeVersionMismatch(hello)}`,
+        `node ${node} supports peer protocol ${hello.versionMin} to ${hello.versionMax}, this node ${peerProtocolVersionMin} to ${peerProtocolVersionMax}: ${describeVersionMismatch(hello)}`,
       );
     }
     const known = incarnation ?? this.#incarnations.get(node);
@@ -66,6 +72,6 @@ export class Handshake {
 }
 
 function describeVersionMismatch({ versionMax }: PeerHello): string {
-  const old = versionMax < protocolVersionMin ? 'that node' : 'this node';
+  const old = versionMax < peerProtocolVersionMin ? 'that node' : 'this node';
   return `${old} runs a build of Lockstep that is too old and must be upgraded`;
 }

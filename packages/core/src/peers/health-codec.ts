@@ -1,6 +1,6 @@
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
-import { decodeRoster, encodeRoster } from '../raft/roster-codec.ts';
+import { decodeMemberList, encodeMemberList } from '../raft/roster-codec.ts';
 import { readNodeReport, writeNodeReport } from './node-report.ts';
 import type { PeerMessage } from './peers.ts';
 import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
@@ -52,7 +52,7 @@ export function writeHealthMessage(writer: FrameWriter, message: PeerHealthMessa
       writer.u53('needed version', message.needed);
       return;
     case 'roster':
-      writer.blob(encodeRoster(message.roster));
+      writer.blob(encodeMemberList(message.roster));
       return;
     default:
       message satisfies never;
@@ -73,7 +73,7 @@ export function readHealthMessage(reader: FrameReader, kind: number): PeerHealth
     case kinds['state-offer']:
       return { kind: 'state-offer', from: reader.node('from'), meta: readOffer(reader) };
     case kinds.roster:
-      return { kind: 'roster', from: reader.node('from'), roster: decodeRoster(reader.blob('roster')) };
+      return { kind: 'roster', from: reader.node('from'), roster: decodeMemberList(reader.blob('roster')) };
     default:
       return undefined;
   }

@@ -1,11 +1,11 @@
 import { decodeMembershipChange, encodeMembershipChange } from '../raft/membership-codec.ts';
-import { decodeRoster, encodeRoster } from '../raft/roster-codec.ts';
+import { decodeMemberList, encodeMemberList } from '../raft/roster-codec.ts';
 import type { AutopilotReport } from '../autopilot/autopilot-state.ts';
 import type { MembersView } from '../members/members-view.ts';
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import type { LeaderRefusalReason, LeaderResponse, LeaderRequest } from './leader-messages.ts';
-import { frameMembersMax, refusalTextBytesMax } from './limits.ts';
+import { nodeIdsPerMemberListMax, refusalTextBytesMax } from './limits.ts';
 import { readMembership, writeMembership } from './snapshot-meta-codec.ts';
 
 /*
@@ -170,8 +170,8 @@ function writeView(writer: FrameWriter, view: MembersView): void {
   writeMembership(writer, view.membership);
   const { roster } = view.membership;
   writer.flag(roster !== undefined);
-  if (roster !== undefined) writer.blob(encodeRoster(roster));
-  writer.shortCount('members', view.health.length, frameMembersMax);
+  if (roster !== undefined) writer.blob(encodeMemberList(roster));
+  writer.shortCount('members', view.health.length, nodeIdsPerMemberListMax);
   for (const { node, match, silentMs, isBehindLog } of view.health) {
     writer.u53('member', node);
     writer.u53('match', match);
@@ -189,8 +189,8 @@ function readView(reader: FrameReader): MembersView {
   const isReady = reader.flag('is ready');
   const isChangePending = reader.flag('is change pending');
   const bare = readMembership(reader);
-  const membership = reader.flag('has roster') ? { ...bare, roster: decodeRoster(reader.blob('roster')) } : bare;
-  const health = Array.from({ length: reader.shortCount('members', frameMembersMax) }, () => ({
+  const membership = reader.flag('has roster') ? { ...bare, roster: decodeMemberList(reader.blob('roster')) } : bare;
+  const health = Array.from({ length: reader.shortCount('members', nodeIdsPerMemberListMax) }, () => ({
     node: reader.node('member'),
     match: reader.index('match'),
     silentMs: reader.flag('has last contact') ? reader.u53('silence') : undefined,
@@ -201,7 +201,7 @@ function readView(reader: FrameReader): MembersView {
 
 function writeAutopilotReport(writer: FrameWriter, { pauseReason, members }: AutopilotReport): void {
   writer.text('pause reason', pauseReason, refusalTextBytesMax);
-  writer.shortCount('members', members.length, frameMembersMax);
+  writer.shortCount('members', members.length, nodeIdsPerMemberListMax);
   for (const { node, unhealthyReason, term, stableMs, sinceContactMs } of members) {
     writer.u53('member', node);
     writer.text('unhealthy reason', unhealthyReason, refusalTextBytesMax);
@@ -214,7 +214,7 @@ function writeAutopilotReport(writer: FrameWriter, { pauseReason, members }: Aut
 
 function readAutopilotReport(reader: FrameReader): AutopilotReport {
   const pauseReason = reader.text('pause reason', refusalTextBytesMax);
-  const members = Array.from({ length: reader.shortCount('members', frameMembersMax) }, () => ({
+  const members = Array.from({ length: reader.shortCount('members', nodeIdsPerMemberListMax) }, () => ({
     node: reader.node('member'),
     unhealthyReason: reader.text('unhealthy reason', refusalTextBytesMax),
     term: reader.u53('term'),

@@ -8,7 +8,7 @@ export const frameBytesMax: number = 8 * MiB;
  * Maximum size of the reusable encoding buffer. Typical frames under full load fit; larger ones are allocated
  * separately.
  */
-export const frameScratchBytesMax: number = 1 * MiB;
+export const frameEncodeBufferBytesMax: number = 1 * MiB;
 
 /** Maximum messages per frame. Typical frames hold only a few, because proposals are already batched. */
 export const frameMessagesMax = 4096;
@@ -17,10 +17,10 @@ export const frameMessagesMax = 4096;
 export const appendEntriesMax = 65_536;
 
 /** Maximum transactions per `propose` message, far above a follower's largest batch. */
-export const proposeTransactionsMax = 16_384;
+export const transactionsPerProposalMax = 16_384;
 
 /** Maximum node ids per membership list. Exceeds any realistic cluster, but rejects malformed input early. */
-export const frameMembersMax = 256;
+export const nodeIdsPerMemberListMax = 256;
 
 /** Maximum length of a snapshot id. */
 export const frameSnapshotIdBytesMax = 256;
@@ -35,14 +35,14 @@ export const frameClusterIdBytesMax = 64;
  * Minimum fraction of a frame's buffer that entries must fill to share it. Smaller entries are copied, so that the log
  * cache does not retain large frames.
  */
-export const frameUtilizationMin = 0.25;
+export const sharedFrameFillRatioMin = 0.25;
 
 /**
  * Range of supported peer protocol versions. Versions before 3 are rejected because they allowed writes with only a
  * member's TLS key.
  */
-export const protocolVersionMin = 3;
-export const protocolVersionMax = 3;
+export const peerProtocolVersionMin = 3;
+export const peerProtocolVersionMax = 3;
 
 /** Maximum size of a snapshot chunk. Amortizes per-message overhead without stalling the event loop. */
 export const snapshotChunkBytesMax: number = 256 * KiB;
@@ -60,13 +60,13 @@ export const appendQueueBytesMax: number = 16 * MiB;
 export const peerQueueBytesMax: number = 32 * MiB;
 
 /** Maximum size of a client-to-server message, which is always a handshake message or a snapshot request. */
-export const requestBytesMax = 1024;
+export const peerRequestBytesMax = 1024;
 
 /** Maximum streams per connection. Covers the message stream, snapshot transfers and streams that are still closing. */
 export const connectionStreamsMax = 8;
 
 /** Maximum memory per HTTP/2 server session: twice the send queue limit. grpc-js has no default limit. */
-export const sessionMemoryMegabytesMax = 64;
+export const http2SessionMemoryMegabytesMax = 64;
 
 /** Maximum authenticated connections on the peer port. Each peer needs two. */
 export const peerConnectionsMax = 256;
@@ -75,10 +75,10 @@ export const peerConnectionsMax = 256;
 export const unauthenticatedPeerConnectionsMax = 128;
 
 /** Window for counting handshakes and measuring load. It is much shorter than an election timeout. */
-export const handshakeWindowMs = 250;
+export const handshakeRateLimitWindowMs = 250;
 
 /** Event loop utilization above which a node is considered busy. */
-export const busyUtilizationThreshold = 0.9;
+export const busyEventLoopUtilization = 0.9;
 
 /**
  * Maximum TLS handshakes per network and window. At 1.6 ms each, a burst blocks the node for less than half an election
@@ -96,10 +96,10 @@ export const handshakesWhenBusyMax = 50;
  * Time for which a successful authentication exempts a network from the handshake limit. Covers clients that reconnect
  * every minute.
  */
-export const handshakeExemptionMs = 120_000;
+export const handshakeRateLimitExemptionMs = 120_000;
 
 /** Maximum networks exempt from the handshake limit. Each uses about 100 bytes. */
-export const exemptNetworksMax = 10_000;
+export const rateLimitExemptNetworksMax = 10_000;
 
 /** Timeout for the TLS handshake, and for the peer's first message after it. */
 export const handshakeTimeoutMs = 3000;
@@ -117,14 +117,14 @@ export const keepaliveTimeMs = 2000;
 export const keepaliveTimeoutMs = 2000;
 
 /** Bounds of the exponential reconnect backoff. Jitter shortens each delay by up to half. */
-export const reconnectMsMin = 50;
-export const reconnectMsMax = 2000;
+export const reconnectDelayMsMin = 50;
+export const reconnectDelayMsMax = 2000;
 
 /** Maximum number of refused connections logged per second, so that unauthenticated clients cannot flood the log. */
 export const refusalsLoggedPerSecondMax = 10;
 
 /** Maximum size of a state digest: twice the size of a 256-bit hash and its key version. */
-export const reportDigestBytesMax = 80;
+export const stateDigestBytesMax = 80;
 
 /** Maximum length of a build's version string, including suffixes. */
-export const buildNameBytesMax = 64;
+export const versionStringBytesMax = 64;

@@ -1,17 +1,17 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { packFrames, requireSender } from './pack-frames.ts';
+import { packFrames, requireMatchingSender } from './pack-frames.ts';
 import { snapshotChunkBytesMax } from './limits.ts';
 import { decodeMessages, encodeMessages } from './peer-codec.ts';
 import type { RemovedNodes, PeerAddress, PeerEvents, PeerMessage, PeerTransport, FencingRefusal } from './peers.ts';
 import {
   toSnapshotChunk,
   decodeChunk,
-  decodePullRequest,
+  decodeSnapshotRequest,
   encodeChunk,
-  encodePullRequest,
+  encodeSnapshotRequest,
   type SnapshotPullHandlers,
-  type PullSnapshot,
+  type SnapshotDownloader,
   type SnapshotSource,
 } from './snapshot-transfer.ts';
 
@@ -30,7 +30,7 @@ export interface MemoryDelivery {
 
 export interface MemoryEndpoint {
   readonly peers: PeerTransport;
-  readonly pullSnapshot: PullSnapshot;
+  readonly pullSnapshot: SnapshotDownloader;
 }
 
 interface Member {
@@ -164,7 +164,7 @@ export class MemoryNetwork {
         if (isStaleSender(sender, target) || !this.#isAdmitted(sender, target)) return;
         target.latestRuns.set(sender.node, sender.run);
         const decoded = decodeMessages(frame);
-        requireSender(decoded, { from: sender.node, to });
+        requireMatchingSender(decoded, { from: sender.node, to });
         target.events.onMessages(sender.node, decoded);
       });
     }
@@ -230,9 +230,9 @@ export class MemoryNetwork {
   }
 
   #requestChunk(member: Member, source: Member, call: { pull: Pull; id: string }): void {
-    const frame = encodePullRequest({ id: call.id, offset: call.pull.offset });
+    const frame = encodeSnapshotRequest({ id: call.id, offset: call.pull.offset });
     this.#deliverTo(source, { from: member.node, kind: 'snapshot-request', frame }, () => {
-      const { id, offset } = decodePullRequest(frame);
+      const { id, offset } = decodeSnapshotRequest(frame);
       source.snapshots.read(id, offset, snapshotChunkBytesMax, (read) => {
         if (this.#members.get(source.node) !== source) return;
         const chunk = toSnapshotChunk(offset, read);

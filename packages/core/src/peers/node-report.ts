@@ -1,15 +1,15 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
-import { buildNameBytesMax, reportDigestBytesMax } from './limits.ts';
+import { versionStringBytesMax, stateDigestBytesMax } from './limits.ts';
 
 /**
  * Free-space level. `low` is a warning, `full` blocks client writes, and `exhausted` blocks all but essential writes.
  */
-export type DiskLevel = 'ok' | 'low' | 'full' | 'exhausted';
+export type FreeSpaceLevel = 'ok' | 'low' | 'full' | 'exhausted';
 
 /** Digest of the state at a log index. Equal states have equal digests on every node. */
-export interface StateCheckpoint {
+export interface StateDigestAtIndex {
   readonly index: number;
   readonly digest: Uint8Array;
 }
@@ -25,7 +25,7 @@ export interface BuildInfo {
 }
 
 /** Status that a node sends to its peers every second and at the start of each stream. */
-export interface NodeReport {
+export interface NodeStatusReport {
   /** Random process id, generated at startup. */
   readonly run: number;
   /** Report counter, which restarts with the process. */
@@ -36,21 +36,21 @@ export interface NodeReport {
   readonly lastIndex: number;
   /** Highest index that is both durable and committed. The log is never truncated below it. */
   readonly floor: number;
-  readonly disk: DiskLevel;
+  readonly disk: FreeSpaceLevel;
   readonly freeBytes: number;
   /** Free space required to accept client writes. */
   readonly stopBytes: number;
   readonly build: BuildInfo;
   /** Latest digest of the node's state, with its log index. Undefined if the node is sealed or has none yet. */
-  readonly checkpoint: StateCheckpoint | undefined;
+  readonly checkpoint: StateDigestAtIndex | undefined;
 }
 
 // report := run:u53 sequence:u53 term:u53 lastIndex:u53 floor:u53 disk:u8 freeBytes:u53 stopBytes:u53 build:bytes checkpoint
 // build := supportedVersion:u53 program:str, followed by fields that later builds may add
 // checkpoint := 0 | 1 index:u53 digest:bytes
-const levels = ['ok', 'low', 'full', 'exhausted'] as const satisfies readonly DiskLevel[];
+const levels = ['ok', 'low', 'full', 'exhausted'] as const satisfies readonly FreeSpaceLevel[];
 
-export function writeNodeReport(writer: FrameWriter, report: NodeReport): void {
+export function writeNodeReport(writer: FrameWriter, report: NodeStatusReport): void {
   writer.u53('run', report.run);
   writer.u53('sequence', report.sequence);
   writer.u53('term', report.term);
@@ -63,13 +63,13 @@ export function writeNodeReport(writer: FrameWriter, report: NodeReport): void {
   writer.flag(report.checkpoint !== undefined);
   if (report.checkpoint === undefined) return;
   const { index, digest } = report.checkpoint;
-  if (digest.length > reportDigestBytesMax)
-    throw new LockstepError('too-large', `a digest has at most ${reportDigestBytesMax} bytes, not ${digest.length}`);
+  if (digest.length > stateDigestBytesMax)
+    throw new LockstepError('too-large', `a digest has at most ${stateDigestBytesMax} bytes, not ${digest.length}`);
   writer.u53('checkpoint', index);
   writer.blob(digest);
 }
 
-export function readNodeReport(reader: FrameReader): NodeReport {
+export function readNodeReport(reader: FrameReader): NodeStatusReport {
   return {
     run: reader.u53('run'),
     sequence: reader.u53('sequence'),
@@ -84,23 +84,23 @@ export function readNodeReport(reader: FrameReader): NodeReport {
   };
 }
 
-function readCheckpoint(reader: FrameReader): StateCheckpoint {
+function readCheckpoint(reader: FrameReader): StateDigestAtIndex {
   const index = reader.u53('checkpoint');
   // Copy the digest, because it outlives the frame.
   const digest = reader.blob('digest').slice();
-  if (digest.length > reportDigestBytesMax)
-    throw reader.refusal(`has ${digest.length} digest bytes, at most ${reportDigestBytesMax} are allowed`);
+  if (digest.length > stateDigestBytesMax)
+    throw reader.refusal(`has ${digest.length} digest bytes, at most ${stateDigestBytesMax} are allowed`);
   return { index, digest };
 }
 
 function encodeBuild({ supportedVersion, program }: BuildInfo): Uint8Array {
   const writer = new FrameWriter(Buffer.alloc(8 + 2 + Buffer.byteLength(program)));
   writer.u53('version', supportedVersion);
-  writer.text('program', program, buildNameBytesMax);
+  writer.text('program', program, versionStringBytesMax);
   return writer.bytes();
 }
 
 function decodeBuild(bytes: Uint8Array): BuildInfo {
   const reader = new FrameReader(bytes);
-  return { supportedVersion: reader.u53('version'), program: reader.text('program', buildNameBytesMax) };
+  return { supportedVersion: reader.u53('version'), program: reader.text('program', versionStringBytesMax) };
 }

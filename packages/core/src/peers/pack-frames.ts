@@ -38,7 +38,7 @@ export function packFrames(
 }
 
 /** Throws `denied` if a message's sender or recipient does not match the connection. */
-export function requireSender(
+export function requireMatchingSender(
   messages: readonly PeerMessage[],
   link: { readonly from: NodeId; readonly to: NodeId },
 ): void {

@@ -5,30 +5,30 @@ import { describe, expect, test } from 'vitest';
 import type { AutopilotReport } from '../autopilot/autopilot-state.ts';
 import type { MembersView } from '../members/members-view.ts';
 import type { Entry, Membership, Message, SnapshotMeta } from '../raft/types.ts';
-import { packFrames, requireSender } from './pack-frames.ts';
+import { packFrames, requireMatchingSender } from './pack-frames.ts';
 import type { LeaderResponse, LeaderRequest } from './leader-messages.ts';
 import {
   appendEntriesMax,
   frameBytesMax,
   frameClusterIdBytesMax,
-  frameMembersMax,
+  nodeIdsPerMemberListMax,
   frameMessagesMax,
   frameSnapshotIdBytesMax,
-  proposeTransactionsMax,
-  reportDigestBytesMax,
+  transactionsPerProposalMax,
+  stateDigestBytesMax,
   refusalTextBytesMax,
   snapshotChunkBytesMax,
 } from './limits.ts';
 import { decodeHello, encodeHello } from './hello.ts';
 import { decodeMessages, getEncodedSize, encodeMessages } from './peer-codec.ts';
-import type { NodeReport } from './node-report.ts';
+import type { NodeStatusReport } from './node-report.ts';
 import type { PeerMessage } from './peers.ts';
 import {
   toSnapshotChunk,
   decodeChunk,
-  decodePullRequest,
+  decodeSnapshotRequest,
   encodeChunk,
-  encodePullRequest,
+  encodeSnapshotRequest,
 } from './snapshot-transfer.ts';
 
 const u53 = fc.maxSafeNat();
@@ -127,7 +127,7 @@ const refused = fc.record({
   ),
 });
 
-const report: fc.Arbitrary<NodeReport> = fc.record({
+const report: fc.Arbitrary<NodeStatusReport> = fc.record({
   run: u53,
   sequence: u53,
   term: u53,
@@ -137,7 +137,7 @@ const report: fc.Arbitrary<NodeReport> = fc.record({
   freeBytes: u53,
   build: fc.record({ supportedVersion: u53, program: fc.string({ maxLength: 16 }) }),
   stopBytes: u53,
-  checkpoint: fc.option(fc.record({ index: u53, digest: fc.uint8Array({ maxLength: reportDigestBytesMax }) }), {
+  checkpoint: fc.option(fc.record({ index: u53, digest: fc.uint8Array({ maxLength: stateDigestBytesMax }) }), {
     nil: undefined,
   }),
 });
@@ -296,7 +296,7 @@ describe('frame validation', () => {
   test('throws only invalid-input for arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (garbage) => {
-        for (const decode of [decodeMessages, decodeHello, decodeChunk, decodePullRequest])
+        for (const decode of [decodeMessages, decodeHello, decodeChunk, decodeSnapshotRequest])
           captureDecodeError(() => decode(garbage));
         captureDecodeError(() => decodeMessages(Uint8Array.of(0x4d, 1, 0, 0, 0, ...garbage)));
       }),
@@ -362,9 +362,9 @@ describe('frame validation', () => {
   });
 
   test('rejects invalid UTF-8', () => {
-    const frame = Uint8Array.from(encodePullRequest({ id: 'ab', offset: 0 }));
+    const frame = Uint8Array.from(encodeSnapshotRequest({ id: 'ab', offset: 0 }));
     frame[3] = 0xff;
-    expect(captureDecodeError(() => decodePullRequest(frame))).toBe('peer frame: snapshot id is not valid UTF-8');
+    expect(captureDecodeError(() => decodeSnapshotRequest(frame))).toBe('peer frame: snapshot id is not valid UTF-8');
   });
 
   test('rejects corrupt, empty, oversized and out-of-range chunks', () => {
@@ -441,10 +441,10 @@ describe('encoder and decoder limits', () => {
   test.each([
     ['messages', frameMessagesMax, (count: number) => Array.from({ length: count }, () => heartbeat())],
     ['entries', appendEntriesMax, (count: number) => [append(count, 0)]],
-    ['transactions', proposeTransactionsMax, (count: number) => [proposal(count)]],
+    ['transactions', transactionsPerProposalMax, (count: number) => [proposal(count)]],
     ['bytes of a refusal', refusalTextBytesMax, (count: number) => [refusal('x'.repeat(count))]],
-    ['members', frameMembersMax, (count: number) => [snapshot('s', count)]],
-    ['bytes of a digest', reportDigestBytesMax, (count: number) => [buildReport(count)]],
+    ['members', nodeIdsPerMemberListMax, (count: number) => [snapshot('s', count)]],
+    ['bytes of a digest', stateDigestBytesMax, (count: number) => [buildReport(count)]],
     ['bytes of a snapshot id', frameSnapshotIdBytesMax, (count: number) => [snapshot('x'.repeat(count), 1)]],
   ])('%s', (_name, max, messages) => {
     expectRoundTrip(messages(max));
@@ -527,12 +527,15 @@ describe('a frame', () => {
 
   test('is denied if the sender or recipient is wrong', () => {
     const link = { from: NodeId(1), to: NodeId(2) };
-    requireSender([heartbeat(), { kind: 'proposed', id: 1, outcome: { kind: 'refused', reason: 'busy' } }], link);
-    expect(() => requireSender([heartbeat(3)], link)).toThrow('node 1 sent a message in the name of node 3');
-    expect(() => requireSender([heartbeat(1, 3)], link)).toThrow('node 1 sent a message for node 3 to node 2');
+    requireMatchingSender(
+      [heartbeat(), { kind: 'proposed', id: 1, outcome: { kind: 'refused', reason: 'busy' } }],
+      link,
+    );
+    expect(() => requireMatchingSender([heartbeat(3)], link)).toThrow('node 1 sent a message in the name of node 3');
+    expect(() => requireMatchingSender([heartbeat(1, 3)], link)).toThrow('node 1 sent a message for node 3 to node 2');
     for (const kind of ['propose', 'read-index', 'leader-request'] as const) {
       const message = { kind, from: NodeId(3), id: 1, transactions: [], ask: { kind: 'members' } as const };
-      expect(() => requireSender([message], link)).toThrow('in the name of node 3');
+      expect(() => requireMatchingSender([message], link)).toThrow('in the name of node 3');
     }
   });
 });

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { CommitHint, Message } from '../raft/types.ts';
+import type { CommitIndexHint, Message } from '../raft/types.ts';
 import { readAppend, writeAppend } from './append-codec.ts';
 import {
   readLeaderResponse,
@@ -10,7 +10,7 @@ import {
 import { readHealthMessage, writeHealthMessage } from './health-codec.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
-import { frameBytesMax, frameMessagesMax, proposeTransactionsMax } from './limits.ts';
+import { frameBytesMax, frameMessagesMax, transactionsPerProposalMax } from './limits.ts';
 import type { PeerMessage, RefusedReason } from './peers.ts';
 import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
 
@@ -192,7 +192,7 @@ function writePropose(writer: FrameWriter, message: Extract<PeerMessage, { kind:
   writer.u8(proposeKind);
   writer.u53('from', message.from);
   writer.u53('id', message.id);
-  writer.count('transactions', message.transactions.length, proposeTransactionsMax);
+  writer.count('transactions', message.transactions.length, transactionsPerProposalMax);
   for (const transaction of message.transactions) writer.blob(transaction);
 }
 
@@ -278,7 +278,7 @@ function writeRaft(writer: FrameWriter, message: Message): void {
 
 type VoteReply = Extract<Message, { type: 'pre-vote-reply' | 'vote-reply' }>;
 
-function hasCommitInfo(reply: VoteReply): reply is VoteReply & Required<CommitHint> {
+function hasCommitInfo(reply: VoteReply): reply is VoteReply & Required<CommitIndexHint> {
   return reply.commit !== undefined && reply.commitTerm !== undefined;
 }
 
@@ -330,7 +330,7 @@ function readMessage(reader: FrameReader): PeerMessage {
 function readPropose(reader: FrameReader): PeerMessage {
   const from = reader.node('from');
   const id = reader.u53('id');
-  const count = reader.count('transactions', proposeTransactionsMax);
+  const count = reader.count('transactions', transactionsPerProposalMax);
   const transactions: Uint8Array[] = [];
   for (let i = 0; i < count; i++) transactions.push(reader.blob('transaction'));
   return { kind: 'propose', from, id, transactions };
@@ -402,6 +402,6 @@ function readRaft(reader: FrameReader, kind: number): Message {
   }
 }
 
-function readKnownCommit(reader: FrameReader): CommitHint {
+function readKnownCommit(reader: FrameReader): CommitIndexHint {
   return { commit: reader.index('commit'), commitTerm: reader.term('commit term') };
 }

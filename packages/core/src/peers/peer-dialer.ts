@@ -5,7 +5,7 @@ import {
   frameBytesMax,
   keepaliveTimeMs,
   keepaliveTimeoutMs,
-  requestBytesMax,
+  peerRequestBytesMax,
 } from './limits.ts';
 import type { PeerAddress } from './peers.ts';
 import { createPeerTlsContext, peerServerName, type PeerTls, PinnedCredentials } from './pinned-credentials.ts';
@@ -25,7 +25,7 @@ export function createPeerDialer(tls: PeerTls, pins: ReadonlyMap<NodeId, string>
         'grpc.ssl_target_name_override': peerServerName,
         'grpc.default_authority': peerServerName,
         'grpc.max_receive_message_length': frameBytesMax,
-        'grpc.max_send_message_length': requestBytesMax,
+        'grpc.max_send_message_length': peerRequestBytesMax,
         'grpc-node.flow_control_window': flowControlWindowBytes,
         'grpc.keepalive_time_ms': keepaliveTimeMs,
         'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,

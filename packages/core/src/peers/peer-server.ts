@@ -12,8 +12,8 @@ import {
   keepaliveTimeMs,
   keepaliveTimeoutMs,
   peerConnectionsMax,
-  requestBytesMax,
-  sessionMemoryMegabytesMax,
+  peerRequestBytesMax,
+  http2SessionMemoryMegabytesMax,
   unauthenticatedPeerConnectionsMax,
 } from './limits.ts';
 import { FrameEncoder } from './frame-encoder.ts';
@@ -127,10 +127,10 @@ function limitHandshakes(server: TlsServer, unauthenticated: BoundedConnections<
 
 function createGrpcServer(options: PeerServerOptions): Server {
   const server = new Server({
-    'grpc.max_receive_message_length': requestBytesMax,
+    'grpc.max_receive_message_length': peerRequestBytesMax,
     'grpc.max_send_message_length': frameBytesMax,
     'grpc.max_concurrent_streams': connectionStreamsMax,
-    'grpc-node.max_session_memory': sessionMemoryMegabytesMax,
+    'grpc-node.max_session_memory': http2SessionMemoryMegabytesMax,
     'grpc.keepalive_time_ms': keepaliveTimeMs,
     'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
     'grpc.enable_channelz': 0,

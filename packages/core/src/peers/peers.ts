@@ -1,7 +1,7 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
-import type { Message, Roster, SnapshotMeta } from '../raft/types.ts';
+import type { Message, MemberList, SnapshotMeta } from '../raft/types.ts';
 import type { LeaderResponse, LeaderRequest } from './leader-messages.ts';
-import type { NodeReport } from './node-report.ts';
+import type { NodeStatusReport } from './node-report.ts';
 
 export type AppendMessage = Extract<Message, { type: 'append' }>;
 
@@ -34,13 +34,13 @@ export type PeerMessage =
   /** The leader's request for a voter's wall clock. */
   | { readonly kind: 'clock-request'; readonly from: NodeId; readonly id: number }
   | { readonly kind: 'clock'; readonly from: NodeId; readonly id: number; readonly wallMs: number }
-  | { readonly kind: 'report'; readonly from: NodeId; readonly report: NodeReport }
+  | { readonly kind: 'report'; readonly from: NodeId; readonly report: NodeStatusReport }
   /** Notifies the receiver that its disk was rolled back below the term and commit index that it reported earlier. */
   | { readonly kind: 'rolled-back'; readonly from: NodeId; readonly term: number; readonly floor: number }
   /** Notifies the receiver that it is ignored because its build does not support the cluster version. */
   | { readonly kind: 'outdated'; readonly from: NodeId; readonly needed: number }
   /** Announces the current members to a node whose log is behind. */
-  | { readonly kind: 'roster'; readonly from: NodeId; readonly roster: Roster }
+  | { readonly kind: 'roster'; readonly from: NodeId; readonly roster: MemberList }
   /** Forwards an administrative request to the leader. The sender chooses `id`. */
   | { readonly kind: 'leader-request'; readonly from: NodeId; readonly id: number; readonly ask: LeaderRequest }
   /**
@@ -52,7 +52,7 @@ export type PeerMessage =
       readonly from: NodeId;
       readonly sequence: number;
       /** Kind of the enclosed message. A `key-proof` is empty and only proves possession of the keys. */
-      readonly about: SealableMessage['kind'] | 'key-proof';
+      readonly about: EncryptablePeerMessage['kind'] | 'key-proof';
       readonly id: number;
       readonly sealed: Uint8Array;
     }
@@ -63,7 +63,7 @@ export type PeerMessage =
   | { readonly kind: 'state-offer'; readonly from: NodeId; readonly meta: SnapshotMeta | undefined };
 
 /** Message kinds that are encrypted with the cluster keys, except for refusals and the bootstrap request. */
-export type SealableMessage = Extract<
+export type EncryptablePeerMessage = Extract<
   PeerMessage,
   { kind: 'propose' | 'leader-request' | 'proposed' | 'read-index-reply' | 'leader-response' | 'rolled-back' }
 >;

@@ -1,14 +1,14 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import type { NodeId } from '@lockstep/contract/ids';
-import { requireSender } from './pack-frames.ts';
+import { requireMatchingSender } from './pack-frames.ts';
 import { buildHelloFrame, type PeerIdentity } from './handshake.ts';
-import { handshakeTimeoutMs, reconnectMsMax, reconnectMsMin } from './limits.ts';
+import { handshakeTimeoutMs, reconnectDelayMsMax, reconnectDelayMsMin } from './limits.ts';
 import { decodeMessages } from './peer-codec.ts';
 import type { PeerDialer } from './peer-dialer.ts';
 import type { PeerLog } from './peer-log.ts';
 import { passThroughBuffer, receiveMethodPath, toBuffer } from './peer-method.ts';
 import type { PeerAddress, PeerEvents } from './peers.ts';
-import { readFencingProof, parseFencingRefusal } from './fencing-refusal.ts';
+import { readFencingMac, parseFencingRefusal } from './fencing-refusal.ts';
 
 export interface ReceivingStreamOptions {
   readonly self: PeerIdentity;
@@ -89,7 +89,7 @@ export class ReceivingStream {
         return;
       }
       messages = decodeMessages(frame);
-      requireSender(messages, { from: this.#node, to: self.node });
+      requireMatchingSender(messages, { from: this.#node, to: self.node });
     } catch (error) {
       // Use the maximum backoff after a protocol violation.
       this.#attempts = Number.MAX_SAFE_INTEGER;
@@ -104,7 +104,7 @@ export class ReceivingStream {
     if (refusal !== undefined) {
       // The refusal is permanent, so use the maximum backoff.
       this.#attempts = Number.MAX_SAFE_INTEGER;
-      this.#options.events.onRefused?.(this.#node, refusal, readFencingProof(error.metadata));
+      this.#options.events.onRefused?.(this.#node, refusal, readFencingMac(error.metadata));
     }
     this.#scheduleReconnect(attempt, error.details || error.message);
   }
@@ -128,7 +128,7 @@ export class ReceivingStream {
   }
 
   #nextBackoffMs(): number {
-    const backoffMs = Math.min(reconnectMsMax, reconnectMsMin * 2 ** Math.min(this.#attempts, 20));
+    const backoffMs = Math.min(reconnectDelayMsMax, reconnectDelayMsMin * 2 ** Math.min(this.#attempts, 20));
     this.#attempts++;
     return backoffMs - this.#options.random(Math.floor(backoffMs / 2));
   }

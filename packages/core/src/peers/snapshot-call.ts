@@ -8,9 +8,9 @@ import type { PeerAddress } from './peers.ts';
 import {
   toSnapshotChunk,
   decodeChunk,
-  decodePullRequest,
+  decodeSnapshotRequest,
   encodeChunk,
-  encodePullRequest,
+  encodeSnapshotRequest,
   type SnapshotPullHandlers,
   type SnapshotPullRequest,
   type SnapshotSource,
@@ -18,7 +18,7 @@ import {
 
 /** Streams a snapshot to a peer, with backpressure. Throws `invalid-input` for a malformed request. */
 export function serveSnapshot(call: ServerWritableStream<Buffer, Buffer>, source: SnapshotSource): void {
-  const { id, offset } = decodePullRequest(call.request);
+  const { id, offset } = decodeSnapshotRequest(call.request);
   sendFrom({ call, source, id }, offset);
 }
 
@@ -53,7 +53,7 @@ export function pullSnapshotFromPeer(
   request: SnapshotPullRequest & { readonly handlers: SnapshotPullHandlers },
 ): { readonly cancel: () => void } {
   const client = dialer.dial(peer);
-  const frame = toBuffer(encodePullRequest({ id: request.id, offset: request.offset }));
+  const frame = toBuffer(encodeSnapshotRequest({ id: request.id, offset: request.offset }));
   const call = client.makeServerStreamRequest(pullSnapshotMethodPath, passThroughBuffer, passThroughBuffer, frame);
   const close = (): void => {
     call.cancel();

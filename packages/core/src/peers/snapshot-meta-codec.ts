@@ -1,8 +1,8 @@
-import { decodeRoster, encodeRoster } from '../raft/roster-codec.ts';
+import { decodeMemberList, encodeMemberList } from '../raft/roster-codec.ts';
 import type { Membership, SnapshotMeta } from '../raft/types.ts';
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
-import { frameMembersMax, frameSnapshotIdBytesMax } from './limits.ts';
+import { nodeIdsPerMemberListMax, frameSnapshotIdBytesMax } from './limits.ts';
 
 export function writeSnapshotMeta(writer: FrameWriter, meta: SnapshotMeta): void {
   writer.text('snapshot id', meta.id, frameSnapshotIdBytesMax);
@@ -10,7 +10,7 @@ export function writeSnapshotMeta(writer: FrameWriter, meta: SnapshotMeta): void
   writer.u53('snapshot term', meta.term);
   const { roster } = meta.membership;
   writeMembership(writer, meta.membership);
-  if (roster !== undefined) writer.blob(encodeRoster(roster));
+  if (roster !== undefined) writer.blob(encodeMemberList(roster));
 }
 
 export function readSnapshotMeta(reader: FrameReader, hasRoster: boolean): SnapshotMeta {
@@ -18,14 +18,14 @@ export function readSnapshotMeta(reader: FrameReader, hasRoster: boolean): Snaps
   const index = reader.index('snapshot index');
   const term = reader.term('snapshot term');
   const bare = readMembership(reader);
-  const membership = hasRoster ? { ...bare, roster: decodeRoster(reader.blob('roster')) } : bare;
+  const membership = hasRoster ? { ...bare, roster: decodeMemberList(reader.blob('roster')) } : bare;
   return { id, index, term, membership };
 }
 
 export function writeMembership(writer: FrameWriter, membership: Membership): void {
   const { voters, votersOutgoing, learners, learnersNext } = membership;
   for (const nodes of [voters, votersOutgoing, learners, learnersNext]) {
-    writer.shortCount('members', nodes.length, frameMembersMax);
+    writer.shortCount('members', nodes.length, nodeIdsPerMemberListMax);
     for (const node of nodes) writer.u53('member', node);
   }
   writer.flag(membership.autoLeave);
@@ -34,10 +34,10 @@ export function writeMembership(writer: FrameWriter, membership: Membership): vo
 /** Decodes the voter and learner IDs of a membership. Member names and addresses are encoded separately. */
 export function readMembership(reader: FrameReader): Membership {
   return {
-    voters: reader.nodes('voters', frameMembersMax),
-    votersOutgoing: reader.nodes('outgoing voters', frameMembersMax),
-    learners: reader.nodes('learners', frameMembersMax),
-    learnersNext: reader.nodes('next learners', frameMembersMax),
+    voters: reader.nodes('voters', nodeIdsPerMemberListMax),
+    votersOutgoing: reader.nodes('outgoing voters', nodeIdsPerMemberListMax),
+    learners: reader.nodes('learners', nodeIdsPerMemberListMax),
+    learnersNext: reader.nodes('next learners', nodeIdsPerMemberListMax),
     autoLeave: reader.flag('auto leave'),
   };
 }

@@ -39,7 +39,7 @@ export interface SnapshotPullHandlers {
 }
 
 /** Downloads snapshot `id` from a peer, starting at byte `offset`. */
-export type PullSnapshot = (
+export type SnapshotDownloader = (
   from: NodeId,
   id: string,
   offset: number,
@@ -57,7 +57,7 @@ export interface SnapshotChunk {
   readonly data: Uint8Array;
 }
 
-export function encodePullRequest(request: SnapshotPullRequest): Uint8Array {
+export function encodeSnapshotRequest(request: SnapshotPullRequest): Uint8Array {
   const write = (writer: FrameWriter): void => {
     writer.u8(requestFrame);
     writer.text('snapshot id', request.id, frameSnapshotIdBytesMax);
@@ -66,7 +66,7 @@ export function encodePullRequest(request: SnapshotPullRequest): Uint8Array {
   return encodeFrame(write);
 }
 
-export function decodePullRequest(frame: Uint8Array): SnapshotPullRequest {
+export function decodeSnapshotRequest(frame: Uint8Array): SnapshotPullRequest {
   const reader = new FrameReader(frame);
   if (reader.u8('kind') !== requestFrame) throw reader.refusal('is not a snapshot request');
   const request = { id: reader.text('snapshot id', frameSnapshotIdBytesMax), offset: reader.u53('offset') };

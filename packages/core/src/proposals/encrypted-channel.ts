@@ -4,7 +4,7 @@ import type { ForgeryCounter } from '../driver/forgery-counter.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { LeaderResponse } from '../peers/leader-messages.ts';
 import { decodeMessages, encodeMessages } from '../peers/peer-codec.ts';
-import type { PeerMessage, SealableMessage } from '../peers/peers.ts';
+import type { PeerMessage, EncryptablePeerMessage } from '../peers/peers.ts';
 
 type Sealed = Extract<PeerMessage, { kind: 'sealed' }>;
 
@@ -121,7 +121,7 @@ export class EncryptedPeerChannel {
   }
 
   /** Encrypts a message. A request that cannot be encrypted is refused locally and never sent. */
-  #seal(to: NodeId, message: SealableMessage): readonly PeerMessage[] {
+  #seal(to: NodeId, message: EncryptablePeerMessage): readonly PeerMessage[] {
     const { id: from, machine, deliverLocally } = this.#options;
     const { kind: about } = message;
     const id = 'id' in message ? message.id : 0;
@@ -191,7 +191,7 @@ export class EncryptedPeerChannel {
     return associatedData;
   }
 
-  #needsKeys(message: PeerMessage): message is SealableMessage {
+  #needsKeys(message: PeerMessage): message is EncryptablePeerMessage {
     switch (message.kind) {
       case 'propose':
       case 'rolled-back':

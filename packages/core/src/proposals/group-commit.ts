@@ -1,5 +1,5 @@
 import { assert } from '@lockstep/contract/errors';
-import { writeBytesMax } from '../limits.ts';
+import { logWriteBytesMax } from '../limits.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { Message, PersistBatch } from '../raft/types.ts';
 
@@ -66,7 +66,7 @@ export class GroupCommit {
     let count = 0;
     for (const { batch } of this.#waiting) {
       for (const entry of batch.entries) bytes += entry.data.length;
-      if (bytes > writeBytesMax && count > 0) break;
+      if (bytes > logWriteBytesMax && count > 0) break;
       count++;
     }
     return this.#waiting.splice(0, count);

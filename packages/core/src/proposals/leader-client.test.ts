@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { type LeaderRequestOutcome, LeaderClient } from './leader-client.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { TestCluster } from '../raft/test-cluster.fixture.ts';
-import { defaultTimings } from '../clocks/timings.ts';
+import { defaultRaftTimings } from '../clocks/timings.ts';
 
 const [self, other] = [NodeId(1), NodeId(2)];
 
@@ -22,7 +22,7 @@ function createClient(): {
       id: self,
       core: cluster.raft(1),
       clock: { nowMs: () => clock.ms, wallMs: () => 0, setTimer: () => () => undefined },
-      timings: defaultTimings,
+      timings: defaultRaftTimings,
       handle: () => expect.unreachable(),
       send: (_to, message) => sent.push(message),
       wake: () => undefined,
@@ -61,7 +61,7 @@ test('reports an unknown outcome if the self-removal has additional steps', () =
   calls.drain();
   calls.removed(7);
   expect(outcomes).toEqual([]);
-  clock.ms = defaultTimings.forwardTimeoutMs;
+  clock.ms = defaultRaftTimings.forwardTimeoutMs;
   calls.expire();
   expect(outcomes).toEqual([{ kind: 'unknown' }]);
 });

@@ -3,7 +3,7 @@ import { pendingLeaderRequestsMax, removalConfirmationTimeoutMs, transactionByte
 import type { LeaderRefusalReason, LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { Clock, Timings } from '../clocks/timings.ts';
+import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
 export type LeaderRequestOutcome = LeaderResponse | { readonly kind: 'unknown' };
 type Done = (outcome: LeaderRequestOutcome) => void;
@@ -27,7 +27,7 @@ export interface LeaderClientOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly clock: Clock;
-  readonly timings: Timings;
+  readonly timings: RaftTimings;
   /** Executes a request on the leader and calls `done` once. */
   readonly handle: (request: LeaderRequest, done: (response: LeaderResponse) => void) => void;
   readonly send: (to: NodeId, message: PeerMessage) => void;

@@ -4,15 +4,15 @@ import type { ClusterHealth } from '../autopilot/autopilot-state.ts';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import { LeaderClient, type LeaderClientOptions } from './leader-client.ts';
 import { LeaderTransfers } from '../members/leader-transfers.ts';
-import { IncarnationRecorder } from '../members/incarnations.ts';
+import { DiskIdRecorder } from '../members/incarnations.ts';
 import { MembershipChanges, type MembershipChangesOptions } from '../members/membership-changes.ts';
 import {
-  toAutopilotOutcome,
+  toAutopilotQueryOutcome,
   toMembershipOutcome,
   toProposeOutcome,
   toLeaderTransferOutcome,
-  toHostOutcome,
-  toMembersOutcome,
+  toApplicationRequestOutcome,
+  toMembersQueryOutcome,
 } from '../members/outcomes.ts';
 import { buildMembershipChange } from '../members/plan-change.ts';
 import type { NodeOptions } from '../node-options.ts';
@@ -42,7 +42,7 @@ export class LeaderRequestService {
   readonly #options: LeaderRequestServiceOptions;
   readonly #changes: MembershipChanges;
   readonly #transfers: LeaderTransfers;
-  readonly #incarnations: IncarnationRecorder;
+  readonly #incarnations: DiskIdRecorder;
   readonly #autopilot: Autopilot | undefined;
   readonly #lastContactAtMs = new Map<NodeId, number>();
 
@@ -50,7 +50,7 @@ export class LeaderRequestService {
     this.#options = options;
     this.#changes = new MembershipChanges({ ...options, lastContactAtMs: (node) => this.#lastContactAtMs.get(node) });
     this.#transfers = new LeaderTransfers(options);
-    this.#incarnations = new IncarnationRecorder({ ...options, changes: this.#changes, own: options.incarnation });
+    this.#incarnations = new DiskIdRecorder({ ...options, changes: this.#changes, own: options.incarnation });
     this.#autopilot = this.#newAutopilot(options.autopilot);
     const handle = (request: LeaderRequest, done: (response: LeaderResponse) => void): void =>
       this.#handle(request, done);
@@ -68,10 +68,11 @@ export class LeaderRequestService {
         this.calls.request({ kind: 'transfer-leader', to: to ?? NodeId(0) }, (response) =>
           done(toLeaderTransferOutcome(response)),
         ),
-      members: (done) => this.calls.request({ kind: 'members' }, (response) => done(toMembersOutcome(response))),
-      autopilot: (done) => this.calls.request({ kind: 'autopilot' }, (response) => done(toAutopilotOutcome(response))),
+      members: (done) => this.calls.request({ kind: 'members' }, (response) => done(toMembersQueryOutcome(response))),
+      autopilot: (done) =>
+        this.calls.request({ kind: 'autopilot' }, (response) => done(toAutopilotQueryOutcome(response))),
       callLeaderHost: (data, done) =>
-        this.calls.request({ kind: 'host', data }, (response) => done(toHostOutcome(response))),
+        this.calls.request({ kind: 'host', data }, (response) => done(toApplicationRequestOutcome(response))),
       proposeControl: (data, done) => this.#proposeControl(data, done),
     };
   }

@@ -3,20 +3,20 @@ import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import type { LeaderReadiness } from '../driver/leadership.ts';
 import {
-  entryBytesMax,
+  entryPlaintextBytesMax,
   proposalBytesWaitingMax,
   proposalsForwardedMax,
   proposalsWaitingMax,
   transactionBytesMax,
   transactionsPerEntryMax,
 } from '../limits.ts';
-import type { LogTime } from '../clocks/log-time.ts';
+import type { LogTimestampSource } from '../clocks/log-time.ts';
 import type { LeaderRefusalReason, LeaderResponse } from '../peers/leader-messages.ts';
 import type { PeerMessage, RefusedReason } from '../peers/peers.ts';
 import type { ProposeOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { ProposeResult } from '../raft/types.ts';
-import type { Clock, Timings } from '../clocks/timings.ts';
+import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
 type Done = (outcome: ProposeOutcome) => void;
 type PeerOutcome = Extract<PeerMessage, { kind: 'proposed' }>['outcome'];
@@ -39,9 +39,9 @@ export interface ProposalQueueOptions {
   readonly core: Raft;
   readonly machine: StateMachine;
   readonly leadership: LeaderReadiness;
-  readonly time: LogTime;
+  readonly time: LogTimestampSource;
   readonly clock: Clock;
-  readonly timings: Timings;
+  readonly timings: RaftTimings;
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly wake: () => void;
   readonly disk: Pick<DiskHealthMonitor, 'isExhausted' | 'isStalled' | 'refusesWrites'>;
@@ -109,7 +109,7 @@ export class ProposalQueue {
   /** Queues a peer's batch, or refuses it immediately. A new leader holds the batch until its first commit. */
   receive(node: NodeId, id: number, transactions: readonly Uint8Array[]): void {
     const bytes = transactions.reduce((sum, transaction) => sum + transaction.length, 0);
-    const fits = bytes <= entryBytesMax && transactions.length <= transactionsPerEntryMax;
+    const fits = bytes <= entryPlaintextBytesMax && transactions.length <= transactionsPerEntryMax;
     if (!fits || transactions.some((transaction) => transaction.length > transactionBytesMax)) {
       this.#respond(node, id, { kind: 'refused', reason: 'too-large' });
     } else if (!this.#options.leadership.isLeader()) {
@@ -261,7 +261,7 @@ export class ProposalQueue {
     for (const waiting of this.#waiting) {
       bytes += waiting.bytes;
       transactions += countTransactions(waiting);
-      if (items > 0 && (bytes > entryBytesMax || transactions > transactionsPerEntryMax)) break;
+      if (items > 0 && (bytes > entryPlaintextBytesMax || transactions > transactionsPerEntryMax)) break;
       items++;
     }
     return this.#remove(this.#waiting.splice(0, items));

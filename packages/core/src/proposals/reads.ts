@@ -1,12 +1,12 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import type { LeaderReadiness } from '../driver/leadership.ts';
-import { peerReadsWaitingMax, readRoundsMax, readsWaitingMax } from '../limits.ts';
-import type { LogTime } from '../clocks/log-time.ts';
+import { peerReadsWaitingMax, readIndexRoundsInFlightMax, readsWaitingMax } from '../limits.ts';
+import type { LogTimestampSource } from '../clocks/log-time.ts';
 import type { PeerMessage, RefusedReason } from '../peers/peers.ts';
 import type { ReadOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { ConfirmedRead } from '../raft/types.ts';
-import type { Clock, Timings } from '../clocks/timings.ts';
+import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
 type PeerOutcome = Extract<PeerMessage, { kind: 'read-index-reply' }>['outcome'];
 
@@ -34,9 +34,9 @@ export interface ReadIndexQueueOptions {
   readonly core: Raft;
   readonly machine: StateMachine;
   readonly leadership: LeaderReadiness;
-  readonly time: LogTime;
+  readonly time: LogTimestampSource;
   readonly clock: Clock;
-  readonly timings: Timings;
+  readonly timings: RaftTimings;
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly wake: () => void;
 }
@@ -165,7 +165,7 @@ export class ReadIndexQueue {
   }
 
   #beginWithCore(): void {
-    if (this.#isDeclined || this.#countRounds('core') >= readRoundsMax) return;
+    if (this.#isDeclined || this.#countRounds('core') >= readIndexRoundsInFlightMax) return;
     const id = this.#nextId++;
     this.#begin(id, { with: 'core', reads: this.#waiting, peerReads: this.#peerWaiting });
     this.#waiting = [];
@@ -174,7 +174,7 @@ export class ReadIndexQueue {
   }
 
   #beginWithLeader(leader: NodeId): void {
-    if (this.#waiting.length === 0 || this.#countRounds('leader') >= readRoundsMax) return;
+    if (this.#waiting.length === 0 || this.#countRounds('leader') >= readIndexRoundsInFlightMax) return;
     const { clock, timings, send, id: from } = this.#options;
     const id = this.#nextId++;
     this.#begin(id, { with: 'leader', leader, reads: this.#waiting, resendMs: clock.nowMs() + timings.readResendMs });

@@ -1,13 +1,13 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { campaignDelayTimeouts } from '../limits.ts';
+import { electionTimeoutsBeforeCampaign } from '../limits.ts';
 import type { ProposeOutcome, ReadOutcome } from '../port.ts';
 import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
-import { defaultTimings } from '../clocks/timings.ts';
+import { defaultRaftTimings } from '../clocks/timings.ts';
 
 // A sealed node stores entries and votes. It leads only as a last resort, refuses client transactions, and transfers
 // leadership as soon as possible.
-const electionMs = defaultTimings.tickMs * defaultTimings.electionTicks;
+const electionMs = defaultRaftTimings.tickMs * defaultRaftTimings.electionTicks;
 
 function propose(at: TestNode, text: string): { outcome: ProposeOutcome | undefined } {
   const result: { outcome: ProposeOutcome | undefined } = { outcome: undefined };
@@ -53,8 +53,8 @@ function electSealedLeader(): { readonly nodes: TestNodes; readonly leader: Test
 
 test('a sealed voter campaigns only after three leaderless timeouts', () => {
   const { leaderlessMs } = electSealedLeader();
-  expect(campaignDelayTimeouts).toBe(3);
-  expect(leaderlessMs).toBeGreaterThan(campaignDelayTimeouts * electionMs);
+  expect(electionTimeoutsBeforeCampaign).toBe(3);
+  expect(leaderlessMs).toBeGreaterThan(electionTimeoutsBeforeCampaign * electionMs);
 });
 
 test('a sealed leader commits its no-op and refuses transactions', () => {
@@ -63,7 +63,7 @@ test('a sealed leader commits its no-op and refuses transactions', () => {
   const { term, commit, lastIndex } = leader.node.status().raft;
   expect(commit).toBe(lastIndex);
   const [write, pendingRead] = [propose(leader, 'sealed'), read(leader)];
-  nodes.time.pass(defaultTimings.readDeadlineMs + 1000);
+  nodes.time.pass(defaultRaftTimings.readDeadlineMs + 1000);
   expect([write.outcome, pendingRead.outcome?.kind]).toEqual([{ kind: 'refused', reason: 'sealed' }, 'refused']);
   expect(leader.node.status().raft).toMatchObject({ role: 'leader', term, lastIndex });
 });

@@ -1,20 +1,20 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import { findMostUpToDateVoter } from '../driver/leadership.ts';
 import { leaderTransferRetryMs } from '../limits.ts';
-import type { MemberReports } from '../members/member-reports.ts';
-import type { DiskLevel } from '../peers/node-report.ts';
+import type { StatusReportExchange } from '../members/member-reports.ts';
+import type { FreeSpaceLevel } from '../peers/node-report.ts';
 import { tallyVotes, type Voters } from '../raft/quorum.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Clock } from '../clocks/timings.ts';
 
-export interface WriteGateOptions {
+export interface DiskFullWriteGuardOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly clock: Clock;
   readonly voters: () => Voters;
-  readonly reports: MemberReports;
+  readonly reports: StatusReportExchange;
   /** Returns the free-space level of the local disk. */
-  readonly ownLevel: () => DiskLevel;
+  readonly ownLevel: () => FreeSpaceLevel;
   readonly transferLeader: (to: NodeId) => void;
 }
 
@@ -22,12 +22,12 @@ export interface WriteGateOptions {
  * Refuses client writes while the leader's disk is full or no quorum has free space. A leader with a full disk
  * transfers leadership to a voter that has space.
  */
-export class WriteGate {
-  readonly #options: WriteGateOptions;
+export class DiskFullWriteGuard {
+  readonly #options: DiskFullWriteGuardOptions;
   #refusesWrites = false;
   #lastTransferMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: WriteGateOptions) {
+  constructor(options: DiskFullWriteGuardOptions) {
     this.#options = options;
   }
 
@@ -75,12 +75,12 @@ export class WriteGate {
   }
 
   /** Returns a node's free-space level, or undefined without a recent report. */
-  #level(node: NodeId): DiskLevel | undefined {
+  #level(node: NodeId): FreeSpaceLevel | undefined {
     const { id, reports, ownLevel } = this.#options;
     return node === id ? ownLevel() : reports.get(node)?.disk;
   }
 }
 
-function isFull(level: DiskLevel | undefined): boolean {
+function isFull(level: FreeSpaceLevel | undefined): boolean {
   return level === 'full' || level === 'exhausted';
 }

@@ -2,11 +2,11 @@ import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { InflightLimits } from './inflights.ts';
 import { LeaderLease, type LeaderLeaseOptions } from './lease.ts';
 import type { RaftLimits } from './limits.ts';
-import type { Progress } from './progress.ts';
+import type { ReplicationProgress } from './progress.ts';
 import { isVoter, type Voters } from './quorum.ts';
 import { RaftLog, type StoredEntries } from './raft-log.ts';
 import { ReadIndexTracker } from './reads.ts';
-import type { Entry, EntryFetch, HardState, Membership, Message, Role, SnapshotMeta } from './types.ts';
+import type { Entry, EntryFetchRequest, HardState, Membership, Message, Role, SnapshotMeta } from './types.ts';
 import { UncommittedBytes } from './uncommitted-bytes.ts';
 
 export interface RaftOptions {
@@ -97,7 +97,7 @@ export interface RaftState {
   voteSequence: number;
 
   /** Replication progress of every member, including this node, sorted by ID. Leader only. */
-  progress: Map<NodeId, Progress>;
+  progress: Map<NodeId, ReplicationProgress>;
   /** Whether an append message must be built for at least one peer. Used only on the leader. */
   isAppendWanted: boolean;
   /** Target of the leadership transfer in progress, or `noNodeId`. */
@@ -115,7 +115,7 @@ export interface RaftState {
 
   messages: Message[];
   messagesAfterPersist: Message[];
-  fetches: EntryFetch[];
+  fetches: EntryFetchRequest[];
   snapshotsWanted: { readonly to: NodeId; readonly minIndex: LogIndex }[];
   lastFetchId: number;
   /** ID of the pending fetch of committed entries to apply locally; 0 if none. */
@@ -191,7 +191,7 @@ export function getInflightLimits(core: RaftState): InflightLimits {
  * Returns true if leases are enabled and a leader of any term may still hold one. The node must not vote until an
  * election timeout has passed.
  */
-export function isBoundByLease(core: RaftState): boolean {
+export function isVoteBlockedByLease(core: RaftState): boolean {
   return core.lease !== undefined && core.leaderElapsed < core.electionTicks;
 }
 

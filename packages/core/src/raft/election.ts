@@ -1,10 +1,10 @@
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
-import { type RaftState, getInflightLimits, isBoundByLease, isPromotable, noNodeId } from './core.ts';
+import { type RaftState, getInflightLimits, isVoteBlockedByLease, isPromotable, noNodeId } from './core.ts';
 import { buildProgressMap } from './progress.ts';
 import { type VoteResult, tallyVotes } from './quorum.ts';
 import { updateLeaderMatchIndex, appendAsLeader } from './replication.ts';
 import { becomeCandidate, becomeFollower, becomePreCandidate, resetRoleState } from './roles.ts';
-import type { CommitHint, Message } from './types.ts';
+import type { CommitIndexHint, Message } from './types.ts';
 
 type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;
 
@@ -20,7 +20,7 @@ export type CampaignKind = 'pre-vote' | 'vote' | 'transfer';
  */
 export function campaign(core: RaftState, kind: CampaignKind): void {
   if (core.role === 'leader' || !isPromotable(core) || hasUnappliedMembership(core) || !core.isElectable()) return;
-  if (kind !== 'transfer' && isBoundByLease(core)) return;
+  if (kind !== 'transfer' && isVoteBlockedByLease(core)) return;
   if (kind === 'pre-vote') {
     becomePreCandidate(core);
     // Pre-votes are not binding, so the node counts its own without persisting it.
@@ -104,7 +104,7 @@ export function handleVoteReply(core: RaftState, reply: MessageOf<'vote-reply' |
  * Adopts a peer's commit index if the local log contains that entry. By Log Matching, all earlier entries also match
  * (Raft §5.3).
  */
-function learnCommit(core: RaftState, { commit, commitTerm }: CommitHint): void {
+function learnCommit(core: RaftState, { commit, commitTerm }: CommitIndexHint): void {
   if (commit !== undefined && commitTerm !== undefined && core.log.matches(commit, commitTerm))
     core.log.commitTo(commit);
 }

@@ -11,7 +11,7 @@ export interface EntrySlice {
 }
 
 /** The newest entries of the log, held in memory: everything from `firstIndex` to the log's last index. */
-export class EntryTail {
+export class InMemoryLogTail {
   #entries: (Entry | undefined)[] = [];
   /** Array position of the first entry. Earlier slots have been evicted. */
   #head = 0;

@@ -1,10 +1,10 @@
 import { LogIndex } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { Inflights } from './inflights.ts';
+import { InflightAppends } from './inflights.ts';
 
 describe('Inflights', () => {
   test('throws when the message limit is exceeded', () => {
-    const inflights = new Inflights({ messages: 2, bytes: 1000 });
+    const inflights = new InflightAppends({ messages: 2, bytes: 1000 });
     inflights.add(LogIndex(1), 1);
     expect(inflights.isFull).toBe(false);
     inflights.add(LogIndex(2), 1);
@@ -13,7 +13,7 @@ describe('Inflights', () => {
   });
 
   test('lets only the last message exceed the byte limit', () => {
-    const inflights = new Inflights({ messages: 100, bytes: 10 });
+    const inflights = new InflightAppends({ messages: 100, bytes: 10 });
     inflights.add(LogIndex(1), 9);
     expect(inflights.isFull).toBe(false);
     inflights.add(LogIndex(2), 50);
@@ -23,7 +23,7 @@ describe('Inflights', () => {
   });
 
   test('frees only messages up to the acknowledged index', () => {
-    const inflights = new Inflights({ messages: 20, bytes: 1000 });
+    const inflights = new InflightAppends({ messages: 20, bytes: 1000 });
     for (let index = 1; index <= 20; index += 1) inflights.add(LogIndex(index * 10), 1);
     inflights.freeUpTo(LogIndex(55));
     expect(inflights.count).toBe(15);
@@ -32,7 +32,7 @@ describe('Inflights', () => {
   });
 
   test('wraps around its ring buffer', () => {
-    const inflights = new Inflights({ messages: 3, bytes: 1000 });
+    const inflights = new InflightAppends({ messages: 3, bytes: 1000 });
     for (let index = 1; index <= 100; index += 1) {
       inflights.add(LogIndex(index), 2);
       if (index >= 3) inflights.freeUpTo(LogIndex(index - 2));

@@ -9,7 +9,7 @@ export interface InflightLimits {
  * Tracks the unacknowledged non-empty appends to one peer, in send order, in a ring buffer that grows up to the message
  * limit. Only the last message added may exceed the byte limit.
  */
-export class Inflights {
+export class InflightAppends {
   readonly #max: InflightLimits;
   #lastIndexes: LogIndex[] = [];
   #sizes: number[] = [];

@@ -49,21 +49,21 @@ export const entryOverheadBytes: number = 32;
 /**
  * Maximum steps in one membership change. Practical clusters have at most nine voters and add learners one at a time.
  */
-export const membershipStepsMax: number = 32;
+export const stepsPerMembershipChangeMax: number = 32;
 
 /**
  * Maximum size of a membership change's payload, which holds the addresses and TLS key hashes of the affected nodes.
  */
-export const membershipContextBytesMax: number = 64 * KiB;
+export const membershipChangePayloadBytesMax: number = 64 * KiB;
 
 /** Maximum number of cluster members. The peer protocol and the log store have the same limit. */
-export const rosterMembersMax: number = 256;
+export const clusterMembersMax: number = 256;
 
 /**
  * Maximum tombstones of removed nodes. The oldest are dropped first, and those nodes are then rejected as unknown
  * peers.
  */
-export const tombstonesMax: number = 256;
+export const removedMemberRecordsMax: number = 256;
 
 /** Maximum length of a member's name. */
 export const memberNameBytesMax: number = 64;
@@ -72,4 +72,4 @@ export const memberNameBytesMax: number = 64;
 export const memberAddressBytesMax: number = 320;
 
 /** Maximum length of a public key pin: a SHA-256 hash in hexadecimal. */
-export const memberPinBytesMax: number = 64;
+export const memberKeyHashBytesMax: number = 64;

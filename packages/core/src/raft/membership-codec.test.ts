@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { membershipContextBytesMax, membershipStepsMax } from './limits.ts';
+import { membershipChangePayloadBytesMax, stepsPerMembershipChangeMax } from './limits.ts';
 import { decodeMembershipChange, encodeMembershipChange } from './membership-codec.ts';
 import type { MembershipChange, MembershipStep } from './types.ts';
 
@@ -38,20 +38,20 @@ describe('rejects a membership entry', () => {
   }
 
   test('with too many steps, when encoding and decoding', () => {
-    expect(() => encodeMembershipChange(withSteps(membershipStepsMax + 1))).toThrow('steps');
+    expect(() => encodeMembershipChange(withSteps(stepsPerMembershipChangeMax + 1))).toThrow('steps');
     const bytes = Uint8Array.from([
       1,
       0,
-      membershipStepsMax + 1,
-      ...Array.from({ length: membershipStepsMax + 1 }, () => [0, ...node7]).flat(),
+      stepsPerMembershipChangeMax + 1,
+      ...Array.from({ length: stepsPerMembershipChangeMax + 1 }, () => [0, ...node7]).flat(),
     ]);
     expect(() => decodeMembershipChange(bytes)).toThrow('steps');
   });
 
   test('with an oversized context, when encoding and decoding', () => {
-    expect(() => encodeMembershipChange(withContext(membershipContextBytesMax + 1))).toThrow('context');
+    expect(() => encodeMembershipChange(withContext(membershipChangePayloadBytesMax + 1))).toThrow('context');
     expect(() =>
-      decodeMembershipChange(Uint8Array.from([1, 0, 0, ...new Uint8Array(membershipContextBytesMax + 1)])),
+      decodeMembershipChange(Uint8Array.from([1, 0, 0, ...new Uint8Array(membershipChangePayloadBytesMax + 1)])),
     ).toThrow('context');
   });
 
@@ -77,10 +77,10 @@ describe('a membership entry', () => {
   });
 
   test('holds as many steps and as much context as the limits allow', () => {
-    expect(decodeMembershipChange(encodeMembershipChange(withSteps(membershipStepsMax)))).toEqual(
-      withSteps(membershipStepsMax),
+    expect(decodeMembershipChange(encodeMembershipChange(withSteps(stepsPerMembershipChangeMax)))).toEqual(
+      withSteps(stepsPerMembershipChangeMax),
     );
-    const change = withContext(membershipContextBytesMax);
+    const change = withContext(membershipChangePayloadBytesMax);
     expect(decodeMembershipChange(encodeMembershipChange(change))).toEqual(change);
   });
 

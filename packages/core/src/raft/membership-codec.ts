@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
-import { membershipContextBytesMax, membershipStepsMax } from './limits.ts';
+import { membershipChangePayloadBytesMax, stepsPerMembershipChangeMax } from './limits.ts';
 import type { MembershipChange, MembershipStep } from './types.ts';
 
 /**
@@ -60,11 +60,11 @@ export function decodeMembershipChange(bytes: Uint8Array): MembershipChange {
 }
 
 function requireBounds(steps: number, contextBytes: number): void {
-  if (steps > membershipStepsMax)
-    throw createInvalidChangeError(`has ${steps} steps, at most ${membershipStepsMax} are allowed`);
-  if (contextBytes > membershipContextBytesMax) {
+  if (steps > stepsPerMembershipChangeMax)
+    throw createInvalidChangeError(`has ${steps} steps, at most ${stepsPerMembershipChangeMax} are allowed`);
+  if (contextBytes > membershipChangePayloadBytesMax) {
     throw createInvalidChangeError(
-      `has ${contextBytes} bytes of context, at most ${membershipContextBytesMax} are allowed`,
+      `has ${contextBytes} bytes of context, at most ${membershipChangePayloadBytesMax} are allowed`,
     );
   }
 }

@@ -1,5 +1,5 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import { applyRosterChange } from './roster.ts';
+import { applyMemberListChange } from './roster.ts';
 import type { Membership, MembershipChange, MembershipStep } from './types.ts';
 
 export type MembershipChangeResult =
@@ -22,19 +22,20 @@ export function changeMembership(
   const outcome = changeVoters(membership, change);
   if (outcome.kind === 'refused') return outcome;
   const after = { members: listMemberIds(outcome.membership), index };
-  const rosterResult = applyRosterChange(membership.roster, change, after);
+  const rosterResult = applyMemberListChange(membership.roster, change, after);
   if (rosterResult.kind === 'refused') return rosterResult;
   const { roster } = rosterResult;
   return roster === undefined ? outcome : { kind: 'changed', membership: { ...outcome.membership, roster } };
 }
 
 function changeVoters(membership: Membership, change: MembershipChange): MembershipChangeResult {
-  if (change.steps.length === 0) return leaveJoint(membership);
-  if (change.transition === 'auto' && change.steps.length === 1) return applySimpleChange(membership, change.steps);
-  return enterJoint(membership, change.steps, change.transition !== 'joint-explicit');
+  if (change.steps.length === 0) return leaveJointConfiguration(membership);
+  if (change.transition === 'auto' && change.steps.length === 1)
+    return applySingleVoterChange(membership, change.steps);
+  return enterJointConfiguration(membership, change.steps, change.transition !== 'joint-explicit');
 }
 
-export function isJoint(membership: Membership): boolean {
+export function isJointConfiguration(membership: Membership): boolean {
   return membership.votersOutgoing.length > 0;
 }
 
@@ -44,8 +45,11 @@ export function listMemberIds(membership: Membership): readonly NodeId[] {
 }
 
 /** Applies a change without joint consensus. Rejects it if more than one voter changes. */
-export function applySimpleChange(membership: Membership, steps: readonly MembershipStep[]): MembershipChangeResult {
-  if (isJoint(membership)) return reject('a joint configuration must be left before another change');
+export function applySingleVoterChange(
+  membership: Membership,
+  steps: readonly MembershipStep[],
+): MembershipChangeResult {
+  if (isJointConfiguration(membership)) return reject('a joint configuration must be left before another change');
   const changed = applySteps(membership, steps);
   if (changed.voters.length === 0) return reject('a change must leave at least one voter');
   if (countChangedVoters(membership, changed) > 1)
@@ -53,20 +57,20 @@ export function applySimpleChange(membership: Membership, steps: readonly Member
   return { kind: 'changed', membership: changed };
 }
 
-export function enterJoint(
+export function enterJointConfiguration(
   membership: Membership,
   steps: readonly MembershipStep[],
   autoLeave: boolean,
 ): MembershipChangeResult {
-  if (isJoint(membership)) return reject('a joint configuration must be left before another change');
+  if (isJointConfiguration(membership)) return reject('a joint configuration must be left before another change');
   if (membership.voters.length === 0) return reject('a configuration without voters cannot become joint');
   const changed = applySteps({ ...membership, votersOutgoing: membership.voters }, steps);
   if (changed.voters.length === 0) return reject('a change must leave at least one voter');
   return { kind: 'changed', membership: { ...changed, autoLeave } };
 }
 
-export function leaveJoint(membership: Membership): MembershipChangeResult {
-  if (!isJoint(membership)) return reject('only a joint configuration can be left');
+export function leaveJointConfiguration(membership: Membership): MembershipChangeResult {
+  if (!isJointConfiguration(membership)) return reject('only a joint configuration can be left');
   const learners = sortIds(new Set([...membership.learners, ...membership.learnersNext]));
   const { voters } = membership;
   return { kind: 'changed', membership: { voters, votersOutgoing: [], learners, learnersNext: [], autoLeave: false } };

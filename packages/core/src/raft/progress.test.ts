@@ -1,10 +1,10 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { Progress } from './progress.ts';
+import { ReplicationProgress } from './progress.ts';
 
 /** Creates a peer in the given state with a match index of 5. */
-function peerAt5(state: 'probe' | 'replicate' | 'snapshot'): Progress {
-  const peer = new Progress({
+function peerAt5(state: 'probe' | 'replicate' | 'snapshot'): ReplicationProgress {
+  const peer = new ReplicationProgress({
     node: NodeId(2),
     next: LogIndex(6),
     isLearner: false,
@@ -40,7 +40,7 @@ describe('a rejection', () => {
   });
 
   test('follows the hint, but never below the match index', () => {
-    const peer = new Progress({
+    const peer = new ReplicationProgress({
       node: NodeId(2),
       next: LogIndex(20),
       isLearner: false,
@@ -56,7 +56,7 @@ describe('a rejection', () => {
   });
 
   test('with a hint beyond the probe still decrements the next index', () => {
-    const peer = new Progress({
+    const peer = new ReplicationProgress({
       node: NodeId(2),
       next: LogIndex(20),
       isLearner: false,

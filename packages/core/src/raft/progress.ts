@@ -1,5 +1,5 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import { Inflights, type InflightLimits } from './inflights.ts';
+import { InflightAppends, type InflightLimits } from './inflights.ts';
 import { listMemberIds } from './membership.ts';
 import type { Membership, PeerProgress } from './types.ts';
 
@@ -10,7 +10,7 @@ import type { Membership, PeerProgress } from './types.ts';
  * - `replicate`: pipelines a window of appends.
  * - `snapshot`: sends no appends until the peer has installed a snapshot.
  */
-export type ProgressState = 'probe' | 'replicate' | 'snapshot';
+export type ReplicationProgressState = 'probe' | 'replicate' | 'snapshot';
 
 /**
  * Whether to send a peer an append. `if-entries` sends one only if there are new entries; `always` also sends an empty
@@ -22,9 +22,9 @@ export type PendingAppendMode = 'no' | 'if-entries' | 'always';
  * A follower's replication progress as seen by the leader. Invariants: `match < next`, and `inflights` is empty unless
  * the state is `replicate`.
  */
-export class Progress {
+export class ReplicationProgress {
   readonly node: NodeId;
-  readonly inflights: Inflights;
+  readonly inflights: InflightAppends;
   isLearner: boolean;
   /** True if the peer has responded since the last quorum check. */
   isRecentlyActive = false;
@@ -37,7 +37,7 @@ export class Progress {
   /** True while the driver is preparing a snapshot for this peer. */
   isSnapshotWanted = false;
 
-  #state: ProgressState = 'probe';
+  #state: ReplicationProgressState = 'probe';
   #match: LogIndex = LogIndex(0);
   #next: LogIndex;
   #sentCommit: LogIndex = LogIndex(0);
@@ -52,11 +52,11 @@ export class Progress {
   }) {
     this.node = options.node;
     this.isLearner = options.isLearner;
-    this.inflights = new Inflights(options.max);
+    this.inflights = new InflightAppends(options.max);
     this.#next = options.next;
   }
 
-  get state(): ProgressState {
+  get state(): ReplicationProgressState {
     return this.#state;
   }
 
@@ -179,7 +179,7 @@ export class Progress {
     };
   }
 
-  #resetState(state: ProgressState): void {
+  #resetState(state: ReplicationProgressState): void {
     this.#state = state;
     this.#isFlowPaused = false;
     this.#pendingSnapshotIndex = LogIndex(0);
@@ -199,12 +199,17 @@ export class Progress {
  */
 export function buildProgressMap(
   membership: Membership,
-  options: { readonly known: ReadonlyMap<NodeId, Progress>; readonly next: LogIndex; readonly max: InflightLimits },
-): Map<NodeId, Progress> {
-  const progress = new Map<NodeId, Progress>();
+  options: {
+    readonly known: ReadonlyMap<NodeId, ReplicationProgress>;
+    readonly next: LogIndex;
+    readonly max: InflightLimits;
+  },
+): Map<NodeId, ReplicationProgress> {
+  const progress = new Map<NodeId, ReplicationProgress>();
   for (const node of listMemberIds(membership)) {
     const isLearner = membership.learners.includes(node);
-    const peer = options.known.get(node) ?? new Progress({ node, next: options.next, isLearner, max: options.max });
+    const peer =
+      options.known.get(node) ?? new ReplicationProgress({ node, next: options.next, isLearner, max: options.max });
     peer.isLearner = isLearner;
     progress.set(node, peer);
   }

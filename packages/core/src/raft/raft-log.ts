@@ -1,6 +1,6 @@
 import { LogIndex, Term } from '@lockstep/contract/ids';
-import { EntryTail, type EntrySlice } from './entry-tail.ts';
-import { type TermRun, TermRuns } from './term-runs.ts';
+import { InMemoryLogTail, type EntrySlice } from './entry-tail.ts';
+import { type TermRun, RunLengthEncodedTerms } from './term-runs.ts';
 import type { Entry, SnapshotMeta } from './types.ts';
 
 /** Summary of the entries in the log store at startup. */
@@ -33,8 +33,8 @@ const noEntries: readonly Entry[] = [];
  * stable), and commit ≤ last.
  */
 export class RaftLog {
-  readonly #runs: TermRuns;
-  readonly #tail: EntryTail;
+  readonly #runs: RunLengthEncodedTerms;
+  readonly #tail: InMemoryLogTail;
   /** Index immediately before the log's first entry. */
   #snapshotIndex: LogIndex;
   #last: LogIndex;
@@ -60,7 +60,7 @@ export class RaftLog {
   }) {
     const { snapshot, stored } = options;
     this.#snapshotIndex = snapshot.index;
-    this.#runs = new TermRuns({ firstIndex: snapshot.index, term: snapshot.term }, stored.termRuns);
+    this.#runs = new RunLengthEncodedTerms({ firstIndex: snapshot.index, term: snapshot.term }, stored.termRuns);
     this.#last = LogIndex(Math.max(stored.lastIndex, snapshot.index));
     // The stored commit index may lag because it is not synced, but every applied entry is committed.
     this.#commit = LogIndex(Math.max(options.commit, options.applied, snapshot.index));
@@ -74,7 +74,7 @@ export class RaftLog {
     this.#stable = this.#last;
     this.#written = this.#last;
     this.#storeLast = this.#last;
-    this.#tail = new EntryTail(stored.tail[0]?.index ?? LogIndex(this.#last + 1));
+    this.#tail = new InMemoryLogTail(stored.tail[0]?.index ?? LogIndex(this.#last + 1));
     for (const entry of stored.tail) this.#tail.push(entry);
     if (this.#tail.nextIndex !== this.#last + 1 || this.#tail.firstIndex <= this.#snapshotIndex) {
       throw new Error(

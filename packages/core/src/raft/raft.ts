@@ -1,22 +1,27 @@
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
-import { type RaftState, createRaftState, isBoundByLease, noNodeId, type RaftOptions } from './core.ts';
+import { type RaftState, createRaftState, isVoteBlockedByLease, noNodeId, type RaftOptions } from './core.ts';
 import { campaign, checkQuorum, handleVote, handleVoteReply, handleSelfVotePersisted } from './election.ts';
 import { handleAppend, handleHeartbeat, handleSnapshot } from './follower.ts';
-import { hasReady, handleLocalFetchResult, takeReady } from './ready.ts';
-import type { Progress } from './progress.ts';
+import { hasReady, handleEntriesFetchedForApply, takeReady } from './ready.ts';
+import type { ReplicationProgress } from './progress.ts';
 import {
-  abortTransfer,
+  abortLeadershipTransfer,
   updateLeaderMatchIndex,
   appendAsLeader,
   broadcastHeartbeat,
   handleAppendReply,
   handleHeartbeatReply,
   hasCommittedInTerm,
-  handlePeerFetchResult,
+  handleEntriesFetchedForPeer,
   transferLeadership,
   getProposalDropReason,
 } from './replication.ts';
-import { applyMembership, isChangePending, maybeLeaveJointConfig, proposeMembership } from './reconfiguration.ts';
+import {
+  applyMembership,
+  isMembershipChangePending,
+  maybeLeaveJointConfig,
+  proposeMembership,
+} from './reconfiguration.ts';
 import { becomeFollower, generateElectionTimeout } from './roles.ts';
 import type {
   Entry,
@@ -79,7 +84,7 @@ export class Raft {
 
   /** True if a membership change may still be unapplied. Meaningful only on the leader. */
   get isMembershipPending(): boolean {
-    return isChangePending(this.#core);
+    return isMembershipChangePending(this.#core);
   }
 
   /**
@@ -89,7 +94,8 @@ export class Raft {
   step(message: Message): void {
     const core = this.#core;
     if (message.to !== core.id || message.from === core.id || message.term === 0) return;
-    if ((message.type === 'vote' || message.type === 'pre-vote') && !message.transfer && isBoundByLease(core)) return;
+    if ((message.type === 'vote' || message.type === 'pre-vote') && !message.transfer && isVoteBlockedByLease(core))
+      return;
     if (message.term > core.term && !handleHigherTerm(core, message)) return;
     if (message.term < core.term) {
       handleLowerTerm(core, message);
@@ -244,10 +250,11 @@ export class Raft {
     const core = this.#core;
     if (id === 0) return;
     if (id === core.localFetchId) {
-      handleLocalFetchResult(core, entries);
+      handleEntriesFetchedForApply(core, entries);
       return;
     }
-    for (const peer of core.progress.values()) if (peer.fetchId === id) handlePeerFetchResult(core, peer, entries);
+    for (const peer of core.progress.values())
+      if (peer.fetchId === id) handleEntriesFetchedForPeer(core, peer, entries);
   }
 
   /** Reports that the store has discarded all entries up to `meta.index`. */
@@ -285,7 +292,7 @@ export class Raft {
       readsWaiting: core.reads.waitingCount,
       leaseIndex: this.leaseIndex(),
       membership: core.membership,
-      isMembershipPending: role === 'leader' && isChangePending(core),
+      isMembershipPending: role === 'leader' && isMembershipChangePending(core),
       progress: [...core.progress.values()].map((peer) => peer.status()),
     };
   }
@@ -376,7 +383,7 @@ function followLeader(core: RaftState, leader: NodeId): void {
 }
 
 function stepLeader(core: RaftState, message: Message): void {
-  const peer: Progress | undefined = core.progress.get(message.from);
+  const peer: ReplicationProgress | undefined = core.progress.get(message.from);
   if (peer === undefined) return;
   if (message.type === 'append-reply') handleAppendReply(core, peer, message);
   else if (message.type === 'heartbeat-reply') handleHeartbeatReply(core, peer, message);
@@ -397,7 +404,7 @@ function tickLeader(core: RaftState): void {
     core.electionElapsed = 0;
     if (core.checkQuorum) checkQuorum(core);
     if (core.role !== 'leader') return;
-    abortTransfer(core);
+    abortLeadershipTransfer(core);
   }
   maybeLeaveJointConfig(core);
   if (core.heartbeatElapsed >= core.heartbeatTicks) {

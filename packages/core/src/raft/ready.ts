@@ -137,7 +137,7 @@ function takeCommitted(core: RaftState): readonly Entry[] {
  * Accepts entries fetched from the store for local apply. They are committed, so they cannot have changed during the
  * fetch.
  */
-export function handleLocalFetchResult(core: RaftState, entries: readonly Entry[] | 'compacted'): void {
+export function handleEntriesFetchedForApply(core: RaftState, entries: readonly Entry[] | 'compacted'): void {
   core.localFetchId = 0;
   if (entries === 'compacted')
     throw new Error(`log lost: committed entries after ${core.log.handedOut} were compacted`);

@@ -1,11 +1,11 @@
 import { LogIndex } from '@lockstep/contract/ids';
 import { type RaftState, getInflightLimits, noNodeId, getVoters } from './core.ts';
-import { changeMembership, isJoint } from './membership.ts';
+import { changeMembership, isJointConfiguration } from './membership.ts';
 import { encodeMembershipChange } from './membership-codec.ts';
 import { buildProgressMap } from './progress.ts';
 import { isVoter } from './quorum.ts';
 import {
-  abortTransfer,
+  abortLeadershipTransfer,
   advanceCommit,
   appendAsLeader,
   hasCommittedInTerm,
@@ -26,7 +26,7 @@ export function proposeMembership(core: RaftState, change: MembershipChange): Pr
   const reason = getProposalDropReason(core);
   if (reason !== undefined) return { kind: 'dropped', reason };
   const isLeaving = change.steps.length === 0;
-  if (isChangePending(core) || (isJoint(core.membership) && !isLeaving))
+  if (isMembershipChangePending(core) || (isJointConfiguration(core.membership) && !isLeaving))
     return { kind: 'dropped', reason: 'membership-pending' };
   const nextIndex = LogIndex(core.log.lastIndex + 1);
   if (changeMembership(core.membership, change, nextIndex).kind === 'refused')
@@ -41,7 +41,7 @@ export function proposeMembership(core: RaftState, change: MembershipChange): Pr
  * entered it. Called repeatedly, so a proposal dropped during a leadership transfer is retried.
  */
 export function maybeLeaveJointConfig(core: RaftState): void {
-  if (core.role !== 'leader' || !core.membership.autoLeave || isChangePending(core)) return;
+  if (core.role !== 'leader' || !core.membership.autoLeave || isMembershipChangePending(core)) return;
   proposeMembership(core, leaveJoint);
 }
 
@@ -76,7 +76,7 @@ function updateLeaderMembership(core: RaftState): void {
     if (core.stepDownOnRemoval) becomeFollower(core, core.term, noNodeId);
     return;
   }
-  if (!isVoter(core.voters, core.transferee)) abortTransfer(core);
+  if (!isVoter(core.voters, core.transferee)) abortLeadershipTransfer(core);
   core.lease?.invalidate();
   core.reads.confirm(core.voters, core.id);
   // A smaller quorum may allow more entries to commit.
@@ -85,7 +85,7 @@ function updateLeaderMembership(core: RaftState): void {
 }
 
 /** Returns true if the leader's log may contain an unapplied membership change. */
-export function isChangePending(core: RaftState): boolean {
+export function isMembershipChangePending(core: RaftState): boolean {
   const hasUnappliedChange = core.membershipHandedOut > core.membershipIndex;
   const appliedThrough = hasUnappliedChange ? core.membershipIndex : Math.max(core.log.handedOut, core.membershipIndex);
   return core.pendingMembershipIndex > appliedThrough || !hasCommittedInTerm(core);

@@ -1,7 +1,7 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { entryOverheadBytes } from './limits.ts';
-import { Progress } from './progress.ts';
+import { ReplicationProgress } from './progress.ts';
 import { encodeText, createLogEntries, createMembership, TestCluster } from './test-cluster.fixture.ts';
 import type { Entry, Message } from './types.ts';
 
@@ -498,7 +498,12 @@ describe('entries evicted from memory', () => {
       .node(1)
       .core.progress.set(
         NodeId(3),
-        new Progress({ node: NodeId(3), next: LogIndex(2), isLearner: false, max: { messages: 8, bytes: 1_000 } }),
+        new ReplicationProgress({
+          node: NodeId(3),
+          next: LogIndex(2),
+          isLearner: false,
+          max: { messages: 8, bytes: 1_000 },
+        }),
       );
     cluster.node(1).isDiskSlow = true;
     acknowledge(1);

@@ -1,7 +1,7 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import { type RaftState, noNodeId } from './core.ts';
 import { sumEntrySizes } from './entry-tail.ts';
-import type { PendingAppendMode, Progress } from './progress.ts';
+import type { PendingAppendMode, ReplicationProgress } from './progress.ts';
 import { computeQuorumIndex } from './quorum.ts';
 import type { Entry, EntryType, Message } from './types.ts';
 
@@ -36,7 +36,7 @@ export function broadcastAppend(core: RaftState): void {
   core.isAppendWanted = true;
 }
 
-export function scheduleAppend(core: RaftState, peer: Progress, wanted: PendingAppendMode): void {
+export function scheduleAppend(core: RaftState, peer: ReplicationProgress, wanted: PendingAppendMode): void {
   if (peer.appendWanted !== 'always') peer.appendWanted = wanted;
   core.isAppendWanted = true;
 }
@@ -57,7 +57,7 @@ export function sendPendingAppends(core: RaftState): void {
  * `sendIfEmpty` is set. Starts a fetch instead if the entries are not in memory, or requests a snapshot if they were
  * compacted.
  */
-function sendAppend(core: RaftState, peer: Progress, sendIfEmpty: boolean): boolean {
+function sendAppend(core: RaftState, peer: ReplicationProgress, sendIfEmpty: boolean): boolean {
   if (peer.isPaused || peer.fetchId !== 0 || peer.isSnapshotWanted) return false;
   const { log } = core;
   const prevTerm = log.termAt(LogIndex(peer.next - 1));
@@ -82,7 +82,7 @@ const emptySlice: { readonly entries: readonly Entry[]; readonly bytes: number }
 /** Sends an append with the given entries, which must start at `peer.next`. */
 function sendEntries(
   core: RaftState,
-  peer: Progress,
+  peer: ReplicationProgress,
   slice: { readonly entries: readonly Entry[]; readonly bytes: number },
 ): void {
   const prevIndex = LogIndex(peer.next - 1);
@@ -104,7 +104,7 @@ function sendEntries(
   peer.sentCommit(commit);
 }
 
-function fetchForPeer(core: RaftState, peer: Progress): void {
+function fetchForPeer(core: RaftState, peer: ReplicationProgress): void {
   core.lastFetchId += 1;
   peer.fetchId = core.lastFetchId;
   peer.fetchFrom = peer.next;
@@ -117,7 +117,11 @@ function fetchForPeer(core: RaftState, peer: Progress): void {
  * Handles entries fetched from the store for a peer. Call it only for the peer's latest fetch: a change of role, term,
  * membership or progress invalidates earlier ones.
  */
-export function handlePeerFetchResult(core: RaftState, peer: Progress, entries: readonly Entry[] | 'compacted'): void {
+export function handleEntriesFetchedForPeer(
+  core: RaftState,
+  peer: ReplicationProgress,
+  entries: readonly Entry[] | 'compacted',
+): void {
   peer.fetchId = 0;
   // A peer that acknowledged more entries during the fetch may not need a snapshot.
   if (entries === 'compacted' && peer.next <= peer.fetchFrom) {
@@ -132,7 +136,7 @@ export function handlePeerFetchResult(core: RaftState, peer: Progress, entries: 
 /**
  * Returns true if fetched entries can still be sent. The log or the peer's progress may have changed during the fetch.
  */
-function isSendable(core: RaftState, peer: Progress, entries: readonly Entry[]): boolean {
+function isSendable(core: RaftState, peer: ReplicationProgress, entries: readonly Entry[]): boolean {
   const first = entries[0];
   const last = entries.at(-1);
   if (first === undefined || last === undefined || first.index !== peer.next || first.index < core.log.firstIndex)
@@ -143,7 +147,7 @@ function isSendable(core: RaftState, peer: Progress, entries: readonly Entry[]):
   );
 }
 
-function requestSnapshot(core: RaftState, peer: Progress): void {
+function requestSnapshot(core: RaftState, peer: ReplicationProgress): void {
   // Do not prepare a snapshot for an inactive peer until it responds.
   if (!peer.isRecentlyActive || peer.isSnapshotWanted) return;
   peer.isSnapshotWanted = true;
@@ -168,7 +172,7 @@ export function hasCommittedInTerm(core: RaftState): boolean {
   return core.log.matches(core.log.commit, core.term);
 }
 
-export function handleAppendReply(core: RaftState, peer: Progress, reply: MessageOf<'append-reply'>): void {
+export function handleAppendReply(core: RaftState, peer: ReplicationProgress, reply: MessageOf<'append-reply'>): void {
   peer.isRecentlyActive = true;
   if (reply.rejected) {
     if (reply.index === 0 && peer.match === 0) {
@@ -188,7 +192,7 @@ export function handleAppendReply(core: RaftState, peer: Progress, reply: Messag
   handleAppendAck(core, peer, reply.index);
 }
 
-function handleAppendAck(core: RaftState, peer: Progress, index: LogIndex): void {
+function handleAppendAck(core: RaftState, peer: ReplicationProgress, index: LogIndex): void {
   const hasAdvanced = peer.acknowledge(index);
   // A probe that confirms the known match index still lets replication resume.
   if (!hasAdvanced && !(peer.match === index && peer.state === 'probe')) return;
@@ -216,7 +220,11 @@ export function updateLeaderMatchIndex(core: RaftState): void {
   if (own?.acknowledge(core.log.stable)) advanceCommit(core);
 }
 
-export function handleHeartbeatReply(core: RaftState, peer: Progress, reply: MessageOf<'heartbeat-reply'>): void {
+export function handleHeartbeatReply(
+  core: RaftState,
+  peer: ReplicationProgress,
+  reply: MessageOf<'heartbeat-reply'>,
+): void {
   peer.isRecentlyActive = true;
   peer.resumeFlow();
   // Send an append if the peer may be behind. This recovers from lost appends, even if the whole window was lost.
@@ -264,6 +272,6 @@ export function transferLeadership(core: RaftState, to: NodeId): void {
   else scheduleAppend(core, peer, 'always');
 }
 
-export function abortTransfer(core: RaftState): void {
+export function abortLeadershipTransfer(core: RaftState): void {
   core.transferee = noNodeId;
 }

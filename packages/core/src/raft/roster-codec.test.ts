@@ -4,12 +4,12 @@ import { describe, expect, test } from 'vitest';
 import {
   memberAddressBytesMax,
   memberNameBytesMax,
-  memberPinBytesMax,
-  rosterMembersMax,
-  tombstonesMax,
+  memberKeyHashBytesMax,
+  clusterMembersMax,
+  removedMemberRecordsMax,
 } from './limits.ts';
-import { decodeMembers, decodeRoster, encodeMembers, encodeRoster } from './roster-codec.ts';
-import type { Member, Roster } from './types.ts';
+import { decodeMembers, decodeMemberList, encodeMembers, encodeMemberList } from './roster-codec.ts';
+import type { Member, MemberList } from './types.ts';
 
 const u53 = fc.maxSafeNat();
 const node = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }).map(NodeId);
@@ -22,13 +22,13 @@ const member: fc.Arbitrary<Member> = fc.record({
   peerAddress: text(40),
   apiAddress: text(40),
   grpcAddress: text(40),
-  pin: text(memberPinBytesMax),
+  pin: text(memberKeyHashBytesMax),
 });
-const roster: fc.Arbitrary<Roster> = fc.record({
+const roster: fc.Arbitrary<MemberList> = fc.record({
   index: u53.map(LogIndex),
   epoch: u53,
   members: fc.array(member, { maxLength: 5 }),
-  removed: fc.array(fc.record({ node, pin: text(memberPinBytesMax) }), { maxLength: 5 }),
+  removed: fc.array(fc.record({ node, pin: text(memberKeyHashBytesMax) }), { maxLength: 5 }),
 });
 
 function createMember(changes: Partial<Member> = {}): Member {
@@ -41,7 +41,7 @@ describe('roster decoding', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 120 }), (garbage) => {
         for (const bytes of [garbage, Uint8Array.of(1, ...garbage)]) {
-          for (const decode of [decodeMembers, decodeRoster]) {
+          for (const decode of [decodeMembers, decodeMemberList]) {
             try {
               decode(bytes);
             } catch (error) {
@@ -54,16 +54,16 @@ describe('roster decoding', () => {
   });
 
   test('rejects truncated data, trailing bytes and newer formats', () => {
-    const bytes = encodeRoster({
+    const bytes = encodeMemberList({
       index: LogIndex(3),
       epoch: 1,
       members: [createMember()],
       removed: [{ node: NodeId(9), pin: 'aa' }],
     });
     for (let length = 0; length < bytes.length; length += 1)
-      expect(() => decodeRoster(bytes.subarray(0, length))).toThrow('is truncated');
-    expect(() => decodeRoster(Uint8Array.of(...bytes, 0))).toThrow('has 1 trailing bytes');
-    expect(() => decodeRoster(Uint8Array.of(2, ...bytes.subarray(1)))).toThrow(
+      expect(() => decodeMemberList(bytes.subarray(0, length))).toThrow('is truncated');
+    expect(() => decodeMemberList(Uint8Array.of(...bytes, 0))).toThrow('has 1 trailing bytes');
+    expect(() => decodeMemberList(Uint8Array.of(2, ...bytes.subarray(1)))).toThrow(
       'has format 2, this version reads format 1',
     );
     expect(() => decodeMembers(Uint8Array.of(2, 0, 0))).toThrow('has format 2, this version reads format 1');
@@ -92,7 +92,7 @@ describe('enforces the exact limit on', () => {
     ['peerAddress', memberAddressBytesMax],
     ['apiAddress', memberAddressBytesMax],
     ['grpcAddress', memberAddressBytesMax],
-    ['pin', memberPinBytesMax],
+    ['pin', memberKeyHashBytesMax],
   ] as const;
   test.each(texts)('bytes of %s', (name, max) => {
     const longest = createMember({ [name]: 'x'.repeat(max) });
@@ -101,30 +101,30 @@ describe('enforces the exact limit on', () => {
   });
 
   test('members and removed nodes', () => {
-    const members = Array.from({ length: rosterMembersMax }, (_, at) => createMember({ node: NodeId(at + 1) }));
-    expect(decodeMembers(encodeMembers(members))).toHaveLength(rosterMembersMax);
+    const members = Array.from({ length: clusterMembersMax }, (_, at) => createMember({ node: NodeId(at + 1) }));
+    expect(decodeMembers(encodeMembers(members))).toHaveLength(clusterMembersMax);
     expect(() => decodeMembers(encodeMembers([...members, createMember()]))).toThrow(
-      `at most ${rosterMembersMax} are allowed`,
+      `at most ${clusterMembersMax} are allowed`,
     );
-    const removed = Array.from({ length: tombstonesMax }, (_, at) => ({ node: NodeId(at + 1), pin: '' }));
+    const removed = Array.from({ length: removedMemberRecordsMax }, (_, at) => ({ node: NodeId(at + 1), pin: '' }));
     const full = { index: LogIndex(1), epoch: 0, members: [], removed };
-    expect(decodeRoster(encodeRoster(full))).toEqual(full);
+    expect(decodeMemberList(encodeMemberList(full))).toEqual(full);
     const over = { ...full, removed: [...removed, { node: NodeId(999), pin: '' }] };
-    expect(() => decodeRoster(encodeRoster(over))).toThrow(`at most ${tombstonesMax} are allowed`);
+    expect(() => decodeMemberList(encodeMemberList(over))).toThrow(`at most ${removedMemberRecordsMax} are allowed`);
   });
 });
 
 test('round-trips rosters and member lists', () => {
   fc.assert(
     fc.property(roster, fc.array(member, { maxLength: 4 }), (value, members) => {
-      expect(decodeRoster(encodeRoster(value))).toEqual(value);
+      expect(decodeMemberList(encodeMemberList(value))).toEqual(value);
       expect(decodeMembers(encodeMembers(members))).toEqual(members);
     }),
   );
 });
 
 test('keeps the persisted encoding stable', () => {
-  const bytes = encodeRoster({
+  const bytes = encodeMemberList({
     index: LogIndex(7),
     epoch: 1,
     members: [createMember()],

@@ -3,11 +3,11 @@ import { ByteReader, ByteWriter } from './bytes.ts';
 import {
   memberAddressBytesMax,
   memberNameBytesMax,
-  memberPinBytesMax,
-  rosterMembersMax,
-  tombstonesMax,
+  memberKeyHashBytesMax,
+  clusterMembersMax,
+  removedMemberRecordsMax,
 } from './limits.ts';
-import type { Member, Roster, Tombstone } from './types.ts';
+import type { Member, MemberList, RemovedMember } from './types.ts';
 
 /*
  *   context   := nothing | format:u8 count:u16 member*                  the members that a change adds or updates
@@ -40,7 +40,7 @@ export function decodeMembers(context: Uint8Array): readonly Member[] {
   return members;
 }
 
-export function encodeRoster(roster: Roster): Uint8Array {
+export function encodeMemberList(roster: MemberList): Uint8Array {
   const writer = new ByteWriter();
   writer.u8(format);
   writer.u53(roster.index);
@@ -49,20 +49,20 @@ export function encodeRoster(roster: Roster): Uint8Array {
   writer.u16(roster.removed.length);
   for (const { node, pin } of roster.removed) {
     writer.u53(node);
-    writer.text('pin', pin, memberPinBytesMax);
+    writer.text('pin', pin, memberKeyHashBytesMax);
   }
   return writer.bytes();
 }
 
 /** Decodes the list of current and removed members. Throws `invalid-input` on malformed data. */
-export function decodeRoster(bytes: Uint8Array): Roster {
+export function decodeMemberList(bytes: Uint8Array): MemberList {
   const reader = createReader('roster', bytes);
   const index = LogIndex(reader.u53('index'));
   const epoch = reader.u53('epoch');
   const members = readMembers(reader);
-  const removed: Tombstone[] = [];
-  for (let left = reader.count('removed nodes', tombstonesMax); left > 0; left -= 1) {
-    removed.push({ node: readNodeId(reader), pin: reader.text('pin', memberPinBytesMax) });
+  const removed: RemovedMember[] = [];
+  for (let left = reader.count('removed nodes', removedMemberRecordsMax); left > 0; left -= 1) {
+    removed.push({ node: readNodeId(reader), pin: reader.text('pin', memberKeyHashBytesMax) });
   }
   reader.end();
   return { index, epoch, members, removed };
@@ -84,13 +84,13 @@ function writeMembers(writer: ByteWriter, members: readonly Member[]): void {
     writer.text('peer address', member.peerAddress, memberAddressBytesMax);
     writer.text('api address', member.apiAddress, memberAddressBytesMax);
     writer.text('grpc address', member.grpcAddress, memberAddressBytesMax);
-    writer.text('pin', member.pin, memberPinBytesMax);
+    writer.text('pin', member.pin, memberKeyHashBytesMax);
   }
 }
 
 function readMembers(reader: ByteReader): readonly Member[] {
   const members: Member[] = [];
-  for (let left = reader.count('members', rosterMembersMax); left > 0; left -= 1) {
+  for (let left = reader.count('members', clusterMembersMax); left > 0; left -= 1) {
     const node = readNodeId(reader);
     const incarnation = reader.u53('incarnation');
     members.push({
@@ -100,7 +100,7 @@ function readMembers(reader: ByteReader): readonly Member[] {
       peerAddress: reader.text('peer address', memberAddressBytesMax),
       apiAddress: reader.text('api address', memberAddressBytesMax),
       grpcAddress: reader.text('grpc address', memberAddressBytesMax),
-      pin: reader.text('pin', memberPinBytesMax),
+      pin: reader.text('pin', memberKeyHashBytesMax),
     });
   }
   return members;

@@ -1,10 +1,10 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { rosterMembersMax, tombstonesMax } from './limits.ts';
+import { clusterMembersMax, removedMemberRecordsMax } from './limits.ts';
 import { changeMembership } from './membership.ts';
 import { encodeMembers } from './roster-codec.ts';
 import { createMembership } from './test-cluster.fixture.ts';
-import type { Member, Membership, MembershipChange, MembershipStep, Roster } from './types.ts';
+import type { Member, Membership, MembershipChange, MembershipStep, MemberList } from './types.ts';
 
 const changeIndex = LogIndex(7);
 const addVoter = (node: number): MembershipStep => ({ kind: 'add-voter', node: NodeId(node) });
@@ -18,7 +18,7 @@ function member(node: number, changes: Partial<Member> = {}): Member {
   return { node: NodeId(node), name: `n${node}`, ...addresses, pin: `pin${node}`, incarnation: 100 + node, ...changes };
 }
 
-function createRoster(members: readonly Member[], changes: Partial<Roster> = {}): Roster {
+function createRoster(members: readonly Member[], changes: Partial<MemberList> = {}): MemberList {
   return { index: LogIndex(1), epoch: 0, members, removed: [], ...changes };
 }
 
@@ -40,9 +40,9 @@ describe('rejects a roster change', () => {
   const full: Membership = {
     ...createMembership(
       [1],
-      Array.from({ length: rosterMembersMax - 1 }, (_, n) => n + 2),
+      Array.from({ length: clusterMembersMax - 1 }, (_, n) => n + 2),
     ),
-    roster: createRoster(Array.from({ length: rosterMembersMax }, (_, n) => member(n + 1))),
+    roster: createRoster(Array.from({ length: clusterMembersMax }, (_, n) => member(n + 1))),
   };
   const cases: readonly (readonly [string, Membership, MembershipChange, string])[] = [
     [
@@ -82,7 +82,7 @@ describe('rejects a roster change', () => {
       'that exceeds the member limit',
       full,
       change([addLearner(999)], member(999)),
-      `at most ${rosterMembersMax} members`,
+      `at most ${clusterMembersMax} members`,
     ],
   ];
   test.each(cases)('%s', (_title, membership, proposal, rule) => {
@@ -136,10 +136,10 @@ describe('the roster', () => {
 });
 
 test('drops the oldest tombstones above the limit', () => {
-  const removed = Array.from({ length: tombstonesMax }, (_, n) => ({ node: NodeId(1000 + n), pin: '' }));
+  const removed = Array.from({ length: removedMemberRecordsMax }, (_, n) => ({ node: NodeId(1000 + n), pin: '' }));
   const before = { ...three, roster: createRoster([member(1), member(2), member(3)], { removed: removed.slice(1) }) };
   const once = applyChange(before, change([remove(3)]));
-  expect(once.roster?.removed).toHaveLength(tombstonesMax);
+  expect(once.roster?.removed).toHaveLength(removedMemberRecordsMax);
   const twice = applyChange(once, change([remove(2)]));
   expect(twice.roster?.removed.map(({ node }) => node)).toEqual([
     2,

@@ -1,14 +1,14 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import { rosterMembersMax, tombstonesMax } from './limits.ts';
+import { clusterMembersMax, removedMemberRecordsMax } from './limits.ts';
 import { decodeMembers } from './roster-codec.ts';
-import type { Member, Membership, MembershipChange, Roster } from './types.ts';
+import type { Member, Membership, MembershipChange, MemberList } from './types.ts';
 
-export type RosterChangeResult =
-  | { readonly kind: 'changed'; readonly roster: Roster | undefined }
+export type MemberListChangeResult =
+  | { readonly kind: 'changed'; readonly roster: MemberList | undefined }
   | { readonly kind: 'refused'; readonly rule: string };
 
-const emptyRoster: Roster = { index: LogIndex(0), epoch: 0, members: [], removed: [] };
+const emptyRoster: MemberList = { index: LogIndex(0), epoch: 0, members: [], removed: [] };
 
 /**
  * Computes the member list after a membership change. Rejects a change that re-adds a removed node, changes a member's
@@ -16,11 +16,11 @@ const emptyRoster: Roster = { index: LogIndex(0), epoch: 0, members: [], removed
  *
  * @param after - The member IDs after the change, and the change's log index.
  */
-export function applyRosterChange(
-  before: Roster | undefined,
+export function applyMemberListChange(
+  before: MemberList | undefined,
   change: MembershipChange,
   after: { readonly members: readonly NodeId[]; readonly index: LogIndex },
-): RosterChangeResult {
+): MemberListChangeResult {
   if (before === undefined && change.context.length === 0) return { kind: 'changed', roster: undefined };
   const roster = before ?? emptyRoster;
   const update = tryDecodeMembers(change.context);
@@ -32,18 +32,21 @@ export function applyRosterChange(
   const members = new Map(roster.members.map((member) => [member.node, member]));
   for (const member of update) members.set(member.node, member);
   const remaining = [...members.values()].filter(({ node }) => after.members.includes(node)).sort(byNode);
-  if (remaining.length > rosterMembersMax) return reject(`a cluster has at most ${rosterMembersMax} members`);
+  if (remaining.length > clusterMembersMax) return reject(`a cluster has at most ${clusterMembersMax} members`);
   if (hasSharedPin(remaining)) return reject('two members may not have the same key');
   const departed = [...members.values()].filter(({ node }) => !after.members.includes(node)).sort(byNode);
-  const removed = [...departed.map(({ node, pin }) => ({ node, pin })), ...roster.removed].slice(0, tombstonesMax);
+  const removed = [...departed.map(({ node, pin }) => ({ node, pin })), ...roster.removed].slice(
+    0,
+    removedMemberRecordsMax,
+  );
   return { kind: 'changed', roster: { index: after.index, epoch: roster.epoch, members: remaining, removed } };
 }
 
-export function isRemoved(roster: Roster | undefined, node: NodeId): boolean {
+export function isRemovedMember(roster: MemberList | undefined, node: NodeId): boolean {
   return roster?.removed.some((tombstone) => tombstone.node === node) ?? false;
 }
 
-export function findRosterMember(membership: Membership, node: NodeId): Member | undefined {
+export function findMemberById(membership: Membership, node: NodeId): Member | undefined {
   return membership.roster?.members.find((member) => member.node === node);
 }
 
@@ -57,12 +60,12 @@ function tryDecodeMembers(context: Uint8Array): readonly Member[] | string {
   }
 }
 
-function checkRemovedNodes(roster: Roster, change: MembershipChange): string | undefined {
-  const step = change.steps.find(({ kind, node }) => kind !== 'remove' && isRemoved(roster, node));
+function checkRemovedNodes(roster: MemberList, change: MembershipChange): string | undefined {
+  const step = change.steps.find(({ kind, node }) => kind !== 'remove' && isRemovedMember(roster, node));
   return step === undefined ? undefined : `node ${step.node} was removed: it must join under a new id`;
 }
 
-function checkMemberUpdate(roster: Roster, update: Member, members: readonly NodeId[]): string | undefined {
+function checkMemberUpdate(roster: MemberList, update: Member, members: readonly NodeId[]): string | undefined {
   if (!members.includes(update.node)) return `the context describes node ${update.node}, which is not a member`;
   const known = roster.members.find(({ node }) => node === update.node);
   if (known === undefined || known.incarnation === 0 || known.incarnation === update.incarnation) return undefined;
@@ -78,6 +81,6 @@ function byNode(a: Member, b: Member): number {
   return a.node - b.node;
 }
 
-function reject(rule: string): RosterChangeResult {
+function reject(rule: string): MemberListChangeResult {
   return { kind: 'refused', rule };
 }

@@ -10,7 +10,7 @@ export interface TermRun {
  * Run-length encoded terms of the log, from the snapshot index to the last entry. A few runs cover millions of entries,
  * so term lookups never read the disk.
  */
-export class TermRuns {
+export class RunLengthEncodedTerms {
   #base: TermRun;
   #runs: TermRun[] = [];
 

@@ -4,7 +4,16 @@ import { defaultRaftLimits, type RaftLimits } from './limits.ts';
 import { decodeMembershipChange } from './membership-codec.ts';
 import { Raft } from './raft.ts';
 import { type RaftState, createRaftState, type RaftOptions } from './core.ts';
-import type { Entry, EntryFetch, HardState, Membership, Message, PersistBatch, Ready, SnapshotMeta } from './types.ts';
+import type {
+  Entry,
+  EntryFetchRequest,
+  HardState,
+  Membership,
+  Message,
+  PersistBatch,
+  Ready,
+  SnapshotMeta,
+} from './types.ts';
 
 /**
  * A Raft cluster for unit tests, with an in-memory network, disks and state machines. Tests advance it explicitly; it
@@ -142,7 +151,7 @@ export class TestNode {
   readsDropped: number[] = [];
   readonly batches: PersistBatch[] = [];
   #writing: { readonly batch: PersistBatch | undefined; readonly messages: readonly Message[] }[] = [];
-  #fetches: EntryFetch[] = [];
+  #fetches: EntryFetchRequest[] = [];
   readonly #options: Partial<TestNodeOptions>;
 
   constructor(options: Partial<TestNodeOptions> & { readonly id: number; readonly membership: Membership }) {

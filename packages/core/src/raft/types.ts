@@ -34,7 +34,7 @@ export interface Membership {
   readonly learnersNext: readonly NodeId[];
   readonly autoLeave: boolean;
   /** The members' names, addresses and TLS key hashes. Absent if none were recorded, as in etcd's test cases. */
-  readonly roster?: Roster;
+  readonly roster?: MemberList;
 }
 
 /** A member's identity and addresses. Unknown strings are empty, and an unknown disk ID (`incarnation`) is 0. */
@@ -57,14 +57,14 @@ export interface Member {
 }
 
 /** A record of a removed member. Its ID cannot be reused, so the node must rejoin under a new one. */
-export interface Tombstone {
+export interface RemovedMember {
   readonly node: NodeId;
   /** The node's public key pin, kept so that it can be recognized and notified of its removal if it reconnects. */
   readonly pin: string;
 }
 
 /** The identities and addresses of a cluster's members, derived deterministically from the log. */
-export interface Roster {
+export interface MemberList {
   /**
    * Log index of the last membership change. It is the same on every node and serves as the version for
    * compare-and-set.
@@ -75,7 +75,7 @@ export interface Roster {
   /** Current members, sorted by ID. */
   readonly members: readonly Member[];
   /** Removed members, most recent first. */
-  readonly removed: readonly Tombstone[];
+  readonly removed: readonly RemovedMember[];
 }
 
 export type MembershipStep =
@@ -109,7 +109,7 @@ export interface SnapshotMeta {
  * removed node's vote, but that node may be offline, or may have a longer log and be unable to campaign. Rejections,
  * grants and replies from learners therefore all carry the hint.
  */
-export interface CommitHint {
+export interface CommitIndexHint {
   readonly commit?: LogIndex;
   readonly commitTerm?: Term;
 }
@@ -120,9 +120,9 @@ export interface CommitHint {
  */
 export type Message = { readonly from: NodeId; readonly to: NodeId; readonly term: Term } & (
   | { readonly type: 'pre-vote'; readonly lastIndex: LogIndex; readonly lastTerm: Term; readonly transfer: boolean }
-  | ({ readonly type: 'pre-vote-reply'; readonly rejected: boolean } & CommitHint)
+  | ({ readonly type: 'pre-vote-reply'; readonly rejected: boolean } & CommitIndexHint)
   | { readonly type: 'vote'; readonly lastIndex: LogIndex; readonly lastTerm: Term; readonly transfer: boolean }
-  | ({ readonly type: 'vote-reply'; readonly rejected: boolean } & CommitHint)
+  | ({ readonly type: 'vote-reply'; readonly rejected: boolean } & CommitIndexHint)
   | {
       readonly type: 'append';
       readonly prevIndex: LogIndex;
@@ -175,7 +175,7 @@ export interface ConfirmedRead {
 /**
  * A request to read entries from the store, for a lagging peer or for local apply. Pass the result to `entriesFetched`.
  */
-export interface EntryFetch {
+export interface EntryFetchRequest {
   readonly id: number;
   readonly to: NodeId;
   /** First index to read. */
@@ -202,7 +202,7 @@ export interface Ready {
    * IDs of reads that cannot be confirmed, for example after a change of leader or term. The caller should retry them.
    */
   readonly readsDropped: readonly number[];
-  readonly fetches: readonly EntryFetch[];
+  readonly fetches: readonly EntryFetchRequest[];
   /** Peers that need a snapshot at `minIndex` or later. Respond with `snapshotOffered` or `snapshotFailed`. */
   readonly snapshotsWanted: readonly { readonly to: NodeId; readonly minIndex: LogIndex }[];
 }

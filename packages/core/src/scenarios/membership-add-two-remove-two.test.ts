@@ -5,8 +5,8 @@ import {
   startTestCluster,
   joinAsLearner,
   getNodeMembership,
-  promoteStep,
-  removeStep,
+  buildPromoteStep,
+  buildRemoveStep,
   writeAndWait,
 } from '../members/test-members.fixture.ts';
 import type { TestNode, TestNodes } from '../test-nodes.fixture.ts';
@@ -62,7 +62,7 @@ test.each(crashes)('two voters are replaced at once, and the leader crashes %s',
   for (const id of [4, 5]) waitForCatchUp(nodes, id);
   const others = nodes.running.map(({ id }) => id).filter((id) => id < 4 && id !== leader.id);
   const before = getRaftStatus(leader).lastIndex;
-  const steps = [promoteStep(4), promoteStep(5), ...others.map((id) => removeStep(id))];
+  const steps = [buildPromoteStep(4), buildPromoteStep(5), ...others.map((id) => buildRemoveStep(id))];
   startMembershipChange(leader, { steps });
   advanceUntil(nodes, leaders, () => shouldCrash(leader, before, nodes));
   const disk = nodes.crash(leader.id);

@@ -5,11 +5,11 @@ import {
   startMembershipChange,
   startTestCluster,
   joinAsLearner,
-  addLearnerStep,
+  buildAddLearnerStep,
   buildMember,
   getNodeMembership,
-  promoteStep,
-  removeStep,
+  buildPromoteStep,
+  buildRemoveStep,
 } from '../members/test-members.fixture.ts';
 
 test('refuses the second of two concurrent changes without appending it', () => {
@@ -17,7 +17,7 @@ test('refuses the second of two concurrent changes without appending it', () => 
   const leader = nodes.leader();
   const { lastIndex } = leader.node.status().raft;
   const requests = [4, 5].map((id) =>
-    startMembershipChange(leader, { steps: [addLearnerStep(id)], members: [buildMember(id)] }),
+    startMembershipChange(leader, { steps: [buildAddLearnerStep(id)], members: [buildMember(id)] }),
   );
   nodes.until(() => requests.every(({ outcome }) => outcome !== undefined));
   expect(requests.map(({ outcome }) => outcome)).toEqual([
@@ -34,13 +34,15 @@ test('refuses a change during a joint configuration, which still completes', () 
   const leader = nodes.leader();
   const others = nodes.running.map(({ id }) => id).filter((id) => id !== leader.id && id < 4);
   const [removed = NodeId(0), remaining = NodeId(0)] = others;
-  const joint = startMembershipChange(leader, { steps: [promoteStep(4), removeStep(removed)] });
+  const joint = startMembershipChange(leader, { steps: [buildPromoteStep(4), buildRemoveStep(removed)] });
   nodes.until(() => getNodeMembership(leader).votersOutgoing.length > 0, 1);
   // Prevent the entry that leaves the joint configuration from committing.
   for (const id of [removed, remaining, 4]) nodes.partitioned.add(NodeId(id));
   nodes.time.pass(100);
   const { lastIndex } = leader.node.status().raft;
-  expect(runMembershipChange(nodes, leader, { steps: [addLearnerStep(5)], members: [buildMember(5)] })).toMatchObject({
+  expect(
+    runMembershipChange(nodes, leader, { steps: [buildAddLearnerStep(5)], members: [buildMember(5)] }),
+  ).toMatchObject({
     kind: 'refused',
     reason: 'joint',
   });

@@ -5,11 +5,11 @@ import { planForcedMembership } from '../members/force-membership.ts';
 import {
   startMembershipChange,
   startTestCluster,
-  getTestIncarnation,
+  getTestDiskId,
   joinAsLearner,
   getNodeMembership,
-  promoteStep,
-  removeStep,
+  buildPromoteStep,
+  buildRemoveStep,
   writeAndWait,
 } from '../members/test-members.fixture.ts';
 import type { TestNodes } from '../test-nodes.fixture.ts';
@@ -25,7 +25,7 @@ function applyForcedRecovery(image: MemoryLogImage, id: number): MemoryLogImage 
 }
 
 function restart(nodes: TestNodes, id: number, disk: ReturnType<TestNodes['crash']>): void {
-  nodes.start(NodeId(id), ids, { incarnation: getTestIncarnation(id), ...disk });
+  nodes.start(NodeId(id), ids, { incarnation: getTestDiskId(id), ...disk });
 }
 
 const listAppliedTexts = (nodes: TestNodes, id: number): readonly (string | undefined)[] =>
@@ -37,7 +37,9 @@ test('forced recovery unblocks a joint configuration that lost its outgoing majo
   const leader = nodes.leader();
   const others = ids.filter((id) => id !== leader.id);
   writeAndWait(nodes, leader, 'acknowledged');
-  startMembershipChange(leader, { steps: [promoteStep(4), promoteStep(5), ...others.map((id) => removeStep(id))] });
+  startMembershipChange(leader, {
+    steps: [buildPromoteStep(4), buildPromoteStep(5), ...others.map((id) => buildRemoveStep(id))],
+  });
   nodes.until(() => getNodeMembership(leader).votersOutgoing.length > 0, 1);
   const dead = others.map((id) => [id, nodes.crash(id)] as const);
   nodes.until(() => leader.node.status().raft.role !== 'leader');

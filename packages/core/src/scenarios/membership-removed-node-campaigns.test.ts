@@ -3,13 +3,13 @@ import { expect, test } from 'vitest';
 import {
   runMembershipChange,
   startTestCluster,
-  getTestIncarnation,
+  getTestDiskId,
   joinAsLearner,
-  addLearnerStep,
+  buildAddLearnerStep,
   buildMember,
   getNodeMembership,
-  promoteStep,
-  removeStep,
+  buildPromoteStep,
+  buildRemoveStep,
   writeAndWait,
 } from '../members/test-members.fixture.ts';
 import type { TestNodes } from '../test-nodes.fixture.ts';
@@ -22,7 +22,7 @@ test('a removed node that campaigns with a stale membership is notified and caus
   const nodes = startTestCluster(3);
   const removed = findFollower(nodes);
   nodes.partitioned.add(NodeId(removed));
-  expect(runMembershipChange(nodes, nodes.leader(), { steps: [removeStep(removed)] })).toMatchObject({
+  expect(runMembershipChange(nodes, nodes.leader(), { steps: [buildRemoveStep(removed)] })).toMatchObject({
     kind: 'changed',
   });
   const leader = nodes.leader();
@@ -44,13 +44,13 @@ test('a removed node is notified after a restart and can rejoin only with a new 
   const nodes = startTestCluster(3);
   const removed = findFollower(nodes);
   nodes.partitioned.add(NodeId(removed));
-  runMembershipChange(nodes, nodes.leader(), { steps: [removeStep(removed)] });
+  runMembershipChange(nodes, nodes.leader(), { steps: [buildRemoveStep(removed)] });
   const disk = nodes.crash(removed);
   nodes.partitioned.clear();
   const ids = [1, 2, 3].map(NodeId);
-  const restarted = nodes.start(NodeId(removed), ids, { incarnation: getTestIncarnation(removed), ...disk });
+  const restarted = nodes.start(NodeId(removed), ids, { incarnation: getTestDiskId(removed), ...disk });
   nodes.until(() => restarted.node.status().membershipStatus === 'removed');
-  for (const step of [addLearnerStep(removed), promoteStep(removed)]) {
+  for (const step of [buildAddLearnerStep(removed), buildPromoteStep(removed)]) {
     const outcome = runMembershipChange(nodes, nodes.leader(), { steps: [step], members: [buildMember(removed)] });
     expect(outcome).toMatchObject({
       kind: 'refused',
@@ -60,7 +60,9 @@ test('a removed node is notified after a restart and can rejoin only with a new 
   }
   nodes.crash(removed);
   joinAsLearner(nodes, 4);
-  expect(runMembershipChange(nodes, nodes.leader(), { steps: [promoteStep(4)] })).toMatchObject({ kind: 'changed' });
+  expect(runMembershipChange(nodes, nodes.leader(), { steps: [buildPromoteStep(4)] })).toMatchObject({
+    kind: 'changed',
+  });
   expect(getNodeMembership(nodes.leader()).voters).toHaveLength(3);
 });
 
@@ -68,7 +70,7 @@ test('a two-node cluster continues after one node is removed', () => {
   const nodes = startTestCluster(2);
   const leader = nodes.leader();
   const other = findFollower(nodes);
-  expect(runMembershipChange(nodes, leader, { steps: [removeStep(other)] })).toMatchObject({ kind: 'changed' });
+  expect(runMembershipChange(nodes, leader, { steps: [buildRemoveStep(other)] })).toMatchObject({ kind: 'changed' });
   nodes.until(() => nodes.get(other).node.status().membershipStatus === 'removed');
   nodes.crash(other);
   writeAndWait(nodes, leader, 'alone');

@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import {
   runMembershipChange,
   startTestCluster,
-  getTestIncarnation,
+  getTestDiskId,
   joinAsLearner,
   buildMember,
-  removeStep,
-  updateStep,
+  buildRemoveStep,
+  buildUpdateStep,
   writeAndWait,
 } from '../members/test-members.fixture.ts';
 import type { TestNode, TestNodes } from '../test-nodes.fixture.ts';
@@ -60,7 +60,7 @@ test('fences a member with a wiped disk and ignores its votes and acknowledgemen
 test('fences a wiped member after all other nodes restart', () => {
   const nodes = startCluster();
   nodes.crash(3);
-  for (const id of [1, 2]) nodes.start(NodeId(id), ids, { incarnation: getTestIncarnation(id), ...nodes.crash(id) });
+  for (const id of [1, 2]) nodes.start(NodeId(id), ids, { incarnation: getTestDiskId(id), ...nodes.crash(id) });
   nodes.leader();
   const restarted = nodes.start(NodeId(3), ids, { incarnation: 999 });
   nodes.until(() => restarted.node.status().membershipStatus === 'disk-mismatch');
@@ -73,7 +73,7 @@ test('refuses to replace a member’s incarnation, but lets it join with a new i
   restartWiped(nodes);
   const leader = nodes.leader();
   const other = runMembershipChange(nodes, leader, {
-    steps: [updateStep(3)],
+    steps: [buildUpdateStep(3)],
     members: [buildMember(3, { incarnation: 999 })],
   });
   expect(other).toMatchObject({
@@ -81,7 +81,7 @@ test('refuses to replace a member’s incarnation, but lets it join with a new i
     reason: 'invalid',
     text: 'node 3 came back with another disk: it must join under a new id',
   });
-  expect(runMembershipChange(nodes, leader, { steps: [removeStep(3)] })).toMatchObject({ kind: 'changed' });
+  expect(runMembershipChange(nodes, leader, { steps: [buildRemoveStep(3)] })).toMatchObject({ kind: 'changed' });
   nodes.crash(3);
   joinAsLearner(nodes, 4);
   expect(nodes.get(4).machine.texts.map((text) => text.split(':')[1])).toEqual(['before']);

@@ -1,10 +1,13 @@
 import type { NodeOptions } from '../node-options.ts';
 import { type SnapshotPullOptions, startSnapshotPull } from './snapshot-pull.ts';
 import type { SnapshotPuller } from './snapshot-install.ts';
-import type { DriverLoop } from '../driver/driver-loop.ts';
+import type { RaftDriverLoop } from '../driver/driver-loop.ts';
 
 /** Returns a snapshot downloader whose callbacks and timers run in the driver loop. */
-export function createSnapshotPuller({ machine, pullSnapshot, clock }: NodeOptions, loop: DriverLoop): SnapshotPuller {
+export function createSnapshotPuller(
+  { machine, pullSnapshot, clock }: NodeOptions,
+  loop: RaftDriverLoop,
+): SnapshotPuller {
   const options: SnapshotPullOptions = {
     machine,
     setTimer: (ms, run) => clock.setTimer(ms, () => loop.enter(run)),

@@ -1,12 +1,12 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { EntryApplier } from '../state/apply-feed.ts';
-import { snapshotAttemptsMax } from '../limits.ts';
+import { snapshotSendAttemptsMax } from '../limits.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
 import type { StateMachine } from '../port.ts';
 import { listMemberIds } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { SnapshotMeta } from '../raft/types.ts';
-import type { Clock, Timings } from '../clocks/timings.ts';
+import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
 interface Offer {
   readonly meta: SnapshotMeta;
@@ -20,19 +20,19 @@ interface Offer {
   readonly holdUntilMs: number;
 }
 
-export interface SnapshotOffersOptions {
+export interface FollowerSnapshotProviderOptions {
   readonly core: Raft;
   readonly machine: StateMachine;
   readonly feed: EntryApplier;
   readonly memberships: MembershipHistory;
   readonly clock: Clock;
-  readonly timings: Timings;
+  readonly timings: RaftTimings;
   readonly enter: (run: () => void) => void;
 }
 
 /** Takes snapshots on the leader for lagging followers, and repeats each offer until the snapshot is installed. */
-export class SnapshotOffers {
-  readonly #options: SnapshotOffersOptions;
+export class FollowerSnapshotProvider {
+  readonly #options: FollowerSnapshotProviderOptions;
   readonly #wanted = new Map<NodeId, LogIndex>();
   readonly #offers = new Map<NodeId, Offer>();
   /** Followers that were offered a snapshot and have disconnected since their last response. */
@@ -42,7 +42,7 @@ export class SnapshotOffers {
   #takingFrom: LogIndex | undefined;
   takenCount = 0;
 
-  constructor(options: SnapshotOffersOptions) {
+  constructor(options: FollowerSnapshotProviderOptions) {
     this.#options = options;
   }
 
@@ -103,10 +103,10 @@ export class SnapshotOffers {
     const { core, timings } = this.#options;
     const attempts = offer.attempts + 1;
     // The snapshot may be missing or corrupt, so take a new one.
-    if (attempts >= snapshotAttemptsMax && this.#latest === offer.meta) this.#latest = undefined;
+    if (attempts >= snapshotSendAttemptsMax && this.#latest === offer.meta) this.#latest = undefined;
     this.#offers.set(to, {
       ...offer,
-      attempts: attempts % snapshotAttemptsMax,
+      attempts: attempts % snapshotSendAttemptsMax,
       retryAtMs: nowMs + timings.snapshotOfferMs,
     });
     core.snapshotFailed(to);

@@ -1,7 +1,7 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { type MemoryDelivery, MemoryNetwork } from '../peers/memory-peers.fixture.ts';
-import type { SnapshotPullHandlers, PullSnapshot, SnapshotSource } from '../peers/snapshot-transfer.ts';
+import type { SnapshotPullHandlers, SnapshotDownloader, SnapshotSource } from '../peers/snapshot-transfer.ts';
 import { snapshotPullAttemptsMax, snapshotPullIdleTimeoutMs, snapshotPullRetryMs } from './limits.ts';
 import { type SnapshotPullOptions, startSnapshotPull } from './snapshot-pull.ts';
 
@@ -175,7 +175,7 @@ describe('a snapshot pull', () => {
   test('ignores abandoned attempts and handles synchronous failure', () => {
     const handlers: SnapshotPullHandlers[] = [];
     const cancelled: number[] = [];
-    const pull: PullSnapshot = (_from, _id, _offset, callbacks) => {
+    const pull: SnapshotDownloader = (_from, _id, _offset, callbacks) => {
       const attempt = handlers.push(callbacks);
       if (attempt === 2) callbacks.onEnd(new Error('refused at once'));
       return { cancel: () => void cancelled.push(attempt) };

@@ -1,10 +1,10 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { PullSnapshot } from '../peers/snapshot-transfer.ts';
+import type { SnapshotDownloader } from '../peers/snapshot-transfer.ts';
 import type { StateMachine } from '../port.ts';
 import { snapshotPullAttemptsMax, snapshotPullIdleTimeoutMs, snapshotPullRetryMs } from './limits.ts';
 
 export interface SnapshotPullOptions {
-  readonly pull: PullSnapshot;
+  readonly pull: SnapshotDownloader;
   readonly machine: Pick<StateMachine, 'receiveSnapshot' | 'receivedBytes'>;
   /** Calls `run` once after `ms`. Returns a function that cancels the timer. */
   readonly setTimer: (ms: number, run: () => void) => () => void;

@@ -1,7 +1,7 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { EntryApplier } from './apply-feed.ts';
-import { emptyMemoryLogImage, MemoryLog } from '../log/memory-log.fixture.ts';
+import { createEmptyMemoryLogImage, MemoryLog } from '../log/memory-log.fixture.ts';
 import type { StateMachine } from '../port.ts';
 import type { Entry, SnapshotMeta } from '../raft/types.ts';
 
@@ -21,7 +21,7 @@ const entry = (index: number): Entry => ({
 function createFeed(entries: readonly Entry[]) {
   const applied: number[] = [];
   const taker = { isOpen: true };
-  const store = new MemoryLog(emptyMemoryLogImage(membership), { schedule: (work) => work() });
+  const store = new MemoryLog(createEmptyMemoryLogImage(membership), { schedule: (work) => work() });
   store.write(
     [{ sequence: 1, hardState: undefined, truncateFrom: undefined, entries, snapshot: undefined, mustSync: true }],
     () => undefined,

@@ -1,6 +1,6 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex, type Term } from '@lockstep/contract/ids';
-import { catchUpBytesMax } from '../limits.ts';
+import { logReplayReadBytesMax } from '../limits.ts';
 import type { LogStore, StoredLog } from '../log/log-store.ts';
 import type { StateMachine } from '../port.ts';
 import type { Entry } from '../raft/types.ts';
@@ -142,7 +142,7 @@ export class EntryApplier {
     const from = this.#nextUnread();
     if (this.#isReading || from === undefined) return;
     this.#isReading = true;
-    const range = { from, until: LogIndex(this.#committedIndex + 1), bytesMax: catchUpBytesMax };
+    const range = { from, until: LogIndex(this.#committedIndex + 1), bytesMax: logReplayReadBytesMax };
     this.#options.store.read(range, (entries) => this.#options.enter(() => this.#read(from, entries)));
   }
 

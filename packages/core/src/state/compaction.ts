@@ -1,11 +1,11 @@
 import { LogIndex } from '@lockstep/contract/ids';
 import type { EntryApplier } from './apply-feed.ts';
 import {
-  compactionBytes,
-  compactionEntries,
-  sizeCheckpointEntries,
-  tailBytesRetained,
-  tailEntriesRetained,
+  logCompactionIntervalBytes,
+  logCompactionIntervalEntries,
+  logSizeSampleIntervalEntries,
+  logBytesRetainedAfterCompaction,
+  logEntriesRetainedAfterCompaction,
 } from '../limits.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
@@ -20,10 +20,10 @@ export interface CompactionPolicy {
 }
 
 export const defaultCompactionPolicy: CompactionPolicy = {
-  everyEntries: compactionEntries,
-  everyBytes: compactionBytes,
-  tailEntries: tailEntriesRetained,
-  tailBytes: tailBytesRetained,
+  everyEntries: logCompactionIntervalEntries,
+  everyBytes: logCompactionIntervalBytes,
+  tailEntries: logEntriesRetainedAfterCompaction,
+  tailBytes: logBytesRetainedAfterCompaction,
 };
 
 export interface LogCompactorOptions {
@@ -76,7 +76,7 @@ export class LogCompactor {
 
   applied(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      if (entry.index % sizeCheckpointEntries === 0)
+      if (entry.index % logSizeSampleIntervalEntries === 0)
         this.#sizes.push({ index: entry.index, bytesBefore: this.#bytesTotal });
       this.#bytesTotal += entry.data.length;
       this.#bytes += entry.data.length;

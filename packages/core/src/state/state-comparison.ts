@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { peerCheckpointsRetained } from '../limits.ts';
-import type { StateCheckpoint } from '../peers/node-report.ts';
+import { stateDigestsPerPeerMax } from '../limits.ts';
+import type { StateDigestAtIndex } from '../peers/node-report.ts';
 import type { StateMachine } from '../port.ts';
 import type { Membership } from '../raft/types.ts';
 
@@ -17,7 +17,7 @@ export interface StateDigestCheckerOptions {
  */
 export class StateDigestChecker {
   readonly #options: StateDigestCheckerOptions;
-  readonly #checkpoints = new Map<NodeId, StateCheckpoint[]>();
+  readonly #checkpoints = new Map<NodeId, StateDigestAtIndex[]>();
   /** Peers whose mismatch has already been reported. */
   readonly #differing = new Set<NodeId>();
 
@@ -26,11 +26,11 @@ export class StateDigestChecker {
   }
 
   /** Stores a peer's state digest, discarding the oldest one at the limit. */
-  recordCheckpoint(from: NodeId, checkpoint: StateCheckpoint): void {
+  recordCheckpoint(from: NodeId, checkpoint: StateDigestAtIndex): void {
     const known = this.#checkpoints.get(from) ?? [];
     if (known.at(-1)?.index === checkpoint.index) return;
     known.push(checkpoint);
-    if (known.length > peerCheckpointsRetained) known.shift();
+    if (known.length > stateDigestsPerPeerMax) known.shift();
     this.#checkpoints.set(from, known);
   }
 
@@ -51,9 +51,9 @@ export class StateDigestChecker {
    * Reports a mismatch if this node's digest differs from the peer's at the newest index that both have. The report
    * states whether a majority of voters agrees with the peer.
    */
-  #compareWith(node: NodeId, checkpoints: readonly StateCheckpoint[]): void {
+  #compareWith(node: NodeId, checkpoints: readonly StateDigestAtIndex[]): void {
     const { machine, log } = this.#options;
-    const differing: StateCheckpoint[] = [];
+    const differing: StateDigestAtIndex[] = [];
     for (const checkpoint of checkpoints.toReversed()) {
       const own = machine.digestAt?.(checkpoint.index);
       if (own === undefined) continue;

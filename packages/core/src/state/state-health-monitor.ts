@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
-import type { NodeReport } from '../peers/node-report.ts';
+import type { NodeStatusReport } from '../peers/node-report.ts';
 import type { PeerHealthMessage } from '../peers/health-codec.ts';
 import { StateDigestChecker } from './state-comparison.ts';
 import { StateRefetcher, type StateRefetcherOptions } from './state-refetch.ts';
@@ -44,7 +44,7 @@ export class StateHealthMonitor {
     if (!this.#refetch.isActive) this.#comparison.compare();
   }
 
-  handleReport(from: NodeId, { checkpoint }: NodeReport): void {
+  handleReport(from: NodeId, { checkpoint }: NodeStatusReport): void {
     if (checkpoint !== undefined) this.#comparison.recordCheckpoint(from, checkpoint);
   }
 

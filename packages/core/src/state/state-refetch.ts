@@ -1,7 +1,7 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import type { EntryApplier } from './apply-feed.ts';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
-import { stateRefetchIntervalMs } from '../limits.ts';
+import { snapshotRequestIntervalMs } from '../limits.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { StateMachine } from '../port.ts';
@@ -70,7 +70,7 @@ export class StateRefetcher {
     if (!this.#isActive) return;
     const { clock, core, disk, install } = this.#options;
     const nowMs = clock.nowMs();
-    if (install.isBusy || nowMs - this.#lastRequestMs < stateRefetchIntervalMs) return;
+    if (install.isBusy || nowMs - this.#lastRequestMs < snapshotRequestIntervalMs) return;
     this.#lastRequestMs = nowMs;
     const successor = disk.successor();
     if (core.role === 'leader' && successor !== undefined) core.transferLeader(successor);

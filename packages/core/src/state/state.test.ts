@@ -1,12 +1,12 @@
 import { LogIndex } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { stateRefetchIntervalMs, statusReportIntervalMs } from '../limits.ts';
+import { snapshotRequestIntervalMs, statusReportIntervalMs } from '../limits.ts';
 import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
-import { defaultTimings } from '../clocks/timings.ts';
+import { defaultRaftTimings } from '../clocks/timings.ts';
 
 /** Time for every node to apply a commit. Commit updates may be deferred by one tick. */
-const propagationMs = 2 * defaultTimings.tickMs;
-const electionMs = defaultTimings.tickMs * defaultTimings.electionTicks;
+const propagationMs = 2 * defaultRaftTimings.tickMs;
+const electionMs = defaultRaftTimings.tickMs * defaultRaftTimings.electionTicks;
 
 function write(nodes: TestNodes, ...texts: readonly string[]): void {
   for (const text of texts) {
@@ -48,7 +48,7 @@ describe('a corrupt state', () => {
     while (findLeader(nodes).node.status().appliedIndex < 4) nodes.time.pass(1);
     expect(listAppliedTexts(follower)).toEqual([]);
     expect(follower.node.status().isStateRefetching).toBe(true);
-    nodes.time.pass(stateRefetchIntervalMs + 500);
+    nodes.time.pass(snapshotRequestIntervalMs + 500);
     write(nodes, 'd');
     expect(listAppliedTexts(follower)).toEqual(['a', 'b', 'c', 'd']);
     expect(follower.node.status()).toMatchObject({ isStateRefetching: false, statesRefetched: 1 });
@@ -70,7 +70,7 @@ describe('a corrupt state', () => {
     markCorrupt(leader);
     markCorrupt(follower);
     follower.machine.applied = [];
-    nodes.time.pass(3 * stateRefetchIntervalMs + 2 * electionMs);
+    nodes.time.pass(3 * snapshotRequestIntervalMs + 2 * electionMs);
     expect(listAppliedTexts(follower)).toEqual(['a', 'b', 'c', 'd']);
     expect(follower.machine.installed?.index).toBe(3);
     expect([leader.errors, follower.errors]).toEqual([[], []]);
@@ -82,7 +82,7 @@ describe('a corrupt state', () => {
     markCorrupt(nodes.get(1));
     nodes.time.pass(electionMs);
     expect(findLeader(nodes).id).not.toBe(1);
-    nodes.time.pass(stateRefetchIntervalMs + 500);
+    nodes.time.pass(snapshotRequestIntervalMs + 500);
     write(nodes, 'b');
     expect(listAppliedTexts(nodes.get(1))).toEqual(['a', 'b']);
     expect(nodes.get(1).node.status().isStateRefetching).toBe(false);
@@ -105,7 +105,7 @@ describe('a corrupt state', () => {
     expect(() => new TestNodes(3).start(follower.id, ids, { image, machine })).toThrow();
     machine.isStateCorrupt = true;
     const again = nodes.start(follower.id, ids, { image, machine });
-    nodes.time.pass(2 * stateRefetchIntervalMs);
+    nodes.time.pass(2 * snapshotRequestIntervalMs);
     write(nodes, 'e');
     expect(listAppliedTexts(again)).toEqual(['a', 'b', 'c', 'd', 'e']);
     expect(again.errors).toEqual([]);
@@ -119,7 +119,7 @@ describe('a corrupt state', () => {
     markCorrupt(follower);
     nodes.time.pass(1);
     expect(follower.node.compactNow()).toBe(0);
-    nodes.time.pass(stateRefetchIntervalMs + 500);
+    nodes.time.pass(snapshotRequestIntervalMs + 500);
     // Compaction must stop at the installed snapshot, because the durable index reported earlier applied only to the
     // replaced state.
     write(nodes, 'd');
@@ -129,7 +129,7 @@ describe('a corrupt state', () => {
   test('is replaced even if taking a snapshot outlasts the retry interval', () => {
     const nodes = startCluster();
     write(nodes, 'a', 'b');
-    const takeMs = stateRefetchIntervalMs + 500;
+    const takeMs = snapshotRequestIntervalMs + 500;
     let takes = 0;
     for (const id of [1, 2])
       nodes.get(id).machine.onTake = (taken) => {
@@ -149,7 +149,7 @@ describe('a corrupt state', () => {
     const nodes = startCluster();
     write(nodes, 'a');
     for (const node of nodes.nodes) markCorrupt(node);
-    nodes.time.pass(4 * stateRefetchIntervalMs);
+    nodes.time.pass(4 * snapshotRequestIntervalMs);
     expect(nodes.nodes.map(({ node }) => node.status().isStateRefetching)).toEqual([true, true, true]);
     expect(nodes.nodes.every(({ machine }) => machine.installed === undefined)).toBe(true);
   });
@@ -179,7 +179,7 @@ describe('state digest comparison', () => {
     for (const id of [1, 2])
       expect(nodes.get(id).machine.mismatches).toEqual([{ index: 3, node: 3, isOutvoted: false }]);
     markCorrupt(nodes.get(3));
-    nodes.time.pass(stateRefetchIntervalMs + 500);
+    nodes.time.pass(snapshotRequestIntervalMs + 500);
     write(nodes, 'c');
     nodes.time.pass(3 * statusReportIntervalMs);
     expect(listAppliedTexts(nodes.get(3))).toEqual(['a', 'b', 'c']);

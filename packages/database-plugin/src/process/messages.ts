@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { isObject } from '@lockstep/contract/fields';
-import { messageLengthMax } from '../limits.ts';
+import { pluginMessageLengthMax } from '../limits.ts';
 
 export type PluginMessage = { readonly [name: string]: unknown };
 
@@ -22,7 +22,7 @@ export function readMessages(
   const onData = (chunk: string): void => {
     const lines = (rest + chunk).split('\n');
     rest = lines.pop() ?? '';
-    if (rest.length > messageLengthMax) return fail('a message is too long');
+    if (rest.length > pluginMessageLengthMax) return fail('a message is too long');
     for (const line of lines) {
       const message = parseMessage(line);
       if (message === undefined) return fail('a message is not a JSON object');

@@ -8,14 +8,14 @@ import { fileURLToPath } from 'node:url';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
 import {
-  callDeadlineMs,
-  concurrentCallsMax,
-  unresponsiveTimeoutMs,
-  heapMebibytesMax,
-  pluginBytesMax,
-  restartDelayMs,
+  pluginCallTimeoutMs,
+  concurrentPluginCallsMax,
+  unresponsivePluginTimeoutMs,
+  pluginHeapMebibytesMax,
+  scriptPluginBytesMax,
+  pluginRestartDelayMs,
 } from '../limits.ts';
-import { pluginUnavailableError, awaitPluginCall } from '../await-plugin.ts';
+import { createPluginUnavailableError, awaitPluginCall } from '../await-plugin.ts';
 import { type PluginMessage, readMessages, sendMessage } from './messages.ts';
 
 /** Destination of a plugin's stdout and stderr. Nodes use `ignore`, because the output may contain passwords. */
@@ -36,7 +36,7 @@ export class PluginProcess {
 
   /** Sends a request to the plugin. Rejects with `unavailable` if no response arrives before the deadline. */
   async call(request: PluginMessage, signal: AbortSignal): Promise<PluginMessage> {
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(callDeadlineMs)]);
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(pluginCallTimeoutMs)]);
     const running = await awaitPluginCall(
       deadline,
       this.#file.name,
@@ -52,7 +52,7 @@ export class PluginProcess {
   }
 
   async #ensureRunning(): Promise<RunningPlugin> {
-    if (this.#isClosed) throw pluginUnavailableError(this.#file.name, 'is closed');
+    if (this.#isClosed) throw createPluginUnavailableError(this.#file.name, 'is closed');
     this.#running ??= this.#start();
     return await this.#running;
   }
@@ -63,7 +63,7 @@ export class PluginProcess {
       return new RunningPlugin(this.#file, { source, output: this.#output }, () => {
         this.#running = undefined;
         this.#restartDelay = new Promise((resolve) => {
-          setTimeout(resolve, restartDelayMs).unref();
+          setTimeout(resolve, pluginRestartDelayMs).unref();
         });
       });
     } catch (error) {
@@ -80,7 +80,8 @@ async function readVerifiedSource({ name, path, sha256 }: PluginFile): Promise<s
   let bytes: Buffer;
   try {
     await using file = await open(path);
-    if ((await file.stat()).size > pluginBytesMax) throw pluginError(`has more than ${pluginBytesMax} bytes`);
+    if ((await file.stat()).size > scriptPluginBytesMax)
+      throw pluginError(`has more than ${scriptPluginBytesMax} bytes`);
     bytes = await file.readFile();
   } catch (error) {
     throw error instanceof LockstepError ? error : pluginError("can't be read on this node", error);
@@ -113,14 +114,14 @@ class RunningPlugin {
     this.#name = name;
     this.#process = startProcess(output);
     const stream = this.#process.stdio[3];
-    if (!(stream instanceof Duplex)) throw pluginUnavailableError(name, "can't be started");
+    if (!(stream instanceof Duplex)) throw createPluginUnavailableError(name, "can't be started");
     this.#stream = stream;
     const ended = Promise.withResolvers<void>();
     this.#ended = ended.promise;
     const end = (why: string): void => {
       ended.resolve();
       onEnd();
-      for (const { reject } of this.#waiting.values()) reject(pluginUnavailableError(name, why));
+      for (const { reject } of this.#waiting.values()) reject(createPluginUnavailableError(name, why));
       this.#waiting.clear();
     };
     this.#process.once('error', () => end("can't be started"));
@@ -151,9 +152,9 @@ class RunningPlugin {
   }
 
   async call(request: PluginMessage, signal: AbortSignal): Promise<PluginMessage> {
-    if (this.#waiting.size >= concurrentCallsMax)
-      throw pluginUnavailableError(this.#name, `already has ${concurrentCallsMax} calls in flight`);
-    if (!this.#stream.writable) throw pluginUnavailableError(this.#name, 'has just exited');
+    if (this.#waiting.size >= concurrentPluginCallsMax)
+      throw createPluginUnavailableError(this.#name, `already has ${concurrentPluginCallsMax} calls in flight`);
+    if (!this.#stream.writable) throw createPluginUnavailableError(this.#name, 'has just exited');
     this.#lastId += 1;
     const id = this.#lastId;
     const response = new Promise<PluginMessage>((resolve, reject) => {
@@ -176,7 +177,7 @@ class RunningPlugin {
     sendMessage(this.#stream, { cancel: id });
     setTimeout(() => {
       if (this.#waiting.has(id)) this.#kill();
-    }, unresponsiveTimeoutMs).unref();
+    }, unresponsivePluginTimeoutMs).unref();
   }
 
   #kill(): void {
@@ -195,7 +196,7 @@ function startProcess(output: PluginOutput): ChildProcess {
     '--permission',
     `--allow-fs-read=${packageRoot}`,
     `--allow-fs-read=${contract}`,
-    `--max-old-space-size=${heapMebibytesMax}`,
+    `--max-old-space-size=${pluginHeapMebibytesMax}`,
     '--disable-warning=ExperimentalWarning',
   ];
   const main = fileURLToPath(new URL('./main.ts', import.meta.url));

@@ -5,7 +5,7 @@ import { redact } from '@lockstep/contract/redact';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ConnectionDetails, Credential, Database, DatabaseKind, StatementLogger } from '../database.ts';
-import { errorLengthMax } from '../limits.ts';
+import { errorMessageLengthMax } from '../limits.ts';
 import { LoginRefused } from '../login-refused.ts';
 import { type PluginOutput, PluginProcess } from './plugin-process.ts';
 
@@ -40,7 +40,7 @@ function openDatabase(
       for (const statement of answer['statements']) logStatement?.(redactPasswords(statement));
     const { error } = answer;
     if (!isObject(error)) return answer['value'];
-    const message = redactPasswords(error['message']).slice(0, errorLengthMax);
+    const message = redactPasswords(error['message']).slice(0, errorMessageLengthMax);
     if (error['kind'] === 'login-refused') throw new LoginRefused(message);
     throw new LockstepError(error['kind'] === 'unavailable' ? 'unavailable' : 'failed-precondition', message);
   };

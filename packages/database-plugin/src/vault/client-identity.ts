@@ -1,8 +1,13 @@
 import { randomBytes } from 'node:crypto';
-import { extendedKeyUsage, keyUsage, leafBasicConstraints, subjectAltName } from '@lockstep/x509/extensions';
+import {
+  buildExtendedKeyUsage,
+  buildKeyUsage,
+  leafBasicConstraints,
+  buildSubjectAltName,
+} from '@lockstep/x509/extensions';
 import { emptyAlternativeNames } from '@lockstep/x509/general-names';
 import { generateKey } from '@lockstep/x509/generate-key';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm, loadSigningKey } from '@lockstep/x509/sign-der';
 import { buildSubjectName } from '@lockstep/x509/subject';
@@ -32,16 +37,16 @@ export async function generateClientIdentity(): Promise<PluginClientIdentity> {
   const name = buildSubjectName([], { commonName: 'localhost', serialNumber: undefined, userIds: [] });
   const extensions = [
     leafBasicConstraints,
-    keyUsage([0], spec.type),
-    extendedKeyUsage(purposes),
-    subjectAltName({ ...emptyAlternativeNames, dns: ['localhost'] }, { isSubjectEmpty: false }),
+    buildKeyUsage([0], spec.type),
+    buildExtendedKeyUsage(purposes),
+    buildSubjectAltName({ ...emptyAlternativeNames, dns: ['localhost'] }, { isSubjectEmpty: false }),
   ].filter((extension) => extension !== undefined);
   const der = writeCertificate(
     { serial: generateSerial(randomBytes), issuer: name, subject: name, ...validity, spki: publicKey.spki, extensions },
     signing,
     selectSignatureAlgorithm(signing.record),
   );
-  return { certificate: `${pem('CERTIFICATE', der)}\n`, key: `${pem('PRIVATE KEY', pkcs8)}\n` };
+  return { certificate: `${encodePem('CERTIFICATE', der)}\n`, key: `${encodePem('PRIVATE KEY', pkcs8)}\n` };
 }
 
 function rejectOffload(): never {

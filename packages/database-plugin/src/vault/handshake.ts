@@ -8,7 +8,7 @@ const magicCookie = { VAULT_DATABASE_PLUGIN: '926a0820-aea2-be28-51d6-83cdf00e8e
 /** Supported protocol versions. Version 5 serves one connection per process; version 6 supports multiplexing. */
 const versions: readonly number[] = [5, 6];
 
-export function buildHandshakeEnvironment(of: {
+export function buildHandshakeEnvironment(options: {
   readonly certificatePem: string;
   /** Directory in which the plugin creates its socket. */
   readonly folder: string;
@@ -16,9 +16,9 @@ export function buildHandshakeEnvironment(of: {
   return {
     ...magicCookie,
     PLUGIN_PROTOCOL_VERSIONS: versions.join(','),
-    PLUGIN_CLIENT_CERT: of.certificatePem,
-    PLUGIN_UNIX_SOCKET_DIR: of.folder,
-    TMPDIR: of.folder,
+    PLUGIN_CLIENT_CERT: options.certificatePem,
+    PLUGIN_UNIX_SOCKET_DIR: options.folder,
+    TMPDIR: options.folder,
     // TCP port range for systems without Unix sockets.
     PLUGIN_MIN_PORT: '10000',
     PLUGIN_MAX_PORT: '25000',
@@ -29,7 +29,7 @@ export function buildHandshakeEnvironment(of: {
   };
 }
 
-export interface Handshake {
+export interface PluginHandshake {
   readonly version: number;
   /** The plugin's address, as a gRPC target. */
   readonly target: string;
@@ -38,7 +38,7 @@ export interface Handshake {
 }
 
 /** Parses a handshake line such as `1|6|unix|/tmp/plugin1|grpc|MII…`. Throws `failed-precondition` if it is invalid. */
-export function parseHandshake(line: string, folder: string): Handshake {
+export function parseHandshake(line: string, folder: string): PluginHandshake {
   const [core, version, network, address = '', protocol, certificate = ''] = line.trim().split('|');
   const refuse = (why: string): never => {
     throw new LockstepError('failed-precondition', why);

@@ -23,12 +23,12 @@ export interface GrpcMethod<Request, Reply> {
 export type EmptyMessage = { readonly [name: string]: never };
 
 /** Statements as configured on the role or connection. The plugin substitutes the username and password. */
-export interface Statements {
+export interface StatementsMessage {
   readonly commands: readonly string[];
 }
 
 /** A `google.protobuf.Timestamp` with whole seconds. */
-export interface Timestamp {
+export interface TimestampMessage {
   readonly seconds: number;
 }
 
@@ -36,9 +36,9 @@ export interface NewUserRequest {
   /** Inputs to the plugin's username template. */
   readonly name: { readonly displayName: string; readonly roleName: string } | undefined;
   readonly password: string;
-  readonly expiration: Timestamp | undefined;
-  readonly statements: Statements | undefined;
-  readonly rollbackStatements: Statements | undefined;
+  readonly expiration: TimestampMessage | undefined;
+  readonly statements: StatementsMessage | undefined;
+  readonly rollbackStatements: StatementsMessage | undefined;
   readonly credentialType: number;
   /** PEM-encoded public key. */
   readonly publicKey: Uint8Array;
@@ -46,24 +46,26 @@ export interface NewUserRequest {
 }
 
 /** Numeric values of the credential types in Vault's SDK. */
-export const credentialTypes = { password: 0, rsa_private_key: 1, client_certificate: 2 } as const;
+export const credentialTypeCodes = { password: 0, rsa_private_key: 1, client_certificate: 2 } as const;
 
 export interface UpdateUserRequest {
   readonly username: string;
-  readonly password: { readonly password: string; readonly statements: Statements | undefined } | undefined;
-  readonly expiration: { readonly at: Timestamp | undefined; readonly statements: Statements | undefined } | undefined;
-  readonly publicKey: { readonly key: Uint8Array; readonly statements: Statements | undefined } | undefined;
+  readonly password: { readonly password: string; readonly statements: StatementsMessage | undefined } | undefined;
+  readonly expiration:
+    | { readonly at: TimestampMessage | undefined; readonly statements: StatementsMessage | undefined }
+    | undefined;
+  readonly publicKey: { readonly key: Uint8Array; readonly statements: StatementsMessage | undefined } | undefined;
   readonly credentialType: number;
 }
 
 export interface DeleteUserRequest {
   readonly username: string;
-  readonly statements: Statements | undefined;
+  readonly statements: StatementsMessage | undefined;
 }
 
 const empty: MessageCodec<EmptyMessage> = message({});
-const statements: MessageCodec<Statements> = message({ commands: repeatedText(1) });
-const timestamp: MessageCodec<Timestamp> = message({ seconds: uint(1) });
+const statements: MessageCodec<StatementsMessage> = message({ commands: repeatedText(1) });
+const timestamp: MessageCodec<TimestampMessage> = message({ seconds: uint(1) });
 
 const databaseMethodPath = (name: string): string => `/dbplugin.v5.Database/${name}`;
 

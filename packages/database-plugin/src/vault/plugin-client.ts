@@ -1,7 +1,7 @@
 import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import { pem } from '@lockstep/x509/pem';
-import { responseBytesMax, callDeadlineMs } from '../limits.ts';
-import type { Handshake } from './handshake.ts';
+import { encodePem } from '@lockstep/x509/pem';
+import { pluginResponseBytesMax, pluginCallTimeoutMs } from '../limits.ts';
+import type { PluginHandshake } from './handshake.ts';
 import { type GrpcMethod, streamOutputMethod } from './messages.ts';
 import type { PluginClientIdentity } from './client-identity.ts';
 
@@ -19,14 +19,14 @@ export class PluginCallError extends Error {
 export class PluginGrpcClient {
   readonly #client: Client;
 
-  constructor({ target, certificate }: Handshake, identity: PluginClientIdentity) {
-    const [ca, key, chain] = [pem('CERTIFICATE', certificate), identity.key, identity.certificate].map((text) =>
+  constructor({ target, certificate }: PluginHandshake, identity: PluginClientIdentity) {
+    const [ca, key, chain] = [encodePem('CERTIFICATE', certificate), identity.key, identity.certificate].map((text) =>
       Buffer.from(text),
     );
     this.#client = new Client(target, credentials.createSsl(ca, key, chain), {
       'grpc.ssl_target_name_override': 'localhost',
       'grpc.default_authority': 'localhost',
-      'grpc.max_receive_message_length': responseBytesMax,
+      'grpc.max_receive_message_length': pluginResponseBytesMax,
       'grpc.use_local_subchannel_pool': 1,
       'grpc.enable_retries': 0,
       'grpc.service_config_disable_resolution': 1,
@@ -38,19 +38,19 @@ export class PluginGrpcClient {
   /** Makes a unary call. Rejects with `PluginCallError` on failure. */
   async call<Q, R>(
     { path, request, reply }: GrpcMethod<Q, R>,
-    asked: Q,
+    message: Q,
     { signal, instance }: { readonly signal: AbortSignal; readonly instance?: string | undefined },
   ): Promise<R> {
     const metadata = new Metadata();
     if (instance !== undefined) metadata.set('multiplex_id', instance);
     // The deadline makes the plugin abandon the call even if this node can no longer cancel it.
-    metadata.set('grpc-timeout', `${callDeadlineMs}m`);
+    metadata.set('grpc-timeout', `${pluginCallTimeoutMs}m`);
     const answer = Promise.withResolvers<R>();
     const call = this.#client.makeUnaryRequest(
       path,
       request.encode,
       reply.decode,
-      asked,
+      message,
       metadata,
       (error: ServiceError | null, value?: R) => {
         if (error !== null) answer.reject(new PluginCallError(error.code, error.details));

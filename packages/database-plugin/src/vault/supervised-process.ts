@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Readable } from 'node:stream';
-import { handshakeLengthMax, outputBytesMax, outputWindowMs } from '../limits.ts';
+import { handshakeLineLengthMax, pluginOutputBytesPerWindowMax, pluginOutputWindowMs } from '../limits.ts';
 import { StderrTail } from './stderr-tail.ts';
 
 export interface SupervisedProcessOptions {
@@ -56,7 +56,7 @@ export class SupervisedProcess {
     this.firstLine = readFirstLine(child.stdout, this.ended);
     // Avoid an unhandled rejection. The exit is also reported through `ended`.
     this.firstLine.catch(() => undefined);
-    const meter = new OutputMeter(() => this.kill());
+    const meter = new OutputFloodDetector(() => this.kill());
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (piece: string) => meter.count(piece.length));
     child.once('close', () => meter.stop());
   }
@@ -74,14 +74,14 @@ export class SupervisedProcess {
 
 async function readFirstLine(stream: Readable, ended: Promise<string>): Promise<string> {
   const line = Promise.withResolvers<string>();
-  let heard = '';
+  let received = '';
   const onData = (piece: string): void => {
-    heard += piece;
-    const end = heard.indexOf('\n');
-    if (end === -1 && heard.length <= handshakeLengthMax) return;
+    received += piece;
+    const end = received.indexOf('\n');
+    if (end === -1 && received.length <= handshakeLineLengthMax) return;
     stream.off('data', onData);
-    line.resolve(heard.slice(0, end === -1 ? handshakeLengthMax : end));
-    heard = '';
+    line.resolve(received.slice(0, end === -1 ? handshakeLineLengthMax : end));
+    received = '';
   };
   stream.setEncoding('utf8');
   stream.on('data', onData);
@@ -94,7 +94,7 @@ async function readFirstLine(stream: Readable, ended: Promise<string>): Promise<
 }
 
 /** Calls `onFlood` if a plugin prints more than `pluginOutputBytesPerWindowMax` bytes within `pluginOutputWindowMs`. */
-export class OutputMeter {
+export class OutputFloodDetector {
   readonly #timer: NodeJS.Timeout;
   readonly #onFlood: () => void;
   #length = 0;
@@ -103,13 +103,13 @@ export class OutputMeter {
     this.#onFlood = onFlood;
     this.#timer = setInterval(() => {
       this.#length = 0;
-    }, outputWindowMs);
+    }, pluginOutputWindowMs);
     this.#timer.unref();
   }
 
   count(length: number): void {
     this.#length += length;
-    if (this.#length > outputBytesMax) this.#onFlood();
+    if (this.#length > pluginOutputBytesPerWindowMax) this.#onFlood();
   }
 
   stop(): void {

@@ -12,12 +12,12 @@ import type {
   CreateUserParams,
   StatementLogger,
 } from '../database.ts';
-import { callDeadlineMs, errorLengthMax } from '../limits.ts';
+import { pluginCallTimeoutMs, errorMessageLengthMax } from '../limits.ts';
 import { LoginRefused } from '../login-refused.ts';
 import { listSecretSettings } from '../secret-settings.ts';
-import { pluginUnavailableError, awaitPluginCall } from '../await-plugin.ts';
+import { createPluginUnavailableError, awaitPluginCall } from '../await-plugin.ts';
 import { PluginCallError } from './plugin-client.ts';
-import { credentialTypes, deleteUser, type GrpcMethod, newUser, updateUser } from './messages.ts';
+import { credentialTypeCodes, deleteUser, type GrpcMethod, newUser, updateUser } from './messages.ts';
 import type { VaultPlugin } from './vault-plugin.ts';
 import { VaultPluginSession } from './vault-session.ts';
 
@@ -53,17 +53,17 @@ export class VaultPluginDatabase implements Database {
     const { username, statements, rollbackStatements, expiresMs } = user;
     const credential = toCredentialFields(user.credential);
     this.#logCall('NewUser', username, statements);
-    const asked = {
+    const request = {
       name: { displayName: '', roleName: username },
       ...credential,
       expiration: toTimestamp(expiresMs),
       statements: { commands: statements },
       rollbackStatements: { commands: rollbackStatements },
     };
-    const made = await this.#call(newUser, asked, { signal, secret: credential.password });
-    if (made.username === '')
+    const created = await this.#call(newUser, request, { signal, secret: credential.password });
+    if (created.username === '')
       throw new LockstepError('failed-precondition', `the plugin "${this.#plugin.name}" returned no username`);
-    return made.username === username ? undefined : made.username;
+    return created.username === username ? undefined : created.username;
   }
 
   async changeUser({ username, credential, statements }: ChangeUserParams, signal: AbortSignal): Promise<void> {
@@ -84,7 +84,7 @@ export class VaultPluginDatabase implements Database {
   async extendUser({ username, expiresMs, statements }: ExtendUserParams, signal: AbortSignal): Promise<void> {
     this.#logCall('UpdateUser', username, statements);
     const change = { at: toTimestamp(expiresMs), statements: { commands: statements } };
-    const others = { password: undefined, publicKey: undefined, credentialType: credentialTypes.password };
+    const others = { password: undefined, publicKey: undefined, credentialType: credentialTypeCodes.password };
     await this.#call(updateUser, { username, ...others, expiration: change }, { signal });
   }
 
@@ -123,30 +123,30 @@ export class VaultPluginDatabase implements Database {
   /** Tests a login. Rejects with `LoginRefused` if the database is reachable but rejects it. */
   async #logIn(config: JsonObject, signal: AbortSignal): Promise<void> {
     if (signal.aborted)
-      throw pluginUnavailableError(this.#plugin.name, 'was not called because the request was aborted');
+      throw createPluginUnavailableError(this.#plugin.name, 'was not called because the request was aborted');
     try {
       const opening = VaultPluginSession.open(this.#plugin, config, { isVerified: true, signal });
       const close = opening.then((session) => session.close());
       await awaitPluginCall(signal, this.#plugin.name, close);
     } catch (error) {
-      const failure = this.#refusal(error, config['password']);
+      const failure = this.#toLockstepError(error, config['password']);
       throw failure.code === 'unavailable' ? failure : new LoginRefused(failure.message, { cause: error });
     }
   }
 
   async #call<Q, R>(
     method: GrpcMethod<Q, R>,
-    asked: Q,
+    request: Q,
     { signal, secret }: { readonly signal: AbortSignal; readonly secret?: string },
   ): Promise<R> {
     if (signal.aborted)
-      throw pluginUnavailableError(this.#plugin.name, 'was not called because the request was aborted');
+      throw createPluginUnavailableError(this.#plugin.name, 'was not called because the request was aborted');
     const opening = this.#open();
     try {
       const session = await awaitPluginCall(signal, this.#plugin.name, opening);
-      return await session.call(method, asked, signal);
+      return await session.call(method, request, signal);
     } catch (error) {
-      const failure = this.#refusal(error, secret);
+      const failure = this.#toLockstepError(error, secret);
       if (failure.code === 'unavailable') this.#discardSession(opening);
       // Plugin errors do not identify login failures, so check the administrator's login separately.
       else await this.verify(signal);
@@ -155,9 +155,9 @@ export class VaultPluginDatabase implements Database {
   }
 
   #open(): Promise<VaultPluginSession> {
-    if (this.#isClosed) throw pluginUnavailableError(this.#plugin.name, 'is closed');
+    if (this.#isClosed) throw createPluginUnavailableError(this.#plugin.name, 'is closed');
     if (this.#session !== undefined) return this.#session;
-    const signal = AbortSignal.timeout(callDeadlineMs);
+    const signal = AbortSignal.timeout(pluginCallTimeoutMs);
     const opening = VaultPluginSession.open(this.#plugin, this.#config, { isVerified: false, signal });
     this.#session = opening;
     opening.catch(() => this.#discardSession(opening));
@@ -174,14 +174,17 @@ export class VaultPluginDatabase implements Database {
     );
   }
 
-  #refusal(error: unknown, secret: unknown): LockstepError {
+  #toLockstepError(error: unknown, secret: unknown): LockstepError {
     if (error instanceof LockstepError) return error;
     if (!(error instanceof PluginCallError)) throw error;
-    const said = redact(error.message, [secret, ...listSecretSettings(this.#config)]).slice(0, errorLengthMax);
-    const isUnreachable = transportStatuses.has(error.status) || networkErrorPattern.test(said);
+    const message = redact(error.message, [secret, ...listSecretSettings(this.#config)]).slice(
+      0,
+      errorMessageLengthMax,
+    );
+    const isUnreachable = transportStatuses.has(error.status) || networkErrorPattern.test(message);
     return new LockstepError(
       isUnreachable ? 'unavailable' : 'failed-precondition',
-      `the plugin "${this.#plugin.name}" failed: ${said}`,
+      `the plugin "${this.#plugin.name}" failed: ${message}`,
       { cause: error },
     );
   }
@@ -210,7 +213,7 @@ function toCredentialFields(credential: Credential): {
   readonly credentialType: number;
 } {
   return {
-    credentialType: credentialTypes[credential.type],
+    credentialType: credentialTypeCodes[credential.type],
     password: credential.type === 'password' ? credential.password.revealText() : '',
     publicKey: Buffer.from(credential.type === 'rsa_private_key' ? credential.publicKey : ''),
     subject: credential.type === 'client_certificate' ? credential.subject : '',

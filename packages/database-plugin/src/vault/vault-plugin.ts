@@ -1,11 +1,17 @@
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
-import { callDeadlineMs, processesMax, restartDelayMs, restartDelayMsMax, backoffResetAfterMs } from '../limits.ts';
-import { pluginUnavailableError } from '../await-plugin.ts';
+import {
+  pluginCallTimeoutMs,
+  processesPerPluginMax,
+  pluginRestartDelayMs,
+  pluginRestartDelayMsMax,
+  restartBackoffResetAfterMs,
+} from '../limits.ts';
+import { createPluginUnavailableError } from '../await-plugin.ts';
 import { startVaultPluginProcess, type VaultPluginProcess } from './vault-process.ts';
 
 /** The assignment of one database connection to a plugin process. */
-export interface ConnectionSlot {
+export interface PluginProcessAssignment {
   readonly process: VaultPluginProcess;
   /** The connection's `multiplex_id`, or undefined if the process serves only this connection. */
   readonly instance: string | undefined;
@@ -35,7 +41,7 @@ export class VaultPlugin {
    * Assigns a process to a new connection, starting one if needed. Rejects with `unavailable` during a crash loop, or
    * with the startup error.
    */
-  async acquireSlot(): Promise<ConnectionSlot> {
+  async acquireSlot(): Promise<PluginProcessAssignment> {
     this.#next ??= this.#start();
     const next = this.#next;
     const process = await next.catch((error: unknown) => {
@@ -62,8 +68,11 @@ export class VaultPlugin {
 
   async #start(): Promise<VaultPluginProcess> {
     try {
-      if (this.#processes.size + this.#starting >= processesMax)
-        throw pluginUnavailableError(this.name, `has ${processesMax} processes already, one for each connection`);
+      if (this.#processes.size + this.#starting >= processesPerPluginMax)
+        throw createPluginUnavailableError(
+          this.name,
+          `has ${processesPerPluginMax} processes already, one for each connection`,
+        );
       this.#starting += 1;
       try {
         await this.#waitForBackoff();
@@ -86,25 +95,25 @@ export class VaultPlugin {
       this.#processes.delete(process);
       if (this.#next === next) this.#next = undefined;
       if (process.isStopping) return;
-      if (performance.now() - startedMs > backoffResetAfterMs) this.#crashCount = 0;
+      if (performance.now() - startedMs > restartBackoffResetAfterMs) this.#crashCount = 0;
       this.#recordCrash();
     });
     return process;
   }
 
   #recordCrash(): void {
-    const pauseMs = Math.min(restartDelayMs * 2 ** this.#crashCount, restartDelayMsMax);
+    const pauseMs = Math.min(pluginRestartDelayMs * 2 ** this.#crashCount, pluginRestartDelayMsMax);
     this.#crashCount += 1;
     this.#backoffUntilMs = performance.now() + pauseMs;
   }
 
   /** Waits out a short restart backoff. Throws `unavailable` immediately during a long one. */
   async #waitForBackoff(): Promise<void> {
-    if (this.#closing.signal.aborted) throw pluginUnavailableError(this.name, 'is closed');
+    if (this.#closing.signal.aborted) throw createPluginUnavailableError(this.name, 'is closed');
     const remainingMs = this.#backoffUntilMs - performance.now();
     if (remainingMs <= 0) return;
-    if (remainingMs > callDeadlineMs / 10)
-      throw pluginUnavailableError(
+    if (remainingMs > pluginCallTimeoutMs / 10)
+      throw createPluginUnavailableError(
         this.name,
         `exited ${this.#crashCount} times in a row, and restarts in ${Math.ceil(remainingMs / 1_000)} s`,
       );

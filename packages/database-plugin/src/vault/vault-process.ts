@@ -5,14 +5,19 @@ import { status } from '@grpc/grpc-js';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
 import { redact } from '@lockstep/contract/redact';
-import { concurrentCallsMax, exitWaitMs, unresponsiveTimeoutMs, startDeadlineMs } from '../limits.ts';
+import {
+  concurrentPluginCallsMax,
+  pluginExitWaitMs,
+  unresponsivePluginTimeoutMs,
+  pluginStartTimeoutMs,
+} from '../limits.ts';
 import { copyVerifiedPluginFile } from '../pinned-file.ts';
-import { pluginUnavailableError, awaitPluginCall } from '../await-plugin.ts';
+import { createPluginUnavailableError, awaitPluginCall } from '../await-plugin.ts';
 import { PluginCallError, PluginGrpcClient } from './plugin-client.ts';
-import { type Handshake, buildHandshakeEnvironment, parseHandshake } from './handshake.ts';
+import { type PluginHandshake, buildHandshakeEnvironment, parseHandshake } from './handshake.ts';
 import { healthCheckMethod, type GrpcMethod, multiplexingSupportMethod, shutdownMethod } from './messages.ts';
 import { generateClientIdentity } from './client-identity.ts';
-import { OutputMeter, SupervisedProcess } from './supervised-process.ts';
+import { OutputFloodDetector, SupervisedProcess } from './supervised-process.ts';
 
 /** One running process of a Vault plugin. */
 export class VaultPluginProcess {
@@ -49,17 +54,17 @@ export class VaultPluginProcess {
    */
   async call<Q, R>(
     method: GrpcMethod<Q, R>,
-    asked: Q,
+    request: Q,
     { signal, instance }: { readonly signal: AbortSignal; readonly instance: string | undefined },
   ): Promise<R> {
-    if (this.#inFlight >= concurrentCallsMax)
-      throw pluginUnavailableError(this.#name, `already has ${concurrentCallsMax} calls in flight`);
+    if (this.#inFlight >= concurrentPluginCallsMax)
+      throw createPluginUnavailableError(this.#name, `already has ${concurrentPluginCallsMax} calls in flight`);
     this.#inFlight += 1;
     try {
       return await awaitPluginCall(
         signal,
         this.#name,
-        this.#withExitReason(this.#client.call(method, asked, { signal, instance })),
+        this.#withExitReason(this.#client.call(method, request, { signal, instance })),
       );
     } catch (error) {
       if (signal.aborted) void this.#killIfUnresponsive();
@@ -73,7 +78,7 @@ export class VaultPluginProcess {
     this.#isStopping = true;
     // Request a graceful shutdown, then kill the process regardless of the result.
     await this.#client
-      .call(shutdownMethod, {}, { signal: AbortSignal.timeout(unresponsiveTimeoutMs) })
+      .call(shutdownMethod, {}, { signal: AbortSignal.timeout(unresponsivePluginTimeoutMs) })
       .catch(() => undefined);
     this.#program.kill();
     await this.ended;
@@ -85,8 +90,8 @@ export class VaultPluginProcess {
     } catch (error) {
       // The connection error arrives first, but the exit status is more informative, so wait briefly for it.
       if (!(error instanceof PluginCallError) || error.status !== status.UNAVAILABLE) throw error;
-      const exitDescription = await Promise.race([this.ended, pause(exitWaitMs)]);
-      throw pluginUnavailableError(this.#name, exitDescription ?? `can't be reached: ${error.message}`);
+      const exitDescription = await Promise.race([this.ended, pause(pluginExitWaitMs)]);
+      throw createPluginUnavailableError(this.#name, exitDescription ?? `can't be reached: ${error.message}`);
     }
   }
 
@@ -96,7 +101,7 @@ export class VaultPluginProcess {
       await this.#client.call(
         healthCheckMethod,
         { name: 'plugin' },
-        { signal: AbortSignal.timeout(unresponsiveTimeoutMs) },
+        { signal: AbortSignal.timeout(unresponsivePluginTimeoutMs) },
       );
     } catch {
       this.#program.kill();
@@ -159,22 +164,22 @@ export async function startVaultPluginProcess(file: PluginFile, signal: AbortSig
   }
 }
 
-async function awaitHandshake(program: SupervisedProcess, folder: string): Promise<Handshake> {
-  const timeout = pause(startDeadlineMs);
+async function awaitHandshake(program: SupervisedProcess, folder: string): Promise<PluginHandshake> {
+  const timeout = pause(pluginStartTimeoutMs);
   const line = await Promise.race([program.firstLine, timeout]);
-  if (line === undefined) throw new Error(`did not complete the handshake within ${startDeadlineMs / 1_000} s`);
+  if (line === undefined) throw new Error(`did not complete the handshake within ${pluginStartTimeoutMs / 1_000} s`);
   return parseHandshake(line, folder);
 }
 
 function drainOutput(program: SupervisedProcess, client: PluginGrpcClient): void {
-  const meter = new OutputMeter(() => program.kill());
+  const meter = new OutputFloodDetector(() => program.kill());
   client.drainOutput((length) => meter.count(length));
   void program.ended.then(() => meter.stop());
 }
 
 async function supportsMultiplexing(client: PluginGrpcClient): Promise<boolean> {
   try {
-    const signal = AbortSignal.timeout(startDeadlineMs);
+    const signal = AbortSignal.timeout(pluginStartTimeoutMs);
     return (await client.call(multiplexingSupportMethod, {}, { signal })).isSupported;
   } catch (error) {
     if (error instanceof PluginCallError && error.status === status.UNIMPLEMENTED) return false;

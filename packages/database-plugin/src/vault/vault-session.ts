@@ -1,15 +1,15 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import { unresponsiveTimeoutMs } from '../limits.ts';
+import { unresponsivePluginTimeoutMs } from '../limits.ts';
 import { closeDatabaseMethod, encodeStruct, initializeMethod, type GrpcMethod } from './messages.ts';
-import type { ConnectionSlot, VaultPlugin } from './vault-plugin.ts';
+import type { PluginProcessAssignment, VaultPlugin } from './vault-plugin.ts';
 
 /** One initialized database connection within a Vault plugin process. */
 export class VaultPluginSession {
-  readonly #slot: ConnectionSlot;
+  readonly #slot: PluginProcessAssignment;
   #inFlight = 0;
   #isClosed = false;
 
-  private constructor(slot: ConnectionSlot) {
+  private constructor(slot: PluginProcessAssignment) {
     this.#slot = slot;
   }
 
@@ -31,11 +31,11 @@ export class VaultPluginSession {
     }
   }
 
-  async call<Q, R>(method: GrpcMethod<Q, R>, asked: Q, signal: AbortSignal): Promise<R> {
+  async call<Q, R>(method: GrpcMethod<Q, R>, request: Q, signal: AbortSignal): Promise<R> {
     const { process, instance } = this.#slot;
     this.#inFlight += 1;
     try {
-      return await process.call(method, asked, { signal, instance });
+      return await process.call(method, request, { signal, instance });
     } finally {
       this.#inFlight -= 1;
       if (this.#isClosed && this.#inFlight === 0) this.#release();
@@ -52,7 +52,7 @@ export class VaultPluginSession {
   /** Closes the connection, or stops its dedicated process, in the background. */
   #release(): void {
     const { process, instance } = this.#slot;
-    const signal = AbortSignal.timeout(unresponsiveTimeoutMs);
+    const signal = AbortSignal.timeout(unresponsivePluginTimeoutMs);
     const released =
       instance === undefined ? process.stop() : process.call(closeDatabaseMethod, {}, { signal, instance });
     // Ignore failures: the process may have exited already.

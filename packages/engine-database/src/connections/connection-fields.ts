@@ -2,7 +2,7 @@ import { booleanField, bodyField, type FieldSpec, listField, textField } from '@
 import type { JsonObject } from '@lockstep/contract/json';
 import { nameField } from '../names.ts';
 import { rotationPlanFields } from '../rotations/rotation-plan.ts';
-import { statementsField } from '../statements/statement-fields.ts';
+import { createStatementsField } from '../statements/statement-fields.ts';
 
 /** Fields common to all connections. The rest of the request body is passed to the database implementation. */
 export const connectionFields: typeof rotationPlanFields & {
@@ -23,7 +23,7 @@ export const connectionFields: typeof rotationPlanFields & {
   allowed_roles: listField({
     description: 'Roles allowed to use the connection; "*" is a wildcard. Defaults to none',
   }),
-  root_rotation_statements: statementsField('Custom statements that rotate the root password'),
+  root_rotation_statements: createStatementsField('Custom statements that rotate the root password'),
   password_policy: textField({ description: 'Policy in sys/policies/password used to generate passwords' }),
   ...rotationPlanFields,
   disable_automated_rotation: booleanField({ description: 'Suspend automatic rotation of the root password' }),

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { waitingForConnectionMax } from '../limits.ts';
+import { requestsWaitingForConnectionMax } from '../limits.ts';
 import { ConnectionPool, type PooledConnection } from './connection-pool.ts';
 
 class FakeConnection implements PooledConnection {
@@ -82,7 +82,9 @@ test('destroys a connection that is established after an abort', async () => {
 test('rejects callers immediately when the wait queue is full', async () => {
   const { pool } = createPool();
   const controller = new AbortController();
-  const waiting = Array.from({ length: waitingForConnectionMax + 1 }, () => pool.use(controller.signal, () => never));
+  const waiting = Array.from({ length: requestsWaitingForConnectionMax + 1 }, () =>
+    pool.use(controller.signal, () => never),
+  );
   await expect(pool.use(signal, () => never)).rejects.toMatchObject({ code: 'rate-limited' });
   controller.abort();
   await Promise.allSettled(waiting);

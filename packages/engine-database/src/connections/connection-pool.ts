@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { withDriverErrorHandler } from '@lockstep/contract/driver-errors';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import { idleConnectionMs, waitingForConnectionMax } from '../limits.ts';
+import { idleConnectionTimeoutMs, requestsWaitingForConnectionMax } from '../limits.ts';
 
 /** A driver connection that `ConnectionPool` can manage. */
 export interface PooledConnection {
@@ -13,7 +13,7 @@ export interface PooledConnection {
   readonly destroy: () => void;
 }
 
-export interface PoolSize {
+export interface ConnectionPoolLimits {
   readonly openMax: number;
   /** Maximum idle connections retained for reuse. */
   readonly idleMax: number;
@@ -36,14 +36,14 @@ interface PoolEntry<L> {
  */
 export class ConnectionPool<L extends PooledConnection> {
   readonly #connect: (signal: AbortSignal) => Promise<L>;
-  readonly #size: PoolSize;
+  readonly #size: ConnectionPoolLimits;
   readonly #idle: PoolEntry<L>[] = [];
   /** Waiters in FIFO order. Each receives a connection, or undefined if it may open a new one. */
   readonly #waiting = new Set<(handedOver: PoolEntry<L> | undefined) => void>();
   #usedSlots = 0;
   #isClosed = false;
 
-  constructor(connect: (signal: AbortSignal) => Promise<L>, size: PoolSize) {
+  constructor(connect: (signal: AbortSignal) => Promise<L>, size: ConnectionPoolLimits) {
     this.#connect = connect;
     this.#size = size;
   }
@@ -94,7 +94,7 @@ export class ConnectionPool<L extends PooledConnection> {
   }
 
   async #waitForSlot(signal: AbortSignal): Promise<PoolEntry<L> | undefined> {
-    if (this.#waiting.size >= waitingForConnectionMax)
+    if (this.#waiting.size >= requestsWaitingForConnectionMax)
       throw new LockstepError('rate-limited', 'too many requests are waiting for this database');
     return await new Promise((resolve, reject) => {
       const onAbort = (): void => {
@@ -134,7 +134,7 @@ export class ConnectionPool<L extends PooledConnection> {
     entry.idleTimer = setTimeout(() => {
       this.#idle.splice(this.#idle.indexOf(entry), 1);
       this.#retire(entry);
-    }, idleConnectionMs).unref();
+    }, idleConnectionTimeoutMs).unref();
     this.#idle.push(entry);
   }
 

@@ -3,7 +3,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import { parseBoolean } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { openConnectionsDefault, openConnectionsMax } from '../limits.ts';
-import type { PoolSize } from './connection-pool.ts';
+import type { ConnectionPoolLimits } from './connection-pool.ts';
 
 /** Returns a connection setting as a string, empty if unset. Accepts numbers too, because Vault clients send both. */
 export function readStringSetting(fields: JsonObject, name: string): string {
@@ -34,7 +34,7 @@ export function readDurationSetting(fields: JsonObject, name: string): number {
  * Parses the pool limits. As in Vault, a `max_idle_connections` of 0 means `max_open_connections`, and a negative value
  * means none.
  */
-export function parsePoolSize(fields: JsonObject): PoolSize {
+export function parsePoolLimits(fields: JsonObject): ConnectionPoolLimits {
   const openMax = readIntegerSetting(fields, 'max_open_connections', openConnectionsDefault) || openConnectionsDefault;
   if (openMax < 1 || openMax > openConnectionsMax)
     throw fieldError('max_open_connections', `must be from 1 to ${openConnectionsMax}`);

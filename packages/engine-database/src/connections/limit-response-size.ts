@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { responseBytesMax } from '../limits.ts';
+import { databaseResponseBytesMax } from '../limits.ts';
 
 const checkIntervalMs = 50;
 
@@ -12,8 +12,8 @@ export function limitResponseSize(socket: Socket): void {
   const timer = setInterval(() => {
     if (socket.bytesWritten !== lastBytesWritten)
       [lastBytesWritten, responseStart] = [socket.bytesWritten, socket.bytesRead];
-    else if (socket.bytesRead - responseStart > responseBytesMax)
-      socket.destroy(new Error(`the server response exceeds ${responseBytesMax} bytes`));
+    else if (socket.bytesRead - responseStart > databaseResponseBytesMax)
+      socket.destroy(new Error(`the server response exceeds ${databaseResponseBytesMax} bytes`));
   }, checkIntervalMs);
   timer.unref();
   socket.once('close', () => clearInterval(timer));

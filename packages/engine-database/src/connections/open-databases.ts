@@ -136,6 +136,6 @@ export async function withTemporaryDatabase<T>(
 }
 
 /** Prepends context to the message of a `LockstepError`. Returns other errors unchanged. */
-export function prefixError(error: unknown, prefix: string): unknown {
+export function prefixErrorMessage(error: unknown, prefix: string): unknown {
   return error instanceof LockstepError ? new LockstepError(error.code, `${prefix}: ${error.message}`) : error;
 }

@@ -26,16 +26,16 @@ export async function upgradeToTls(
 
 async function waitUntilReady<S extends Socket>(
   stream: S,
-  of: { readonly event: string; readonly signal: AbortSignal; readonly begin: () => void },
+  options: { readonly event: string; readonly signal: AbortSignal; readonly begin: () => void },
 ): Promise<S> {
   const { promise, resolve, reject } = Promise.withResolvers<undefined>();
   const onClose = (): void => reject(new Error('the connection was closed'));
-  stream.once(of.event, resolve).once('error', reject).once('close', onClose);
+  stream.once(options.event, resolve).once('error', reject).once('close', onClose);
   // Prevent unhandled error events. The caller attaches its own listener for later errors.
   stream.on('error', () => undefined);
-  of.begin();
+  options.begin();
   try {
-    await untilAborted(promise, of.signal);
+    await untilAborted(promise, options.signal);
     return stream;
   } catch (error) {
     stream.destroy();

@@ -7,7 +7,7 @@ import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { readStringSetting } from './detail-fields.ts';
 import { findConnection, requireConnection } from './find-connection.ts';
-import { prefixError, withTemporaryDatabase, withDatabase } from './open-databases.ts';
+import { prefixErrorMessage, withTemporaryDatabase, withDatabase } from './open-databases.ts';
 
 /**
  * Rotates the administrator's password: records the new one, sets it, verifies it, then discards the old one. An
@@ -15,10 +15,10 @@ import { prefixError, withTemporaryDatabase, withDatabase } from './open-databas
  */
 export function rotateRootPassword(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
   const { connection, unchanged } = requireConnection(call.state, name);
-  requireRotatable(connection);
+  requireRotatableRootPassword(connection);
   const facts: readonly DatabaseFact[] =
     connection.nextPassword === undefined
-      ? [{ type: 'rootPasswordGenerated', connection: name, password: drawn(call, connection) }]
+      ? [{ type: 'rootPasswordGenerated', connection: name, password: generateRootPassword(call, connection) }]
       : [];
   return { facts, expects: [unchanged], reply: {}, effect: (during) => finishRootRotation(during, name) };
 }
@@ -36,7 +36,7 @@ export function rotateRootPasswordIfDue(call: Call, name: string): Decision<Data
 }
 
 /** Throws `failed-precondition` if the connection has no username or its URL lacks the `{{password}}` placeholder. */
-export function requireRotatable(connection: Connection): void {
+export function requireRotatableRootPassword(connection: Connection): void {
   const details = JSON.parse(connection.details);
   const refuse = (why: string): never => {
     throw new LockstepError('failed-precondition', `unable to rotate root credentials: ${why}`);
@@ -47,7 +47,7 @@ export function requireRotatable(connection: Connection): void {
     refuse('connection_url must have {{password}} in place of the password');
 }
 
-function drawn(call: Call, connection: Connection): Uint8Array {
+function generateRootPassword(call: Call, connection: Connection): Uint8Array {
   return Buffer.from(generatePassword(call.random, resolvePasswordPolicy(call, connection)));
 }
 
@@ -64,7 +64,7 @@ export async function finishRootRotation(call: Call, name: string): Promise<Deci
     );
     await withTemporaryDatabase(call, { ...connection, password: next }, (database) => database.verify(call.signal));
   } catch (error) {
-    throw prefixError(error, 'the password rotation is incomplete and will be retried');
+    throw prefixErrorMessage(error, 'the password rotation is incomplete and will be retried');
   }
   const rotateAtMs = getNextRotationMs(connection, call.now);
   return {

@@ -4,14 +4,14 @@ import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireDatabaseKind, getDefaultPluginVersion } from '../databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
-import { connectionKey, ownershipMarkKey } from '../keys.ts';
-import { detailsLengthMax, markKeyBytes, urlLengthMax } from '../limits.ts';
+import { connectionKey, usernameHmacSecretKey } from '../keys.ts';
+import { connectionDetailsLengthMax, usernameHmacKeyBytes, connectionUrlLengthMax } from '../limits.ts';
 import { checkUsernameTemplate } from '../credentials/username.ts';
 import { type connectionFields, commonConnectionFieldNames } from './connection-fields.ts';
 import { readStringSetting } from './detail-fields.ts';
 import { findConnection } from './find-connection.ts';
 import { findPasswordInUrl } from './password-in-url.ts';
-import { requireRotatable } from './rotate-root.ts';
+import { requireRotatableRootPassword } from './rotate-root.ts';
 import {
   updateRotationPlan,
   hasAutomaticRotation,
@@ -19,7 +19,7 @@ import {
   getNextRotationMs,
   emptyRotationPlan,
 } from '../rotations/rotation-plan.ts';
-import { prefixError, withTemporaryDatabase } from './open-databases.ts';
+import { prefixErrorMessage, withTemporaryDatabase } from './open-databases.ts';
 
 /**
  * Creates a connection or updates the provided fields. Verifies the login first, unless `verify_connection` is false.
@@ -57,14 +57,17 @@ export async function writeConnection(
     rotateAtMs:
       before !== undefined && isSameRotationPlan(plan, before) ? before.rotateAtMs : getNextRotationMs(plan, call.now),
   };
-  if (readStringSetting(details, 'connection_url').length > urlLengthMax)
-    throw fieldError('connection_url', `must be at most ${urlLengthMax} characters long`);
-  if (changed.details.length > detailsLengthMax)
-    throw new LockstepError('too-large', `connection settings must not exceed ${detailsLengthMax} characters`);
-  if (hasAutomaticRotation(plan)) requireRotatable(changed);
+  if (readStringSetting(details, 'connection_url').length > connectionUrlLengthMax)
+    throw fieldError('connection_url', `must be at most ${connectionUrlLengthMax} characters long`);
+  if (changed.details.length > connectionDetailsLengthMax)
+    throw new LockstepError(
+      'too-large',
+      `connection settings must not exceed ${connectionDetailsLengthMax} characters`,
+    );
+  if (hasAutomaticRotation(plan)) requireRotatableRootPassword(changed);
   checkUsernameTemplate(readStringSetting(details, 'username_template'));
   await validateConnection(call, changed, fields.verify_connection);
-  const hasMarkKey = call.state.get(ownershipMarkKey) !== undefined;
+  const hasMarkKey = call.state.get(usernameHmacSecretKey) !== undefined;
   return {
     facts: [...(hasMarkKey ? [] : [generateMarkKeyFact(call)]), { type: 'connectionWritten', ...changed }],
     expects: [found?.unchanged ?? { kind: 'absent', key: connectionKey(fields.name) }],
@@ -73,7 +76,7 @@ export async function writeConnection(
 }
 
 function generateMarkKeyFact(call: Call): DatabaseFact {
-  return { type: 'markerKeyGenerated', key: call.random(markKeyBytes) };
+  return { type: 'markerKeyGenerated', key: call.random(usernameHmacKeyBytes) };
 }
 
 function mergeDetails(before: Connection | undefined, provided: JsonObject): JsonObject {
@@ -92,7 +95,7 @@ async function validateConnection(call: Call, connection: Connection, shouldVeri
     if (error instanceof LockstepError && error.code === 'unavailable')
       throw new LockstepError('failed-precondition', `error verifying connection: ${error.message}`);
     throw shouldVerify && error instanceof LockstepError && error.field === undefined
-      ? prefixError(error, 'error verifying connection')
+      ? prefixErrorMessage(error, 'error verifying connection')
       : error;
   }
 }

@@ -2,16 +2,16 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import {
-  authorityKeyIdentifier,
-  extendedKeyUsage,
-  keyUsage,
+  buildAuthorityKeyIdentifier,
+  buildExtendedKeyUsage,
+  buildKeyUsage,
   leafBasicConstraints,
-  subjectKeyIdentifier,
+  buildSubjectKeyIdentifier,
 } from '@lockstep/x509/extensions';
 import { generateKey, type KeySpec, resolveKeySpec } from '@lockstep/x509/generate-key';
 import { importPrivateKey } from '@lockstep/x509/import-key';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
-import { derFromPem, pem, parsePemBlocks } from '@lockstep/x509/pem';
+import { decodePem, encodePem, parsePemBlocks } from '@lockstep/x509/pem';
 import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { generateSerial } from '@lockstep/x509/serials';
 import {
@@ -53,10 +53,10 @@ export async function generateClientCertificate(
   const { publicKey, pkcs8 } = await generateKey(call, spec);
   const extensions = [
     leafBasicConstraints,
-    keyUsage([0], spec.type),
-    extendedKeyUsage(purposes),
-    subjectKeyIdentifier(computeKeyIdentifier(publicKey)),
-    authorityKeyIdentifier(authority.subjectKeyId),
+    buildKeyUsage([0], spec.type),
+    buildExtendedKeyUsage(purposes),
+    buildSubjectKeyIdentifier(computeKeyIdentifier(publicKey)),
+    buildAuthorityKeyIdentifier(authority.subjectKeyId),
   ].filter((extension) => extension !== undefined);
   const der = writeCertificate(
     {
@@ -72,8 +72,8 @@ export async function generateClientCertificate(
     selectSignatureAlgorithm(signer.record, { bits: signatureBits, isPss: false }),
   );
   return {
-    certificate: pem('CERTIFICATE', der),
-    privateKey: Secret.fromText(pem('PRIVATE KEY', pkcs8)),
+    certificate: encodePem('CERTIFICATE', der),
+    privateKey: Secret.fromText(encodePem('PRIVATE KEY', pkcs8)),
     keyType: spec.type,
     subject: `CN=${username}`,
   };
@@ -93,7 +93,7 @@ interface Issuer {
 export function parseIssuerSettings(settings: readonly Setting[]): Issuer {
   const getSetting = (name: string): string => settings.find((setting) => setting.name === name)?.value ?? '';
   const certificateRules = { field: 'ca_cert', labels: ['CERTIFICATE'], bytesMax: caCertificateBytesMax };
-  const authority = parseCertificate(derFromPem(getSetting('ca_cert'), certificateRules), 'ca_cert');
+  const authority = parseCertificate(decodePem(getSetting('ca_cert'), certificateRules), 'ca_cert');
   if (!authority.isAuthority) refuse('ca_cert is not a CA certificate');
   const [block = refuse('ca_private_key is missing')] = parsePemBlocks(getSetting('ca_private_key'), 'ca_private_key');
   const { key, publicKey } = importPrivateKey(block, 'ca_private_key');

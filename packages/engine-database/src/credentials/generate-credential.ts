@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { Secret } from '@lockstep/contract/secret';
 import type { Credential, CredentialType, DatabaseKind } from '@lockstep/database-plugin/database';
 import { generateKey, resolveKeySpec } from '@lockstep/x509/generate-key';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import type { Connection, Setting } from '../facts.generated.ts';
@@ -42,7 +42,7 @@ export async function generateCredential(call: Call, params: CredentialParams): 
     case 'rsa_private_key': {
       const bits = Number(settings.find(({ name }) => name === 'key_bits')?.value ?? 0);
       const { pkcs8 } = await generateKey(call, resolveKeySpec('rsa', bits));
-      return buildCredentialFromSecret(type, Secret.fromText(pem('PRIVATE KEY', pkcs8)));
+      return buildCredentialFromSecret(type, Secret.fromText(encodePem('PRIVATE KEY', pkcs8)));
     }
     case 'client_certificate': {
       const { subject, certificate, privateKey, keyType } = await generateClientCertificate(call, params);

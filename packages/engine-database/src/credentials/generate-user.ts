@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { calculateTtl } from '@lockstep/contract/ttl';
 import { requireDatabaseKind } from '../databases.ts';
 import { type Connection, leasedUserCodec, type Role } from '../facts.generated.ts';
-import { expiryLeewayMs } from '../limits.ts';
+import { accountExpiryLeewayMs } from '../limits.ts';
 import { generateCredential, type GeneratedCredential } from './generate-credential.ts';
 import { generateUsername } from './username.ts';
 
@@ -26,14 +26,14 @@ export async function generateUser(
   const template = settings.find(({ name }) => name === 'common_name_template')?.value;
   const username = generateUsername(call, { connection, kind, roleName: role.name, template });
   const untilMs = getLatestExpiryMs(call, role);
-  const drawn = await generateCredential(call, { connection, kind, credentialType, settings, username, untilMs });
+  const generated = await generateCredential(call, { connection, kind, credentialType, settings, username, untilMs });
   const payload = leasedUserCodec.encode({
     connection: connection.name,
     username,
     role: role.name,
     revocationStatements,
   });
-  return { username, drawn, payload };
+  return { username, drawn: generated, payload };
 }
 
 /**
@@ -41,6 +41,10 @@ export async function generateUser(
  * not reissue it.
  */
 function getLatestExpiryMs({ mount, now }: Call, { maxTtlSeconds }: Role): number {
-  const asked = { ttlSeconds: mount.maxLeaseTtlSeconds, periodSeconds: 0, ageSeconds: 0 };
-  return now + calculateTtl(mount, { ...asked, explicitMaxTtlSeconds: maxTtlSeconds }).seconds * 1_000 + expiryLeewayMs;
+  const ttlRequest = { ttlSeconds: mount.maxLeaseTtlSeconds, periodSeconds: 0, ageSeconds: 0 };
+  return (
+    now +
+    calculateTtl(mount, { ...ttlRequest, explicitMaxTtlSeconds: maxTtlSeconds }).seconds * 1_000 +
+    accountExpiryLeewayMs
+  );
 }

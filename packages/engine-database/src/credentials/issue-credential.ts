@@ -3,7 +3,7 @@ import { requireAllowedConnection } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { DatabaseFact } from '../facts.generated.ts';
 import { userKey } from '../keys.ts';
-import { expiryLeewayMs } from '../limits.ts';
+import { accountExpiryLeewayMs } from '../limits.ts';
 import { findRole, requireKnownRole } from '../roles/find-role.ts';
 import { generateUser } from './generate-user.ts';
 
@@ -14,15 +14,15 @@ export async function issueCredential(
 ): Promise<Decision<DatabaseFact>> {
   const { role, unchanged } = requireKnownRole(findRole(call.state, name), name);
   const { connection } = requireAllowedConnection(call, role);
-  const { username, drawn, payload } = await generateUser(call, { role, connection });
+  const { username, drawn: generated, payload } = await generateUser(call, { role, connection });
   return {
     facts: [{ type: 'userLeased', username }],
     expects: [unchanged, { kind: 'absent', key: userKey(username) }],
     lease: { ttlSeconds: role.defaultTtlSeconds, maxTtlSeconds: role.maxTtlSeconds, isRenewable: true, payload },
     reply: {},
     effect: async (during) => {
-      const expiresMs = requireLease(during).expiresMs + expiryLeewayMs;
-      const { credential } = drawn;
+      const expiresMs = requireLease(during).expiresMs + accountExpiryLeewayMs;
+      const { credential } = generated;
       const { creationStatements: statements, rollbackStatements } = role;
       const assignedName = await withDatabase(during, connection, (database) =>
         database.createUser({ username, credential, expiresMs, statements, rollbackStatements }, during.signal),
@@ -30,7 +30,7 @@ export async function issueCredential(
       const given = typeof assignedName === 'string' ? assignedName : username;
       return {
         facts: given === username ? [] : [{ type: 'userRenamed', username, actualUsername: given }],
-        reply: { data: { username: given, ...drawn.reply() } },
+        reply: { data: { username: given, ...generated.reply() } },
       };
     },
   };

@@ -4,12 +4,12 @@ import { calculateTtl } from '@lockstep/contract/ttl';
 import { requireConnection } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import { type DatabaseFact, leasedUserCodec } from '../facts.generated.ts';
-import { expiryLeewayMs, extraSweepIntervalMs, accountCreationMsMax } from '../limits.ts';
+import { accountExpiryLeewayMs, extraOrphanSweepIntervalMs, accountCreationMsMax } from '../limits.ts';
 import { findRole } from '../roles/find-role.ts';
 import { resolveUsername } from './resolve-username.ts';
 
 /** Renews a lease. Extends the account in the database first, so that it never expires before its lease. */
-export async function renewUser(
+export async function renewLeasedUser(
   call: Call,
   lease: IssuedCredential & { readonly incrementSeconds: number },
 ): Promise<Decision<DatabaseFact>> {
@@ -30,7 +30,7 @@ export async function renewUser(
   });
   if (seconds === 0) throw new LockstepError('invalid-input', 'past the max TTL, cannot renew');
   const username = resolveUsername(call.state, leasedUsername);
-  const expiresMs = Math.max(lease.expiresMs, call.now + seconds * 1_000) + expiryLeewayMs;
+  const expiresMs = Math.max(lease.expiresMs, call.now + seconds * 1_000) + accountExpiryLeewayMs;
   await withDatabase(call, connection, (database) =>
     database.extendUser({ username, expiresMs, statements: role.renewStatements }, call.signal),
   );
@@ -38,7 +38,7 @@ export async function renewUser(
   return { reply: {}, lease: { ttlSeconds: seconds, maxTtlSeconds: role.maxTtlSeconds, isRenewable: true, payload } };
 }
 
-export async function dropUser(call: Call, lease: IssuedCredential): Promise<Decision<DatabaseFact>> {
+export async function dropLeasedUser(call: Call, lease: IssuedCredential): Promise<Decision<DatabaseFact>> {
   const { connection: name, username, revocationStatements: statements } = leasedUserCodec.decode(lease.payload);
   const { connection } = requireConnection(call.state, name);
   await withDatabase(call, connection, (database) =>
@@ -56,5 +56,5 @@ export async function dropUser(call: Call, lease: IssuedCredential): Promise<Dec
  */
 function getExtraSweepMs({ now }: Call, { issuedMs }: IssuedCredential): number {
   const settledMs = issuedMs + accountCreationMsMax;
-  return settledMs <= now ? 0 : Math.ceil(settledMs / extraSweepIntervalMs) * extraSweepIntervalMs;
+  return settledMs <= now ? 0 : Math.ceil(settledMs / extraOrphanSweepIntervalMs) * extraOrphanSweepIntervalMs;
 }

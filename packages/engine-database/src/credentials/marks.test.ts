@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { expect, test } from 'vitest';
-import { generateMarkedName, hasOwnershipMark, ownershipMarkLength } from './marks.ts';
+import { generateNameWithOwnershipMark, hasOwnershipMark, ownershipMarkLength } from './marks.ts';
 
 const key = randomBytes(32);
 
@@ -10,15 +10,15 @@ test.each([
   ['uppercased', (drawn: string) => `V_TOKEN_${drawn.toUpperCase()}_1797523900`],
   ['without separators', (drawn: string) => `app${drawn}1797523900`],
 ])('recognizes a marked username: %s', (_, name) => {
-  const drawn = generateMarkedName(key, randomBytes, ownershipMarkLength);
+  const drawn = generateNameWithOwnershipMark(key, randomBytes, ownershipMarkLength);
   expect(drawn).toMatch(/^[A-Za-z0-9]{20}$/);
   expect(hasOwnershipMark(key, name(drawn))).toBe(true);
   expect(hasOwnershipMark(randomBytes(32), name(drawn))).toBe(false);
 });
 
 test('marks names of 20 or more characters and does not match unmarked names', () => {
-  expect(hasOwnershipMark(key, generateMarkedName(key, randomBytes, 40))).toBe(true);
-  expect(generateMarkedName(key, randomBytes, 19)).toHaveLength(19);
+  expect(hasOwnershipMark(key, generateNameWithOwnershipMark(key, randomBytes, 40))).toBe(true);
+  expect(generateNameWithOwnershipMark(key, randomBytes, 19)).toHaveLength(19);
   for (let name = 0; name < 10_000; name++)
     expect(hasOwnershipMark(key, `v-${generateAlphanumeric(randomBytes, 20)}`)).toBe(false);
 });

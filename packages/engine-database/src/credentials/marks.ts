@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
-import { markedNameLengthMax } from '../limits.ts';
+import { ownershipCheckUsernameLengthMax } from '../limits.ts';
 
 /**
  * Length of the ownership mark in a username: random characters followed by their truncated HMAC. The mark identifies
@@ -14,7 +14,11 @@ const alphanumeric = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
  * Generates random letters and digits for a username. If `length` allows, they end in an HMAC tag that identifies the
  * account as created by this mount.
  */
-export function generateMarkedName(key: Uint8Array, random: (size: number) => Buffer, length: number): string {
+export function generateNameWithOwnershipMark(
+  key: Uint8Array,
+  random: (size: number) => Buffer,
+  length: number,
+): string {
   if (length < ownershipMarkLength) return generateAlphanumeric(random, length);
   const block = generateAlphanumeric(random, ownershipMarkLength - tagLength);
   return generateAlphanumeric(random, length - ownershipMarkLength) + block + computeTag(key, block);
@@ -25,14 +29,14 @@ export function generateMarkedName(key: Uint8Array, random: (size: number) => Bu
  * Ignores case, because username templates may change it.
  */
 export function hasOwnershipMark(key: Uint8Array, username: string): boolean {
-  if (username.length > markedNameLengthMax) return false;
+  if (username.length > ownershipCheckUsernameLengthMax) return false;
   const runs = username.match(/[A-Za-z0-9]{20,}/g) ?? [];
   return runs.some((run) =>
     Array.from({ length: run.length - ownershipMarkLength + 1 }, (_, offset) =>
       run.slice(offset, offset + ownershipMarkLength),
     ).some((block) => {
-      const [drawn, tag] = [block.slice(0, -tagLength), block.slice(-tagLength)];
-      return computeTag(key, drawn).toLowerCase() === tag.toLowerCase();
+      const [randomPart, tag] = [block.slice(0, -tagLength), block.slice(-tagLength)];
+      return computeTag(key, randomPart).toLowerCase() === tag.toLowerCase();
     }),
   );
 }

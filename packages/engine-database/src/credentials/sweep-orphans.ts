@@ -4,8 +4,8 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { findConnection } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
-import { ownershipMarkKey, userKey } from '../keys.ts';
-import { usernamesPerYieldMax, orphansPerSweepMax } from '../limits.ts';
+import { usernameHmacSecretKey, userKey } from '../keys.ts';
+import { usernamesCheckedPerBatchMax, orphanedAccountsPerSweepMax } from '../limits.ts';
 import { hasOwnershipMark } from './marks.ts';
 
 /**
@@ -23,11 +23,11 @@ export function sweepOrphanedAccounts(call: Call, name: string): Decision<Databa
 
 async function findOrphans(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const connection = findConnection(call.state, name)?.connection;
-  const key = call.state.get(ownershipMarkKey);
+  const key = call.state.get(usernameHmacSecretKey);
   if (connection === undefined || key === undefined) return { reply: {} };
   const usernames = await withDatabase(call, connection, async (database) => await database.listUsers?.(call.signal));
   const owned = await filterMarked(usernames ?? [], key);
-  const orphans = owned.filter((username) => !isLeased(call.state, username)).slice(0, orphansPerSweepMax);
+  const orphans = owned.filter((username) => !isLeased(call.state, username)).slice(0, orphanedAccountsPerSweepMax);
   if (orphans.length === 0) return { reply: {} };
   return {
     // Commit a fact before dropping anything. Once it is applied, this node has applied all earlier leases too, and can
@@ -45,7 +45,7 @@ async function findOrphans(call: Call, name: string): Promise<Decision<DatabaseF
 async function filterMarked(usernames: readonly string[], key: Uint8Array): Promise<readonly string[]> {
   const owned: string[] = [];
   for (const [index, username] of usernames.entries()) {
-    if (index % usernamesPerYieldMax === 0) await setImmediate();
+    if (index % usernamesCheckedPerBatchMax === 0) await setImmediate();
     if (hasOwnershipMark(key, username)) owned.push(username);
   }
   return owned;

@@ -6,7 +6,7 @@ import { requireAllowedConnection } from '../connections/find-connection.ts';
 import { openDatabase } from '../connections/open-databases.ts';
 import type { DatabaseFact, Role } from '../facts.generated.ts';
 import { userKey } from '../keys.ts';
-import { expiryLeewayMs, roleTestTtlSeconds } from '../limits.ts';
+import { accountExpiryLeewayMs, roleTestTtlSeconds } from '../limits.ts';
 import { findRole, requireKnownRole } from '../roles/find-role.ts';
 import { generateUser } from './generate-user.ts';
 import type { GeneratedCredential } from './generate-credential.ts';
@@ -23,7 +23,7 @@ interface RoleTest {
  * Tests a role by creating an account, logging in, renewing and dropping it. Reports each step's statements and result.
  * The account is leased, so it is cleaned up even if the test is interrupted.
  */
-export async function tryRole(
+export async function testDatabaseRole(
   call: Call,
   { name, role: roleName }: { readonly name: string; readonly role: string },
 ): Promise<Decision<DatabaseFact>> {
@@ -31,7 +31,7 @@ export async function tryRole(
   if (role.connection !== name)
     throw new LockstepError('invalid-input', `the role "${roleName}" uses the connection "${role.connection}"`);
   const { connection } = requireAllowedConnection(call, role);
-  const { username, drawn, payload } = await generateUser(call, { role, connection });
+  const { username, drawn: generated, payload } = await generateUser(call, { role, connection });
   return {
     facts: [{ type: 'userLeased', username }],
     expects: [{ kind: 'absent', key: userKey(username) }],
@@ -41,9 +41,13 @@ export async function tryRole(
       const statements: string[] = [];
       const database = openDatabase(during, connection, (statement) => void statements.push(statement));
       try {
-        const expiresMs = during.now + roleTestTtlSeconds * 1_000 + expiryLeewayMs;
+        const expiresMs = during.now + roleTestTtlSeconds * 1_000 + accountExpiryLeewayMs;
         const account = { username };
-        const steps = await runSteps(during, { database, statements, trial: { role, account, drawn, expiresMs } });
+        const steps = await runSteps(during, {
+          database,
+          statements,
+          trial: { role, account, drawn: generated, expiresMs },
+        });
         const given = account.username;
         return {
           facts: given === username ? [] : [{ type: 'userRenamed', username, actualUsername: given }],
@@ -58,11 +62,11 @@ export async function tryRole(
 
 async function runSteps(
   call: Call,
-  of: { readonly database: Database; readonly statements: string[]; readonly trial: RoleTest },
+  options: { readonly database: Database; readonly statements: string[]; readonly trial: RoleTest },
 ): Promise<readonly JsonObject[]> {
-  const { database, statements } = of;
+  const { database, statements } = options;
   const steps: JsonObject[] = [];
-  for (const [name, run] of buildSteps(of.trial)) {
+  for (const [name, run] of buildSteps(options.trial)) {
     statements.length = 0;
     const error = await run(database, call.signal).then(
       () => '',
@@ -80,8 +84,8 @@ async function runSteps(
 
 type Step = readonly [name: string, run: (database: Database, signal: AbortSignal) => Promise<void>];
 
-function buildSteps({ role, account, drawn, expiresMs }: RoleTest): readonly Step[] {
-  const { credential } = drawn;
+function buildSteps({ role, account, drawn: generated, expiresMs }: RoleTest): readonly Step[] {
+  const { credential } = generated;
   // Only password logins can be tested, so skip these steps for keys and certificates.
   const loginSteps = (name: string, shouldSucceed: boolean): readonly Step[] =>
     credential.type !== 'password'

@@ -4,15 +4,15 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { DatabaseKind } from '@lockstep/database-plugin/database';
 import { readStringSetting } from '../connections/detail-fields.ts';
 import type { Connection } from '../facts.generated.ts';
-import { ownershipMarkKey, userKey } from '../keys.ts';
-import { templateLengthMax } from '../limits.ts';
+import { usernameHmacSecretKey, userKey } from '../keys.ts';
+import { usernameTemplateLengthMax } from '../limits.ts';
 import { renderTemplate } from '../templates/render.ts';
-import { generateMarkedName } from './marks.ts';
+import { generateNameWithOwnershipMark } from './marks.ts';
 
 /** Generates a username from the role's template, the connection's, or the database type's default, in that order. */
 export function generateUsername(
   call: Call,
-  of: {
+  options: {
     readonly connection: Connection;
     readonly kind: DatabaseKind;
     readonly roleName: string;
@@ -20,35 +20,37 @@ export function generateUsername(
     readonly template?: string | undefined;
   },
 ): string {
-  const connectionTemplate = readStringSetting(JSON.parse(of.connection.details), 'username_template');
-  const template = of.template || connectionTemplate || of.kind.usernameTemplate;
-  const mark = call.state.get(ownershipMarkKey);
+  const connectionTemplate = readStringSetting(JSON.parse(options.connection.details), 'username_template');
+  const template = options.template || connectionTemplate || options.kind.usernameTemplate;
+  const mark = call.state.get(usernameHmacSecretKey);
   // Display names of users and pods can contain characters that are invalid in a username.
   const fields = {
     DisplayName: (call.caller?.displayName ?? '').replace(/[^\w.@-]/g, '-'),
-    RoleName: of.roleName,
+    RoleName: options.roleName,
   };
   const username = renderTemplate(template, {
     fields,
     randomString: (length) =>
-      mark === undefined ? generateAlphanumeric(call.random, length) : generateMarkedName(mark, call.random, length),
+      mark === undefined
+        ? generateAlphanumeric(call.random, length)
+        : generateNameWithOwnershipMark(mark, call.random, length),
     nowMs: call.now,
   });
   if (isConstantTemplate(template, fields))
     throw new LockstepError('failed-precondition', `username_template ${constantTemplateMessage}: "${username}"`);
   if (call.state.get(userKey(username)) !== undefined)
     throw new LockstepError('failed-precondition', `username_template produced "${username}", which is already leased`);
-  if (username.length > 0 && Buffer.byteLength(username) <= of.kind.usernameLengthMax) return username;
+  if (username.length > 0 && Buffer.byteLength(username) <= options.kind.usernameLengthMax) return username;
   throw new LockstepError(
     'failed-precondition',
-    `username_template produced a name of ${username.length} characters: the length must be from 1 to ${of.kind.usernameLengthMax}`,
+    `username_template produced a name of ${username.length} characters: the length must be from 1 to ${options.kind.usernameLengthMax}`,
   );
 }
 
 /** Throws `invalid-input` if the template is too long, is malformed or always produces the same name. */
 export function checkUsernameTemplate(template: string): void {
-  if (template.length > templateLengthMax)
-    throw fieldError('username_template', `must be at most ${templateLengthMax} characters long`);
+  if (template.length > usernameTemplateLengthMax)
+    throw fieldError('username_template', `must be at most ${usernameTemplateLengthMax} characters long`);
   try {
     if (template !== '' && isConstantTemplate(template, { DisplayName: 'x', RoleName: 'x' }))
       throw new LockstepError('invalid-input', `it ${constantTemplateMessage}`);

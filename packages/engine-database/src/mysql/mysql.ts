@@ -11,7 +11,7 @@ import type {
   StatementLogger,
 } from '@lockstep/database-plugin/database';
 import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
-import { readBooleanSetting, parsePoolSize, readStringSetting } from '../connections/detail-fields.ts';
+import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
 import { bindStatement, quoteLiteral, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { parseConnectionUrl } from './server-address.ts';
@@ -51,7 +51,7 @@ class MysqlDatabase implements Database {
       serverName: readStringSetting(fields, 'tls_server_name'),
       isUnverified: readBooleanSetting(fields, 'tls_skip_verify'),
     });
-    this.#sessions = new MysqlSessionPool(address, parsePoolSize(fields), logStatement);
+    this.#sessions = new MysqlSessionPool(address, parsePoolLimits(fields), logStatement);
   }
 
   async verify(signal: AbortSignal): Promise<void> {
@@ -132,17 +132,17 @@ class MysqlDatabase implements Database {
 
   async #run(
     signal: AbortSignal,
-    of: {
+    options: {
       readonly statements: readonly string[];
       readonly credential: Credential | undefined;
       readonly values: StatementValues;
     },
   ): Promise<void> {
-    const { credential } = of;
+    const { credential } = options;
     const password = credential?.type === 'password' ? credential.password.revealText() : undefined;
     const subject = credential?.type === 'client_certificate' ? { subject: credential.subject } : {};
-    const values = { ...of.values, ...subject, ...(password === undefined ? {} : { password }) };
-    const bound = of.statements
+    const values = { ...options.values, ...subject, ...(password === undefined ? {} : { password }) };
+    const bound = options.statements
       .flatMap((text) => splitStatements(text, 'mysql'))
       .map((statement) => bindStatement(statement, values, 'mysql'));
     await this.#sessions.use(

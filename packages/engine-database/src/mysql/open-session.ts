@@ -21,9 +21,9 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
     // The driver can emit `error` events both before and after its promise settles.
     const connecting = createConnection({ ...login, host: serverName, stream, connectTimeout: connectTimeoutMs });
     const connection = await untilAborted(connecting, signal);
-    let isSound = true;
+    let isReusable = true;
     const markBroken = (): void => {
-      isSound = false;
+      isReusable = false;
     };
     connection.on('error', markBroken).on('end', markBroken);
     // Bound lock waits, so that an abandoned statement times out on the server. Enable backslash escapes, which value
@@ -33,11 +33,11 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
     await untilAborted(connection.query(settings), signal);
     return {
       query: async (text, values = []) => {
-        if (changesSession.test(text)) isSound = false;
+        if (changesSession.test(text)) isReusable = false;
         const [rows] = await connection.query(text, [...values]);
         return Array.isArray(rows) ? rows.flatMap((row) => (isRow(row) ? [row] : [])) : [];
       },
-      isHealthy: () => isSound && !stream.destroyed,
+      isHealthy: () => isReusable && !stream.destroyed,
       close: () => {
         stream.setTimeout(connectTimeoutMs, () => stream.destroy());
         void connection.end();

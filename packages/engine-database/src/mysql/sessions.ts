@@ -1,8 +1,8 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { StatementLogger } from '@lockstep/database-plugin/database';
-import { errorLengthMax } from '@lockstep/database-plugin/limits';
+import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
-import { ConnectionPool, type PoolSize } from '../connections/connection-pool.ts';
+import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout, withConnectTimeout } from '../connections/connect-timeout.ts';
 import { hideSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
@@ -15,7 +15,7 @@ export class MysqlSessionPool {
   readonly #pool: ConnectionPool<MysqlSession>;
   readonly #logStatement: StatementLogger | undefined;
 
-  constructor(address: ServerAddress, size: PoolSize, logStatement?: StatementLogger) {
+  constructor(address: ServerAddress, size: ConnectionPoolLimits, logStatement?: StatementLogger) {
     this.#logStatement = logStatement;
     this.#address = address;
     this.#pool = new ConnectionPool((signal) => openSession(address, withConnectTimeout(signal)), size);
@@ -37,7 +37,7 @@ export class MysqlSessionPool {
     try {
       return await this.#pool.use(signal, (session) => work({ query: query(session) }));
     } catch (error) {
-      throw this.#refusal(error, { signal, secrets });
+      throw this.#toLockstepError(error, { signal, secrets });
     }
   }
 
@@ -51,7 +51,7 @@ export class MysqlSessionPool {
       return true;
     } catch (error) {
       if (getErrorNumber(error) === accessDenied) return false;
-      throw this.#refusal(error, { signal, secrets: [login.password] });
+      throw this.#toLockstepError(error, { signal, secrets: [login.password] });
     }
   }
 
@@ -60,15 +60,18 @@ export class MysqlSessionPool {
   }
 
   /** Converts a driver error to a `LockstepError`. Omits the cause, which contains full statements. */
-  #refusal(error: unknown, of: { readonly signal: AbortSignal; readonly secrets: readonly string[] }): Error {
+  #toLockstepError(
+    error: unknown,
+    context: { readonly signal: AbortSignal; readonly secrets: readonly string[] },
+  ): Error {
     if (error instanceof LockstepError) return error;
     const { host, port, socketPath } = this.#address;
     const name = `MySQL at ${socketPath ?? `${host}:${port}`}`;
-    if (of.signal.aborted || isTimeout(error))
+    if (context.signal.aborted || isTimeout(error))
       return new LockstepError('unavailable', `${name} did not answer in time`);
     const number = getErrorNumber(error);
-    const said = error instanceof Error ? error.message : String(error);
-    const message = hideSecrets(said.slice(0, errorLengthMax), of.secrets);
+    const rawMessage = error instanceof Error ? error.message : String(error);
+    const message = hideSecrets(rawMessage.slice(0, errorMessageLengthMax), context.secrets);
     if (number === undefined) return new LockstepError('unavailable', `${name} can't be reached: ${message}`);
     const description = `${name} returned an error: ${message} (error ${number})`;
     if (number === accessDenied) return new LoginRefused(description);

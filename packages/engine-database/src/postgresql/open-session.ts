@@ -41,9 +41,9 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
     ssl: false,
     stream: () => stream,
   });
-  let isSound = true;
+  let isReusable = true;
   const markBroken = (): void => {
-    isSound = false;
+    isReusable = false;
   };
   client.on('error', markBroken).on('end', markBroken);
   try {
@@ -55,7 +55,7 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
   }
   return {
     query: (text, values) => (values.length === 0 ? client.query(text) : client.query(text, [...values])),
-    isHealthy: () => isSound,
+    isHealthy: () => isReusable,
     close: () => {
       stream.once('finish', () => stream.destroy());
       void client.end();

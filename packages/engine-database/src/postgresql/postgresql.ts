@@ -12,7 +12,7 @@ import type {
   StatementLogger,
 } from '@lockstep/database-plugin/database';
 import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
-import { readBooleanSetting, parsePoolSize, readStringSetting } from '../connections/detail-fields.ts';
+import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
 import { bindStatement, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
 import { dropRole } from './drop-role.ts';
 import { runTransaction } from './run-transaction.ts';
@@ -55,7 +55,7 @@ class PostgresqlDatabase implements Database {
       },
     );
     this.#passwordEncoding = parsePasswordEncoding(readStringSetting(fields, 'password_authentication'));
-    this.#sessions = new PostgresqlSessionPool(address, parsePoolSize(fields), logStatement);
+    this.#sessions = new PostgresqlSessionPool(address, parsePoolLimits(fields), logStatement);
   }
 
   async verify(signal: AbortSignal): Promise<void> {
@@ -111,27 +111,27 @@ class PostgresqlDatabase implements Database {
 
   async #run(
     signal: AbortSignal,
-    of: {
+    options: {
       readonly statements: readonly string[];
       readonly credential: Credential | undefined;
       readonly values: StatementValues;
     },
   ): Promise<void> {
-    const { credential } = of;
+    const { credential } = options;
     const password = credential?.type === 'password' ? credential.password.revealText() : undefined;
     const hashed =
       password === undefined || this.#passwordEncoding === 'plain' || !/^[ -~]+$/.test(password)
         ? password
         : await computeScramVerifier(password, randomBytes(16));
     const subject = credential?.type === 'client_certificate' ? { subject: credential.subject } : {};
-    const bound = of.statements
+    const bound = options.statements
       .flatMap((text) => splitStatements(text, 'postgresql'))
       .map((statement) => {
         const isHashed = this.#passwordEncoding === 'hashed' || setsRolePassword.test(statement);
         const effective = isHashed ? hashed : password;
         return bindStatement(
           statement,
-          { ...of.values, ...subject, ...(effective === undefined ? {} : { password: effective }) },
+          { ...options.values, ...subject, ...(effective === undefined ? {} : { password: effective }) },
           'postgresql',
         );
       });

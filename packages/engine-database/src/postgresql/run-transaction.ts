@@ -1,5 +1,5 @@
 import { DatabaseError } from 'pg';
-import { conflictAttemptsMax, statementTimeoutMs } from '../limits.ts';
+import { transactionConflictAttemptsMax, statementTimeoutMs } from '../limits.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 
 /**
@@ -16,7 +16,7 @@ export async function runTransaction(session: SqlSession, statements: readonly s
       await session.query(all);
       return;
     } catch (error) {
-      if (attempt === conflictAttemptsMax || !isConflict(error)) throw error;
+      if (attempt === transactionConflictAttemptsMax || !isConflict(error)) throw error;
       await session.query('ROLLBACK');
     }
   }

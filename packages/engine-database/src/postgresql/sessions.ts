@@ -1,9 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { StatementLogger } from '@lockstep/database-plugin/database';
-import { errorLengthMax } from '@lockstep/database-plugin/limits';
+import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { DatabaseError } from 'pg';
-import { ConnectionPool, type PoolSize } from '../connections/connection-pool.ts';
+import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout, withConnectTimeout } from '../connections/connect-timeout.ts';
 import { hideSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
@@ -16,7 +16,7 @@ export class PostgresqlSessionPool {
   readonly #pool: ConnectionPool<PostgresqlSession>;
   readonly #logStatement: StatementLogger | undefined;
 
-  constructor(address: ServerAddress, size: PoolSize, logStatement?: StatementLogger) {
+  constructor(address: ServerAddress, size: ConnectionPoolLimits, logStatement?: StatementLogger) {
     this.#address = address;
     this.#logStatement = logStatement;
     this.#pool = new ConnectionPool((signal) => openSession(address, withConnectTimeout(signal)), size);
@@ -40,7 +40,7 @@ export class PostgresqlSessionPool {
     try {
       return await this.#pool.use(signal, (session) => work({ query: query(session) }));
     } catch (error) {
-      throw this.#refusal(error, { signal, secrets });
+      throw this.#toLockstepError(error, { signal, secrets });
     }
   }
 
@@ -57,7 +57,7 @@ export class PostgresqlSessionPool {
       if (getSqlState(error) === invalidPassword) return false;
       // Authentication succeeded, but the account may not connect to this database.
       if (getSqlState(error) === insufficientPrivilege) return true;
-      throw this.#refusal(error, { signal, secrets: [] });
+      throw this.#toLockstepError(error, { signal, secrets: [] });
     }
   }
 
@@ -66,13 +66,16 @@ export class PostgresqlSessionPool {
   }
 
   /** Converts a driver error to a `LockstepError`. Omits the cause, which contains full statements. */
-  #refusal(error: unknown, of: { readonly signal: AbortSignal; readonly secrets: readonly string[] }): Error {
+  #toLockstepError(
+    error: unknown,
+    context: { readonly signal: AbortSignal; readonly secrets: readonly string[] },
+  ): Error {
     if (error instanceof LockstepError) return error;
     const name = `PostgreSQL at ${this.#address.host}:${this.#address.port}`;
-    if (of.signal.aborted || isTimeout(error))
+    if (context.signal.aborted || isTimeout(error))
       return new LockstepError('unavailable', `${name} did not answer in time`);
     const state = getSqlState(error);
-    const message = hideSecrets(getErrorMessage(error).slice(0, errorLengthMax), of.secrets);
+    const message = hideSecrets(getErrorMessage(error).slice(0, errorMessageLengthMax), context.secrets);
     if (state === undefined)
       return new LockstepError('unavailable', `${name} can't be reached: ${message || getErrorCode(error)}`);
     const description = `${name} returned an error: ${message} (SQLSTATE ${state})`;

@@ -17,7 +17,7 @@ import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key'
 import {
   readBooleanSetting,
   readIntegerSetting,
-  parsePoolSize,
+  parsePoolLimits,
   readStringSetting,
 } from '../connections/detail-fields.ts';
 import { RedisSessionPool } from './sessions.ts';
@@ -47,7 +47,7 @@ class RedisDatabase implements Database {
       password: password?.revealText() ?? '',
     };
     const tls = readBooleanSetting(fields, 'tls') ? buildTlsOptions(host, fields) : undefined;
-    this.#sessions = new RedisSessionPool({ host, port, tls }, { login, size: parsePoolSize(fields) }, logStatement);
+    this.#sessions = new RedisSessionPool({ host, port, tls }, { login, size: parsePoolLimits(fields) }, logStatement);
   }
 
   async verify(signal: AbortSignal): Promise<void> {

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { redisDepthMax, redisLineBytesMax } from '../limits.ts';
+import { redisReplyDepthMax, redisLineBytesMax } from '../limits.ts';
 
 /** An error reply from Redis, as opposed to a network or protocol failure. */
 export class RedisReplyError extends Error {}
@@ -74,7 +74,7 @@ export async function readRedisReply(reader: SocketReader, depth = 0): Promise<u
   if (kind === '+') return rest;
   if (kind === '-') throw new RedisReplyError(rest);
   const number = Number(rest);
-  if (!/^-?\d+$/.test(rest) || !Number.isSafeInteger(number) || depth > redisDepthMax) throw protocolError();
+  if (!/^-?\d+$/.test(rest) || !Number.isSafeInteger(number) || depth > redisReplyDepthMax) throw protocolError();
   if (kind === ':') return number;
   if (number < 0) return null;
   if (kind === '$') return (await reader.readBytes(number + 2)).toString('utf8', 0, number);

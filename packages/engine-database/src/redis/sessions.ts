@@ -1,9 +1,9 @@
 import type { ConnectionOptions } from 'node:tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { StatementLogger } from '@lockstep/database-plugin/database';
-import { errorLengthMax } from '@lockstep/database-plugin/limits';
+import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
-import { ConnectionPool, type PoolSize } from '../connections/connection-pool.ts';
+import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout, withConnectTimeout } from '../connections/connect-timeout.ts';
 import { RedisReplyError } from './resp.ts';
 import { openSession, type RedisSession } from './open-session.ts';
@@ -27,12 +27,15 @@ export class RedisSessionPool {
 
   constructor(
     address: RedisAddress,
-    of: { readonly login: RedisLogin; readonly size: PoolSize },
+    options: { readonly login: RedisLogin; readonly size: ConnectionPoolLimits },
     logStatement?: StatementLogger,
   ) {
     this.#logStatement = logStatement;
     this.#address = address;
-    this.#pool = new ConnectionPool((signal) => openSession(address, of.login, withConnectTimeout(signal)), of.size);
+    this.#pool = new ConnectionPool(
+      (signal) => openSession(address, options.login, withConnectTimeout(signal)),
+      options.size,
+    );
   }
 
   async command(args: readonly string[], signal: AbortSignal): Promise<unknown> {
@@ -41,7 +44,7 @@ export class RedisSessionPool {
     try {
       return await this.#pool.use(signal, (session) => session.command(args));
     } catch (error) {
-      throw this.#refusal(error, signal);
+      throw this.#toLockstepError(error, signal);
     }
   }
 
@@ -52,7 +55,7 @@ export class RedisSessionPool {
       session.close();
       return true;
     } catch (error) {
-      const failure = this.#refusal(error, signal);
+      const failure = this.#toLockstepError(error, signal);
       if (failure instanceof LoginRefused) return false;
       throw failure;
     }
@@ -62,11 +65,11 @@ export class RedisSessionPool {
     this.#pool.close();
   }
 
-  #refusal(error: unknown, signal: AbortSignal): Error {
+  #toLockstepError(error: unknown, signal: AbortSignal): Error {
     if (error instanceof LockstepError) return error;
     const name = `Redis at ${this.#address.host}:${this.#address.port}`;
     if (signal.aborted || isTimeout(error)) return new LockstepError('unavailable', `${name} did not answer in time`);
-    const message = (error instanceof Error ? error.message : String(error)).slice(0, errorLengthMax);
+    const message = (error instanceof Error ? error.message : String(error)).slice(0, errorMessageLengthMax);
     if (!(error instanceof RedisReplyError))
       return new LockstepError('unavailable', `${name} can't be reached: ${message}`);
     const description = `${name} returned an error: ${message}`;

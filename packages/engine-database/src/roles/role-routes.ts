@@ -5,9 +5,9 @@ import { listPageFields } from '@lockstep/contract/list-page';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
 import type { DatabaseFact, Role } from '../facts.generated.ts';
 import { roleKey, rolePrefix } from '../keys.ts';
-import { nameLengthMax } from '../limits.ts';
+import { connectionOrRoleNameLengthMax } from '../limits.ts';
 import { listNames, nameField } from '../names.ts';
-import { statementsField } from '../statements/statement-fields.ts';
+import { createStatementsField } from '../statements/statement-fields.ts';
 import { findRole, findStaticRole, requireUniqueRoleName, requireRoleFound } from './find-role.ts';
 
 const route = createRouteFactory<DatabaseFact>();
@@ -28,13 +28,13 @@ export const credentialFields: {
 
 const roleFields = {
   name: nameField,
-  db_name: textField({ description: 'Name of the database connection', max: nameLengthMax }),
-  creation_statements: statementsField(
+  db_name: textField({ description: 'Name of the database connection', max: connectionOrRoleNameLengthMax }),
+  creation_statements: createStatementsField(
     'Statements that create an account, with {{name}}, {{password}} and {{expiration}} placeholders',
   ),
-  revocation_statements: statementsField('Custom statements that drop an account'),
-  rollback_statements: statementsField('Statements that roll back a failed creation'),
-  renew_statements: statementsField("Custom statements that extend an account's expiry"),
+  revocation_statements: createStatementsField('Custom statements that drop an account'),
+  rollback_statements: createStatementsField('Statements that roll back a failed creation'),
+  renew_statements: createStatementsField("Custom statements that extend an account's expiry"),
   default_ttl: durationField({ description: "Default lease TTL; 0 uses the mount's default" }),
   max_ttl: durationField({ description: "Maximum lease TTL, including renewals; 0 uses the mount's maximum" }),
   ...credentialFields,

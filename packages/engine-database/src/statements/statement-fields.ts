@@ -1,11 +1,11 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
-import { statementLengthMax, statementsMax } from '../limits.ts';
+import { statementLengthMax, roleStatementsMax } from '../limits.ts';
 
 const statement = textField({ description: '', default: '', max: statementLengthMax });
 
 /** Declares a field that accepts one statement or a list. Strings are not split at commas, which SQL contains. */
-export function statementsField(description: string): FieldSpec<readonly string[] | undefined> {
+export function createStatementsField(description: string): FieldSpec<readonly string[] | undefined> {
   return {
     type: 'list',
     description,
@@ -13,7 +13,7 @@ export function statementsField(description: string): FieldSpec<readonly string[
     initial: undefined,
     parse: (name, raw) => {
       const items: readonly unknown[] = Array.isArray(raw) ? raw : [raw];
-      if (items.length > statementsMax) throw fieldError(name, `must have at most ${statementsMax} statements`);
+      if (items.length > roleStatementsMax) throw fieldError(name, `must have at most ${roleStatementsMax} statements`);
       return items.map((item) => statement.parse(name, item)).filter((item) => item.trim() !== '');
     },
   };

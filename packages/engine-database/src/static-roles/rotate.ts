@@ -48,7 +48,7 @@ export async function rotateStaticRoleIfDue(call: Call, name: string): Promise<D
 export async function rotateStaticRole(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const found = findStaticRole(call.state, name);
   if (found === undefined) return { reply: {} };
-  const effect = (during: Call): Promise<Decision<DatabaseFact>> => finishRotation(during, name);
+  const effect = (during: Call): Promise<Decision<DatabaseFact>> => finishStaticRoleRotation(during, name);
   if (found.role.next !== undefined) return { reply: {}, effect };
   const credential = await generateNextCredential(call, found.role);
   return {
@@ -60,7 +60,7 @@ export async function rotateStaticRole(call: Call, name: string): Promise<Decisi
 }
 
 /** Sets the pending credential on the database and verifies it. Safe to repeat. */
-export async function finishRotation(call: Call, name: string): Promise<Decision<DatabaseFact>> {
+export async function finishStaticRoleRotation(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const role = findStaticRole(call.state, name)?.role;
   const next = role?.next;
   if (role === undefined || next === undefined) return { reply: {} };

@@ -10,7 +10,7 @@ import { parseCredentialConfig, formatCredentialConfig } from '../credentials/cr
 import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
 import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
 import { staticRoleKey, staticRolePrefix } from '../keys.ts';
-import { nameLengthMax } from '../limits.ts';
+import { connectionOrRoleNameLengthMax } from '../limits.ts';
 import { listNames, nameField } from '../names.ts';
 import {
   findRole,
@@ -28,21 +28,21 @@ import {
   formatRotationPlan,
 } from '../rotations/rotation-plan.ts';
 import { credentialFields } from '../roles/role-routes.ts';
-import { statementsField } from '../statements/statement-fields.ts';
-import { generateNextCredential, finishRotation, rotateStaticRole } from './rotate.ts';
+import { createStatementsField } from '../statements/statement-fields.ts';
+import { generateNextCredential, finishStaticRoleRotation, rotateStaticRole } from './rotate.ts';
 
 const route = createRouteFactory<DatabaseFact>();
 const named = { name: nameField };
 
 const staticRoleFields = {
   name: nameField,
-  db_name: textField({ description: 'Name of the database connection', max: nameLengthMax }),
+  db_name: textField({ description: 'Name of the database connection', max: connectionOrRoleNameLengthMax }),
   username: textField({ description: 'Name of an existing database account; cannot be changed later' }),
   second_username: textField({
     description: 'Second account; rotations alternate between the two, so each password survives one rotation',
   }),
   ...rotationPlanFields,
-  rotation_statements: statementsField('Custom statements that rotate the password'),
+  rotation_statements: createStatementsField('Custom statements that rotate the password'),
   ...credentialFields,
 };
 
@@ -83,7 +83,7 @@ async function writeStaticRole(
     reply: {},
     effect: async (during) => {
       try {
-        return await finishRotation(during, name);
+        return await finishStaticRoleRotation(during, name);
       } catch (error) {
         if (!(error instanceof LockstepError)) throw error;
         // The first rotation failed, so delete the new role. The database password may have changed, but Lockstep never
@@ -190,7 +190,7 @@ async function rotateNow(call: Call, { name }: { readonly name: string }): Promi
     ...decision,
     effect: async (during) => {
       try {
-        return await finishRotation(during, name);
+        return await finishStaticRoleRotation(during, name);
       } catch (error) {
         if (!(error instanceof LockstepError)) throw error;
         throw new LockstepError(

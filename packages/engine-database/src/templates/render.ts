@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { templateRandomMax, templateTextMax } from '../limits.ts';
+import { templateRandomLengthMax, templateOutputLengthMax } from '../limits.ts';
 import {
   parseTemplate,
   type TemplatePipeline,
@@ -17,29 +17,29 @@ export interface TemplateContext {
 }
 
 /** Renders a username template with Vault's template functions. */
-export function renderTemplate(text: string, world: TemplateContext): string {
+export function renderTemplate(text: string, context: TemplateContext): string {
   return parseTemplate(text)
-    .map((part) => (typeof part === 'string' ? part : String(evaluatePipeline(part, world))))
+    .map((part) => (typeof part === 'string' ? part : String(evaluatePipeline(part, context))))
     .join('');
 }
 
 type Value = string | number;
 
-function evaluatePipeline(pipeline: TemplatePipeline, world: TemplateContext): Value {
+function evaluatePipeline(pipeline: TemplatePipeline, context: TemplateContext): Value {
   let piped: readonly Value[] = [];
-  for (const stage of pipeline) piped = [evaluateStage(stage, piped, world)];
+  for (const stage of pipeline) piped = [evaluateStage(stage, piped, context)];
   return piped[0] ?? '';
 }
 
-function evaluateStage([first, ...others]: PipelineStage, piped: readonly Value[], world: TemplateContext): Value {
+function evaluateStage([first, ...others]: PipelineStage, piped: readonly Value[], context: TemplateContext): Value {
   if (first === undefined) return throwTemplateError('');
-  const values = [...others.map((term) => evaluateTerm(term, world)), ...piped];
-  if (first.kind === 'function') return callFunction(first.name, values, world);
+  const values = [...others.map((term) => evaluateTerm(term, context)), ...piped];
+  if (first.kind === 'function') return callFunction(first.name, values, context);
   if (values.length > 0) return throwTemplateError('only a function takes arguments');
-  return evaluateTerm(first, world);
+  return evaluateTerm(first, context);
 }
 
-function evaluateTerm(term: TemplateTerm, world: TemplateContext): Value {
+function evaluateTerm(term: TemplateTerm, context: TemplateContext): Value {
   switch (term.kind) {
     case 'text':
       return term.text;
@@ -47,23 +47,23 @@ function evaluateTerm(term: TemplateTerm, world: TemplateContext): Value {
       return term.number;
     case 'field':
       return (
-        (Object.hasOwn(world.fields, term.name) ? world.fields[term.name] : undefined) ??
+        (Object.hasOwn(context.fields, term.name) ? context.fields[term.name] : undefined) ??
         throwTemplateError(`there is no field .${term.name}`)
       );
     case 'function':
-      return callFunction(term.name, [], world);
+      return callFunction(term.name, [], context);
     case 'pipeline':
-      return evaluatePipeline(term.pipeline, world);
+      return evaluatePipeline(term.pipeline, context);
     default:
       return term satisfies never;
   }
 }
 
-type TemplateFunction = (values: readonly Value[], world: TemplateContext) => Value;
+type TemplateFunction = (values: readonly Value[], context: TemplateContext) => Value;
 
 /** Template functions with their argument counts. Undefined means variadic. */
 const functions: { readonly [name: string]: readonly [count: number | undefined, TemplateFunction] } = {
-  random: [1, ([length], { randomString }) => randomString(parseLength(length, templateRandomMax))],
+  random: [1, ([length], { randomString }) => randomString(parseLength(length, templateRandomLengthMax))],
   truncate: [2, ([length, text]) => String(text).slice(0, parseLength(length))],
   truncate_sha256: [2, ([length, text]) => truncateWithHash(String(text), parseLength(length))],
   uppercase: [1, ([text]) => String(text).toUpperCase()],
@@ -78,15 +78,15 @@ const functions: { readonly [name: string]: readonly [count: number | undefined,
   printf: [undefined, ([format, ...values]) => formatPrintf(String(format), values)],
 };
 
-function callFunction(name: string, values: readonly Value[], world: TemplateContext): Value {
+function callFunction(name: string, values: readonly Value[], context: TemplateContext): Value {
   const definition = Object.hasOwn(functions, name) ? functions[name] : undefined;
   if (definition === undefined) return throwTemplateError(`function "${name}" not defined`);
   const [count, run] = definition;
   if (count === undefined ? values.length === 0 : values.length !== count)
     return throwTemplateError(`${name} takes ${count ?? 'at least 1'} arguments, and got ${values.length}`);
-  const value = run(values, world);
-  if (String(value).length > templateTextMax)
-    return throwTemplateError(`${name} produced more than ${templateTextMax} characters`);
+  const value = run(values, context);
+  if (String(value).length > templateOutputLengthMax)
+    return throwTemplateError(`${name} produced more than ${templateOutputLengthMax} characters`);
   return value;
 }
 

@@ -35,8 +35,8 @@ export interface ServerProcessOptions {
 }
 
 /** Starts a server and waits for the `ready` text in its output. */
-export async function startServer(of: ServerProcessOptions): Promise<ServerProcess> {
-  let child = await start(of);
+export async function startServer(options: ServerProcessOptions): Promise<ServerProcess> {
+  let child = await start(options);
   const logs = [child.log];
   let pausedPids: readonly number[] = [];
   const resume = (): void => {
@@ -60,7 +60,7 @@ export async function startServer(of: ServerProcessOptions): Promise<ServerProce
     resume,
     crash: async (signal = 'SIGKILL') => {
       await stop(child.process, signal);
-      child = await start(of);
+      child = await start(options);
       logs.push(child.log);
     },
   };
@@ -82,15 +82,15 @@ function listChildPids(pid: number): readonly number[] {
 }
 
 async function start(
-  of: ServerProcessOptions,
+  options: ServerProcessOptions,
 ): Promise<{ readonly process: ChildProcess; readonly log: () => string }> {
-  const [program, ...args] = of.command;
-  const child = spawn(program, args, { ...of.as, stdio: ['ignore', 'pipe', 'pipe'] });
+  const [program, ...args] = options.command;
+  const child = spawn(program, args, { ...options.as, stdio: ['ignore', 'pipe', 'pipe'] });
   const lines: string[] = [];
   await new Promise<void>((resolve, reject) => {
     const read = (chunk: Buffer): void => {
       lines.push(chunk.toString());
-      if (lines.join('').includes(of.ready)) resolve();
+      if (lines.join('').includes(options.ready)) resolve();
     };
     child.stdout.on('data', read);
     child.stderr.on('data', read);

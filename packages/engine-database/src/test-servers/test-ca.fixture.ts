@@ -2,15 +2,15 @@ import { randomBytes } from 'node:crypto';
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
-  caBasicConstraints,
+  buildCaBasicConstraints,
   defaultCaKeyUsage,
   leafBasicConstraints,
-  subjectAltName,
-  subjectKeyIdentifier,
+  buildSubjectAltName,
+  buildSubjectKeyIdentifier,
 } from '@lockstep/x509/extensions';
 import { emptyAlternativeNames } from '@lockstep/x509/general-names';
 import { generateKey } from '@lockstep/x509/generate-key';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm, loadSigningKey } from '@lockstep/x509/sign-der';
@@ -45,10 +45,10 @@ export async function createTestCa(): Promise<TestCa> {
   const sign = async (commonName: string, isCa: boolean): Promise<KeyWithCertificate> => {
     const { publicKey, pkcs8 } = isCa ? caKey : await generateKeyPair();
     const typeExtensions = isCa
-      ? [caBasicConstraints(undefined), defaultCaKeyUsage]
+      ? [buildCaBasicConstraints(undefined), defaultCaKeyUsage]
       : [
           leafBasicConstraints,
-          subjectAltName({ ...emptyAlternativeNames, dns: ['localhost'] }, { isSubjectEmpty: false }),
+          buildSubjectAltName({ ...emptyAlternativeNames, dns: ['localhost'] }, { isSubjectEmpty: false }),
         ];
     const content = {
       serial: generateSerial(randomBytes),
@@ -57,10 +57,10 @@ export async function createTestCa(): Promise<TestCa> {
       notBeforeMs: Date.now() - hourMs,
       notAfterMs: Date.now() + 24 * hourMs,
       spki: publicKey.spki,
-      extensions: [...typeExtensions, subjectKeyIdentifier(computeKeyIdentifier(publicKey))],
+      extensions: [...typeExtensions, buildSubjectKeyIdentifier(computeKeyIdentifier(publicKey))],
     };
     const certificate = writeCertificate(content, signer, selectSignatureAlgorithm(signer.record));
-    return { certificate: `${pem('CERTIFICATE', certificate)}\n`, key: `${pem('PRIVATE KEY', pkcs8)}\n` };
+    return { certificate: `${encodePem('CERTIFICATE', certificate)}\n`, key: `${encodePem('PRIVATE KEY', pkcs8)}\n` };
   };
   return { ...(await sign('trial authority', true)), issue: (commonName) => sign(commonName, false) };
 }

@@ -3,9 +3,9 @@ import { expectUnchanged } from '@lockstep/contract/engine';
 import { isObject } from '@lockstep/contract/fields';
 import { predatesRollback } from '@lockstep/contract/rollback';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { decodeId } from '../apply.ts';
+import { decodeStoredId } from '../apply.ts';
 import { type AcmeResponse, type AcmeRequest, type AccountWithId, requireUsableAccount } from './acme-request.ts';
-import { generateAnonymousAccountId, noEviction, reserveAccount } from './capacity.ts';
+import { generateAnonymousAccountId, noEviction, reserveAccountCapacity } from './capacity.ts';
 import type { AcmeDirectory } from './directory.ts';
 import {
   type AcmeKey,
@@ -16,8 +16,8 @@ import {
   parseJwsPayload,
   computeJwkThumbprint,
 } from './jws.ts';
-import { accountKey, bindingKey, ordersByAccountPrefix, orderPrefix, thumbprintKey } from './keys.ts';
-import { contactLengthMax, contactsMax, listedOrdersMax } from './limits.ts';
+import { accountKey, eabStorageKey, ordersByAccountPrefix, orderPrefix, thumbprintKey } from './keys.ts';
+import { contactLengthMax, contactsPerAccountMax, listedOrdersMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import { type AcmeAccount, acmeAccountCodec, acmeBindingCodec } from '../facts.generated.ts';
 
@@ -28,7 +28,7 @@ export async function createAccount(request: AcmeRequest): Promise<AcmeResponse>
   if (jwk === undefined) throw new AcmeProblem('malformed', 'a new account request must include a jwk');
   const thumbprint = computeJwkThumbprint(jwk.json);
   const existing = call.state.get(thumbprintKey(thumbprint));
-  if (existing !== undefined) return getExistingAccount(request, decodeId(existing));
+  if (existing !== undefined) return getExistingAccount(request, decodeStoredId(existing));
   if (payload['onlyReturnExisting'] === true)
     throw new AcmeProblem('accountDoesNotExist', 'there is no account with this key');
   const account: AcmeAccount = {
@@ -42,7 +42,7 @@ export async function createAccount(request: AcmeRequest): Promise<AcmeResponse>
   };
   const isAnonymous = account.binding === '';
   const id = isAnonymous ? generateAnonymousAccountId(call, directory.config) : generateUuid(call.random);
-  const eviction = isAnonymous ? await reserveAccount(call, id) : noEviction;
+  const eviction = isAnonymous ? await reserveAccountCapacity(call, id) : noEviction;
   return {
     status: 201,
     headers: { Location: accountUrl(directory, id) },
@@ -51,7 +51,7 @@ export async function createAccount(request: AcmeRequest): Promise<AcmeResponse>
     expects: [
       ...eviction.expects,
       { kind: 'absent', key: thumbprintKey(thumbprint) },
-      ...(isAnonymous ? [] : [expectUnchanged(call.state, bindingKey(account.binding))]),
+      ...(isAnonymous ? [] : [expectUnchanged(call.state, eabStorageKey(account.binding))]),
     ],
   };
 }
@@ -80,7 +80,7 @@ function parseContacts(raw: unknown): readonly string[] | undefined {
   if (raw === undefined) return undefined;
   const isRight =
     Array.isArray(raw) &&
-    raw.length <= contactsMax &&
+    raw.length <= contactsPerAccountMax &&
     raw.every(
       (each) =>
         typeof each === 'string' && each.length <= contactLengthMax && /^mailto:[^\s?,@]+@[^\s?,@]+$/.test(each),
@@ -88,7 +88,7 @@ function parseContacts(raw: unknown): readonly string[] | undefined {
   if (!isRight)
     throw new AcmeProblem(
       'invalidContact',
-      `contact must be at most ${contactsMax} addresses such as mailto:me@example.com`,
+      `contact must be at most ${contactsPerAccountMax} addresses such as mailto:me@example.com`,
     );
   return raw;
 }
@@ -115,12 +115,12 @@ async function verifyExternalAccountBinding(
     return reject('must be a JWS');
   const jws = { protected: head, payload: inner, signature };
   const { alg, kid = '', url } = parseJwsHeader(jws);
-  const stored = call.state.get(bindingKey(kid));
+  const stored = call.state.get(eabStorageKey(kid));
   const existing = stored === undefined ? undefined : acmeBindingCodec.decode(stored);
   if (alg !== 'HS256' || url !== header.url) return reject('must be signed with HS256 for the same URL');
   if (existing === undefined || existing.directory !== directory.path || !(await hasValidBindingMac(jws, existing.key)))
     return reject('is unknown, already used, or has an invalid signature');
-  if (predatesRollback(call, bindingKey(kid))) return reject('predates a restore or recovery: request a new one');
+  if (predatesRollback(call, eabStorageKey(kid))) return reject('predates a restore or recovery: request a new one');
   if (parseJwk(parseJwsPayload(jws)).json !== jwk.json) return reject('must contain the account key');
   return kid;
 }

@@ -10,9 +10,9 @@ import { findIssuer } from '../issuers/load-issuer.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { roleKey } from '../keys.ts';
 import { getClusterAddress } from '../settings/configure.ts';
-import { type DirectoryPathParams, directoryPath } from './directory-path.ts';
-import { acmeConfigKey, bindingKey, bindingPrefix } from './keys.ts';
-import { bindingsMax } from './limits.ts';
+import { type DirectoryPathParams, buildDirectoryPath } from './directory-path.ts';
+import { acmeConfigKey, eabStorageKey, eabStoragePrefix } from './keys.ts';
+import { externalAccountBindingsMax } from './limits.ts';
 import { acmeBindingCodec, type AcmeConfig, acmeConfigCodec, type PkiFact } from '../facts.generated.ts';
 
 export interface AcmeConfigValues {
@@ -61,9 +61,9 @@ export function getAcmeConfig(state: Pick<ReadableState, 'get'>): AcmeConfig {
   return stored === undefined ? defaultConfig : acmeConfigCodec.decode(stored);
 }
 
-export const allowsAll = (allowed: readonly string[]): boolean => allowed.includes('*');
+export const includesWildcard = (allowed: readonly string[]): boolean => allowed.includes('*');
 export const allowsRole = ({ allowedRoles }: AcmeConfig, role: string): boolean =>
-  allowsAll(allowedRoles) || allowedRoles.includes(role);
+  includesWildcard(allowedRoles) || allowedRoles.includes(role);
 
 export function readAcmeConfig(call: Call): Decision<PkiFact> {
   return { reply: { data: formatConfig(getAcmeConfig(call.state)) } };
@@ -115,7 +115,7 @@ function checkConfig(call: Call, config: AcmeConfig): void {
     ['allowed_issuers', config.allowedIssuers],
   ] as const) {
     if (allowed.length === 0) throw fieldError(field, 'must take a non-zero length value: "*" allows all of them');
-    if (allowed.length > 1 && allowsAll(allowed)) throw fieldError(field, 'must not combine "*" with names');
+    if (allowed.length > 1 && includesWildcard(allowed)) throw fieldError(field, 'must not combine "*" with names');
   }
   for (const role of config.allowedRoles) if (role !== '*') requireRoleNamed(call, 'allowed_roles', role);
   for (const issuer of config.allowedIssuers) {
@@ -141,15 +141,15 @@ function requireRoleNamed(call: Call, field: string, role: string): void {
 
 /** Creates an external account binding key, valid for one account in this directory. The key is returned only once. */
 export async function createEabKey(call: Call, values: DirectoryPathParams): Promise<Decision<PkiFact>> {
-  const existing = await call.state.keys({ prefix: bindingPrefix, limit: bindingsMax });
-  if (existing.length >= bindingsMax)
+  const existing = await call.state.keys({ prefix: eabStoragePrefix, limit: externalAccountBindingsMax });
+  if (existing.length >= externalAccountBindingsMax)
     throw new LockstepError(
       'invalid-input',
-      `a mount can have at most ${bindingsMax} unused external account bindings`,
+      `a mount can have at most ${externalAccountBindingsMax} unused external account bindings`,
     );
   const id = generateUuid(call.random);
   const key = call.random(32);
-  const directory = directoryPath(values);
+  const directory = buildDirectoryPath(values);
   return {
     isSecret: true,
     facts: [{ type: 'acmeBindingCreated', id, binding: { key, createdMs: call.now, directory } }],
@@ -166,19 +166,19 @@ export async function createEabKey(call: Call, values: DirectoryPathParams): Pro
 }
 
 export async function listEabKeys(call: Call): Promise<Decision<PkiFact>> {
-  const keys = await call.state.keys({ prefix: bindingPrefix, limit: bindingsMax });
+  const keys = await call.state.keys({ prefix: eabStoragePrefix, limit: externalAccountBindingsMax });
   const found = keys.flatMap((key): readonly (readonly [string, JsonObject])[] => {
     const stored = call.state.get(key);
     if (stored === undefined) return [];
     const { createdMs, directory } = acmeBindingCodec.decode(stored);
     const info = { key_type: 'hs', acme_directory: `${directory}/directory`, created_on: formatIsoTime(createdMs) };
-    return [[key.slice(bindingPrefix.length), info]];
+    return [[key.slice(eabStoragePrefix.length), info]];
   });
   if (found.length === 0) throw new LockstepError('not-found', '');
   return { reply: { data: { keys: found.map(([id]) => id), key_info: Object.fromEntries(found) } } };
 }
 
 export function deleteEabKey(call: Call, { key_id: id }: { readonly key_id: string }): Decision<PkiFact> {
-  const isThere = call.state.get(bindingKey(id)) !== undefined;
+  const isThere = call.state.get(eabStorageKey(id)) !== undefined;
   return { facts: isThere ? [{ type: 'acmeBindingDeleted', id }] : [], reply: {} };
 }

@@ -16,12 +16,13 @@ import {
   parseStoredJwk,
 } from './jws.ts';
 import { accountKey } from './keys.ts';
-import { jwsTextMax } from './limits.ts';
+import { jwsPartLengthMax } from './limits.ts';
 import { generateNonce, type SpentNonce, consumeNonce } from './nonces.ts';
-import { AcmeProblem, problemStatus, formatProblemType } from './problem.ts';
+import { AcmeProblem, httpStatusByProblemKind, formatProblemType } from './problem.ts';
 import { type AcmeAccount, acmeAccountCodec, type PkiFact } from '../facts.generated.ts';
 
-const jwsField = (description: string): FieldSpec<string> => textField({ default: '', max: jwsTextMax, description });
+const jwsField = (description: string): FieldSpec<string> =>
+  textField({ default: '', max: jwsPartLengthMax, description });
 export const jwsFields: { readonly [K in keyof JwsValues]: FieldSpec<JwsValues[K]> } = {
   protected: jwsField('JWS protected header'),
   payload: jwsField('JWS payload; empty for POST-as-GET'),
@@ -57,7 +58,7 @@ type Values = JwsValues & DirectoryPathParams;
 type AcmeHandler<V> = (call: Call, values: V) => Promise<Decision<PkiFact>>;
 
 /** Creates a handler that verifies the request with the key returned by `resolveKey`. */
-export function createSignedHandler<V extends Values>(
+export function createSignedRequestHandler<V extends Values>(
   path: string,
   resolveKey: (request: AcmeRequest) => AcmeKey,
   handle: (request: AcmeRequest, values: V) => AcmeResponse | Promise<AcmeResponse>,
@@ -71,11 +72,11 @@ export function createSignedHandler<V extends Values>(
 }
 
 /** Creates a handler that verifies the request with the `jwk` in its header, as `new-account` requires. */
-export function createJwkHandler<V extends Values>(
+export function createJwkSignedRequestHandler<V extends Values>(
   path: string,
   handle: (request: AcmeRequest) => Promise<AcmeResponse>,
 ): AcmeHandler<V> {
-  return createSignedHandler(path, requireJwk, handle);
+  return createSignedRequestHandler(path, requireJwk, handle);
 }
 
 function requireJwk({ header: { jwk } }: AcmeRequest): AcmeKey {
@@ -84,7 +85,7 @@ function requireJwk({ header: { jwk } }: AcmeRequest): AcmeKey {
 }
 
 /** Creates a handler that verifies the request with the key of the account named by `kid`. */
-export function createAccountHandler<V extends JwsValues>(
+export function createAccountSignedRequestHandler<V extends JwsValues>(
   path: string | ((values: V) => string),
   handle: (request: AcmeRequest, account: AccountWithId, values: V) => AcmeResponse | Promise<AcmeResponse>,
 ): AcmeHandler<V & DirectoryPathParams> {
@@ -101,7 +102,7 @@ export function createAccountHandler<V extends JwsValues>(
 }
 
 /** Creates a handler for an endpoint that needs no signature: directory, nonces and renewal information. */
-export function createUnsignedHandler<V extends object>(
+export function createUnsignedRequestHandler<V extends object>(
   handle: (call: Call, directory: AcmeDirectory, values: V) => AcmeResponse,
 ): AcmeHandler<V & DirectoryPathParams> {
   return async (call, values) =>
@@ -161,7 +162,10 @@ async function handleAcmeRequest(
     const { kind, message } = toAcmeProblem(cause);
     const body = Buffer.from(JSON.stringify({ type: formatProblemType(kind), detail: message }));
     return {
-      reply: { raw: { contentType: 'application/problem+json', body }, http: { status: problemStatus[kind], headers } },
+      reply: {
+        raw: { contentType: 'application/problem+json', body },
+        http: { status: httpStatusByProblemKind[kind], headers },
+      },
     };
   }
 }

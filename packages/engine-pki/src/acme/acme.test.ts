@@ -3,12 +3,12 @@ import { createHash, X509Certificate } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { EngineHarness } from '@lockstep/contract/try-engine';
-import { identityPoint } from '@lockstep/x509/hostile-keys.fixture';
+import { ed25519IdentityPoint } from '@lockstep/x509/hostile-keys.fixture';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { buildCsrDer, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { pki } from '../engine.ts';
-import { type RawFields, getString, webRole } from '../pki-mount.fixture.ts';
+import { type RawFields, getString, buildWebRole } from '../pki-mount.fixture.ts';
 import {
   AcmeClient,
   createAcmeMount,
@@ -289,10 +289,10 @@ describe('rejects a request', () => {
       parseAcmeResponse(await mount.request('read', path));
     expect(await read('roles/none/acme/directory')).toMatchObject(problem('malformed'));
     expect(await read('issuer/none/acme/directory')).toMatchObject(problem('malformed'));
-    await mount.request('write', 'roles/gone', webRole({ no_store: true }));
+    await mount.request('write', 'roles/gone', buildWebRole({ no_store: true }));
     expect(await read('roles/gone/acme/directory')).toMatchObject(problem('malformed'));
     await mount.request('write', 'config/acme', { allowed_roles: 'web', default_directory_policy: 'forbid' });
-    await mount.request('write', 'roles/other', webRole({}));
+    await mount.request('write', 'roles/other', buildWebRole({}));
     expect((await read('roles/web/acme/directory')).status).toBe(200);
     expect((await read('roles/other/acme/directory')).status).toBe(400);
     expect((await read('acme/directory')).status).toBe(400);
@@ -379,7 +379,7 @@ describe('config/acme', () => {
     [{ allowed_roles: ['web', '*'] }, 'must not combine'],
     [{ allowed_issuers: ['root', '*'] }, 'must not combine'],
   ])('rejects %j', async (config, rule) => {
-    await mount.request('write', 'roles/other', webRole({}));
+    await mount.request('write', 'roles/other', buildWebRole({}));
     await expect(mount.request('write', 'config/acme', config)).rejects.toThrow(rule);
   });
 
@@ -391,7 +391,7 @@ describe('config/acme', () => {
 });
 
 test.each([
-  ['EdDSA', { kty: 'OKP', crv: 'Ed25519', x: identityPoint.toString('base64url') }],
+  ['EdDSA', { kty: 'OKP', crv: 'Ed25519', x: ed25519IdentityPoint.toString('base64url') }],
   ['RS256', { kty: 'RSA', n: '_'.repeat(512), e: '_'.repeat(508) }],
 ])('rejects a hostile %s account key', async (alg, jwk) => {
   expect(await client.post('new-account', {}, { alg, jwk })).toMatchObject(problem('badPublicKey'));

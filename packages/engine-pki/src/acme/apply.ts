@@ -1,5 +1,5 @@
 import { encodeCounter } from '@lockstep/contract/counter';
-import type { AppliedAt } from '@lockstep/contract/engine';
+import type { FactApplyContext } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import type { AcmeFact } from './facts.ts';
@@ -17,38 +17,38 @@ import {
 
 const textEncoder = new TextEncoder();
 
-export function applyAcme(state: WritableState, happened: AcmeFact, _at: AppliedAt): undefined {
-  switch (happened.type) {
+export function applyAcme(state: WritableState, fact: AcmeFact, _at: FactApplyContext): undefined {
+  switch (fact.type) {
     case 'acmeConfigured':
-      assert(happened.config !== undefined, 'the ACME config must be present');
-      return put(state, key.acmeConfigKey, acmeConfigCodec.encode(happened.config));
+      assert(fact.config !== undefined, 'the ACME config must be present');
+      return put(state, key.acmeConfigKey, acmeConfigCodec.encode(fact.config));
     case 'acmeBindingCreated':
-      assert(happened.binding !== undefined, 'the binding must be present');
-      return put(state, key.bindingKey(happened.id), acmeBindingCodec.encode(happened.binding));
+      assert(fact.binding !== undefined, 'the binding must be present');
+      return put(state, key.eabStorageKey(fact.id), acmeBindingCodec.encode(fact.binding));
     case 'acmeBindingDeleted':
-      state.delete(key.bindingKey(happened.id));
+      state.delete(key.eabStorageKey(fact.id));
       return undefined;
     case 'acmeAccountChanged':
-      return putAccount(state, happened.id, happened.account);
+      return putAccount(state, fact.id, fact.account);
     case 'acmeOrderChanged':
-      return putOrder(state, happened.id, happened.order);
+      return putOrder(state, fact.id, fact.order);
     case 'acmeAuthorizationChanged':
-      assert(happened.authorization !== undefined, 'the authorization must be present');
-      state.wake(key.authorizationKey(happened.id), happened.nextAttemptMs === 0 ? undefined : happened.nextAttemptMs);
-      return put(state, key.authorizationKey(happened.id), acmeAuthorizationCodec.encode(happened.authorization));
+      assert(fact.authorization !== undefined, 'the authorization must be present');
+      state.wake(key.authorizationKey(fact.id), fact.nextAttemptMs === 0 ? undefined : fact.nextAttemptMs);
+      return put(state, key.authorizationKey(fact.id), acmeAuthorizationCodec.encode(fact.authorization));
     case 'acmeNonceConsumed':
-      state.wake(key.nonceCleanupKey(happened.hour), (happened.hour + 1) * 3600_000);
-      return put(state, key.spentNonceKey(happened.hour, happened.nonce), emptyValue);
+      state.wake(key.nonceCleanupKey(fact.hour), (fact.hour + 1) * 3600_000);
+      return put(state, key.spentNonceKey(fact.hour, fact.nonce), emptyValue);
     case 'acmeNoncesDeleted':
-      for (const nonce of happened.nonces) state.delete(key.spentNonceKey(happened.hour, nonce));
+      for (const nonce of fact.nonces) state.delete(key.spentNonceKey(fact.hour, nonce));
       return undefined;
     case 'acmeOrderDeleted':
-      return deleteOrder(state, happened.id);
+      return deleteOrder(state, fact.id);
     case 'acmeAccountsDeleted':
-      for (const id of happened.ids) deleteAccount(state, id);
+      for (const id of fact.ids) deleteAccount(state, id);
       return undefined;
     default:
-      happened satisfies never;
+      fact satisfies never;
       return undefined;
   }
 }
@@ -64,7 +64,7 @@ function putAccount(state: WritableState, id: string, account: AcmeAccount | und
   const old = before === undefined ? undefined : acmeAccountCodec.decode(before);
   if (old !== undefined && old.thumbprint !== account.thumbprint) state.delete(key.thumbprintKey(old.thumbprint));
   // An external account binding can be used only once.
-  if (account.binding !== '') state.delete(key.bindingKey(account.binding));
+  if (account.binding !== '') state.delete(key.eabStorageKey(account.binding));
   state.put(key.thumbprintKey(account.thumbprint), textEncoder.encode(id));
   return put(state, key.accountKey(id), acmeAccountCodec.encode(account));
 }
@@ -74,7 +74,7 @@ function putOrder(state: WritableState, id: string, order: AcmeOrder | undefined
   state.put(key.accountOrderKey(order.accountId, id), emptyValue);
   if (order.serial !== '') state.put(key.certificateOwnerKey(order.serial), textEncoder.encode(order.accountId));
   // A nonzero `deleteAtMs` means that the order was finalized, so record that its account is in use.
-  if (order.deleteAtMs !== 0) state.put(key.accountUsedKey(order.accountId), encodeCounter(order.createdMs));
+  if (order.deleteAtMs !== 0) state.put(key.accountLastUsedKey(order.accountId), encodeCounter(order.createdMs));
   state.wake(key.orderKey(id), order.deleteAtMs === 0 ? order.expiresMs + orderRetentionMs : order.deleteAtMs);
   return put(state, key.orderKey(id), acmeOrderCodec.encode(order));
 }
@@ -83,7 +83,7 @@ function deleteAccount(state: WritableState, id: string): void {
   const stored = state.get(key.accountKey(id));
   if (stored !== undefined) state.delete(key.thumbprintKey(acmeAccountCodec.decode(stored).thumbprint));
   state.delete(key.accountKey(id));
-  state.delete(key.accountUsedKey(id));
+  state.delete(key.accountLastUsedKey(id));
 }
 
 /**

@@ -6,13 +6,13 @@ import { AcmeClient, acmeMountUrl } from './acme-client.fixture.ts';
 import {
   accountKey,
   accountPrefix,
-  accountUsedKey,
+  accountLastUsedKey,
   orderKey,
   accountOrderKey,
   orderPrefix,
   thumbprintKey,
 } from './keys.ts';
-import { accountOrdersMax, accountsMax, ordersMax } from './limits.ts';
+import { ordersPerAccountMax, accountsPerMountMax, ordersPerMountMax } from './limits.ts';
 import { acmeAccountCodec, acmeOrderCodec } from '../facts.generated.ts';
 
 const from = { address: '', certificate: undefined };
@@ -47,21 +47,21 @@ function addOrders(number: number, getOwner: (at: number) => string): void {
 
 test('two accounts that fill the mount with orders do not block a third', async () => {
   for (const attacker of [await register(), await register()]) {
-    addOrders(accountOrdersMax, () => getAccountId(attacker));
+    addOrders(ordersPerAccountMax, () => getAccountId(attacker));
     expect((await attacker.post('new-order', order)).status).toBe(429);
   }
   expect((await (await register()).post('new-order', order)).status).toBe(201);
-  expect(await count(orderPrefix)).toBe(ordersMax);
+  expect(await count(orderPrefix)).toBe(ordersPerMountMax);
 });
 
 test("many small accounts of one network cannot evict another network's orders", async () => {
   const [attacker, client] = [await register('127.0.0.2'), await register()];
-  addOrders(ordersMax, (at) => `${getAccountId(attacker)}${at}`);
+  addOrders(ordersPerMountMax, (at) => `${getAccountId(attacker)}${at}`);
   const orders = [await client.post('new-order', order), await client.post('new-order', order)];
   expect((await attacker.post('new-order', order)).status).toBe(201);
   expect((await attacker.post('new-order', order)).status).toBe(429);
   for (const { headers } of orders) expect((await client.post(String(headers['Location']))).status).toBe(200);
-  expect(await count(orderPrefix)).toBe(ordersMax);
+  expect(await count(orderPrefix)).toBe(ordersPerMountMax);
 });
 
 test.each([
@@ -71,17 +71,17 @@ test.each([
 ])('a mount that is full of %s accounts responds to a new one with %i', async (kind, status) => {
   const client = await register();
   mount.state.transact(1, (state) => {
-    for (let at = 1; at < accountsMax; at++) {
+    for (let at = 1; at < accountsPerMountMax; at++) {
       const id = `00000000-${at}`;
       state.put(
         accountKey(id),
         acmeAccountCodec.encode({ ...acmeAccountCodec.initial, thumbprint: id, binding: kind === 'bound' ? id : '' }),
       );
       state.put(thumbprintKey(id), Buffer.from(id));
-      if (kind === 'used') state.put(accountUsedKey(id), new Uint8Array(8));
+      if (kind === 'used') state.put(accountLastUsedKey(id), new Uint8Array(8));
     }
   });
   expect((await new AcmeClient(mount).register()).status).toBe(status);
-  expect(await count(accountPrefix)).toBe(accountsMax);
+  expect(await count(accountPrefix)).toBe(accountsPerMountMax);
   expect((await client.post(String(client.kid))).status).toBe(200);
 });

@@ -5,17 +5,17 @@ import { type Call, type Expectation, expectUnchanged } from '@lockstep/contract
 import { parseIpAddress, unmapIpv4 } from '@lockstep/x509/general-names';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { AcmeFact } from './facts.ts';
-import { accountKey, accountOrdersPrefix, accountPrefix, accountUsedKey, orderKey } from './keys.ts';
-import { accountOrdersMax, accountsMax, evictionCandidatesMax, ordersMax } from './limits.ts';
+import { accountKey, accountOrdersPrefix, accountPrefix, accountLastUsedKey, orderKey } from './keys.ts';
+import { ordersPerAccountMax, accountsPerMountMax, accountEvictionCandidatesMax, ordersPerMountMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import { acmeAccountCodec, type AcmeConfig } from '../facts.generated.ts';
 
 /** Changes that evict a record. They are committed in the same transaction as the new order or account. */
-export interface Eviction {
+export interface AcmeRecordEviction {
   readonly facts: readonly AcmeFact[];
   readonly expects: readonly Expectation[];
 }
-export const noEviction: Eviction = { facts: [], expects: [] };
+export const noEviction: AcmeRecordEviction = { facts: [], expects: [] };
 
 const networkTagLength = 8;
 const networkTag = (id: string): string => id.slice(0, networkTagLength);
@@ -31,39 +31,39 @@ export function generateAnonymousAccountId(call: Call, { nonceKey }: AcmeConfig)
 }
 
 /** Makes room for one order. Throws `rateLimited` if the account is at its own limit, or is the largest consumer of a full mount. */
-export async function reserveOrder(call: Call, accountId: string): Promise<Eviction> {
+export async function reserveOrderCapacity(call: Call, accountId: string): Promise<AcmeRecordEviction> {
   // Each entry is `<account id>/<order id>`.
-  const entries = await listIds(call, accountOrdersPrefix, ordersMax);
+  const entries = await listIds(call, accountOrdersPrefix, ordersPerMountMax);
   const getOwner = (entry: string): string => entry.slice(0, entry.indexOf('/'));
-  if (entries.filter((entry) => entry.startsWith(`${accountId}/`)).length >= accountOrdersMax)
-    throw new AcmeProblem('rateLimited', `there are ${accountOrdersMax} orders of this account already`);
-  if (entries.length < ordersMax) return noEviction;
+  if (entries.filter((entry) => entry.startsWith(`${accountId}/`)).length >= ordersPerAccountMax)
+    throw new AcmeProblem('rateLimited', `there are ${ordersPerAccountMax} orders of this account already`);
+  if (entries.length < ordersPerMountMax) return noEviction;
   const network = findLargestGroup(rotateRandomly(call, entries), networkTag, networkTag(accountId));
   const [evicted] = rotateRandomly(call, findLargestGroup(network, getOwner, accountId));
   if (evicted === undefined || getOwner(evicted) === accountId)
-    throw new AcmeProblem('rateLimited', `there are ${ordersMax} orders already`);
+    throw new AcmeProblem('rateLimited', `there are ${ordersPerMountMax} orders already`);
   const id = evicted.slice(evicted.indexOf('/') + 1);
   return { facts: [{ type: 'acmeOrderDeleted', id }], expects: [expectUnchanged(call.state, orderKey(id))] };
 }
 
 /** Makes room for one anonymous account. Evicts only anonymous accounts that never got a certificate, or throws `rateLimited`. */
-export async function reserveAccount(call: Call, accountId: string): Promise<Eviction> {
+export async function reserveAccountCapacity(call: Call, accountId: string): Promise<AcmeRecordEviction> {
   const { state } = call;
-  const ids = await listIds(call, accountPrefix, accountsMax);
-  if (ids.length < accountsMax) return noEviction;
+  const ids = await listIds(call, accountPrefix, accountsPerMountMax);
+  if (ids.length < accountsPerMountMax) return noEviction;
   const candidates = rotateRandomly(call, findLargestGroup(ids, networkTag, networkTag(accountId)));
-  const evicted = candidates.slice(0, evictionCandidatesMax).find((id) => {
+  const evicted = candidates.slice(0, accountEvictionCandidatesMax).find((id) => {
     const stored = state.get(accountKey(id));
     return (
       stored !== undefined &&
       acmeAccountCodec.decode(stored).binding === '' &&
-      state.get(accountUsedKey(id)) === undefined
+      state.get(accountLastUsedKey(id)) === undefined
     );
   });
-  if (evicted === undefined) throw new AcmeProblem('rateLimited', `there are ${accountsMax} accounts already`);
+  if (evicted === undefined) throw new AcmeProblem('rateLimited', `there are ${accountsPerMountMax} accounts already`);
   return {
     facts: [{ type: 'acmeAccountsDeleted', ids: [evicted] }],
-    expects: [expectUnchanged(state, accountKey(evicted)), { kind: 'absent', key: accountUsedKey(evicted) }],
+    expects: [expectUnchanged(state, accountKey(evicted)), { kind: 'absent', key: accountLastUsedKey(evicted) }],
   };
 }
 

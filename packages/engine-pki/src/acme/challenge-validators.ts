@@ -8,7 +8,7 @@ import { DerReader } from '@lockstep/x509/der-reader';
 import { parseIpAddress, isIpInNetwork, type IpNetwork, parseIpNetwork } from '@lockstep/x509/general-names';
 import { acmeIdentifier } from '@lockstep/x509/oids';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
-import { challengeResponseBytesMax, challengeTimeoutMs, redirectsMax } from './limits.ts';
+import { challengeResponseBytesMax, challengeTimeoutMs, challengeRedirectsMax } from './limits.ts';
 import type { AcmeConfig } from '../facts.generated.ts';
 
 export interface ChallengeParams {
@@ -57,7 +57,7 @@ function formatErrorCode(cause: unknown): string {
 
 export async function validateHttp01(call: Call, challenge: ChallengeParams): Promise<ChallengeError | undefined> {
   let url = new URL(`http://${formatHost(challenge.name)}/.well-known/acme-challenge/${challenge.token}`);
-  for (let hop = 0; hop <= redirectsMax && !challenge.signal.aborted; hop++) {
+  for (let hop = 0; hop <= challengeRedirectsMax && !challenge.signal.aborted; hop++) {
     // A redirect could target the node's internal network or another service's port.
     if (url.protocol !== 'http:' || url.port !== '')
       return createError('connection', `${url.origin} does not use http on port 80`);
@@ -77,7 +77,7 @@ export async function validateHttp01(call: Call, challenge: ChallengeParams): Pr
       return createError('connection', `no response from ${url.host}`);
     }
   }
-  return createError('connection', `${challenge.name} redirects more than ${redirectsMax} times`);
+  return createError('connection', `${challenge.name} redirects more than ${challengeRedirectsMax} times`);
 }
 
 const formatHost = (address: string): string => (address.includes(':') ? `[${address}]` : address);

@@ -5,7 +5,7 @@ export interface DirectoryPathParams {
 }
 
 /** Returns the directory's path relative to the mount, without a trailing slash. */
-export function directoryPath({ issuer_ref, role }: DirectoryPathParams): string {
+export function buildDirectoryPath({ issuer_ref, role }: DirectoryPathParams): string {
   const issuer = issuer_ref === undefined ? '' : `issuer/${issuer_ref}/`;
   return `${issuer}${role === undefined ? '' : `roles/${role}/`}acme`;
 }

@@ -3,11 +3,11 @@ import { type Call, type Expectation, expectUnchanged } from '@lockstep/contract
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser } from '@lockstep/contract/state';
 import { findIssuer } from '../issuers/load-issuer.ts';
-import { notBeforeSecondsDefault } from '../limits.ts';
+import { notBeforeBackdateSecondsDefault } from '../limits.ts';
 import { type ResolvedRole, requireRole, buildRoleProfile } from '../roles/role-profile.ts';
 import { getClusterAddress } from '../settings/configure.ts';
-import { getAcmeConfig, allowsAll, allowsRole } from './acme-config.ts';
-import { type DirectoryPathParams, directoryPath } from './directory-path.ts';
+import { getAcmeConfig, includesWildcard, allowsRole } from './acme-config.ts';
+import { type DirectoryPathParams, buildDirectoryPath } from './directory-path.ts';
 import { acmeConfigKey } from './keys.ts';
 import { acmeTtlSecondsMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
@@ -29,10 +29,10 @@ export function resolveAcmeDirectory(call: Call, values: DirectoryPathParams): A
   const config = getAcmeConfig(call.state);
   const { path: address } = getClusterAddress(call);
   if (!config.isEnabled || address === '') throw new LockstepError('not-found', 'ACME is disabled: see config/acme');
-  const path = directoryPath(values);
+  const path = buildDirectoryPath(values);
   const { issuer_ref: issuerRef, role: roleName } = values;
   const role = resolveRole(call, config, roleName);
-  if (issuerRef !== undefined || !allowsAll(config.allowedIssuers))
+  if (issuerRef !== undefined || !includesWildcard(config.allowedIssuers))
     checkIssuer(call, config, issuerRef ?? role.profile.role.issuer_ref);
   return {
     config,
@@ -52,7 +52,7 @@ function checkIssuer(call: Call, { allowedIssuers }: AcmeConfig, ref: string): v
   const found = findIssuer(call.state, ref);
   if (found === undefined) return malformed('issuer does not exist');
   const isAllowed =
-    allowsAll(allowedIssuers) || allowedIssuers.some((each) => findIssuer(call.state, each)?.id === found.id);
+    includesWildcard(allowedIssuers) || allowedIssuers.some((each) => findIssuer(call.state, each)?.id === found.id);
   if (!isAllowed) malformed('issuer is not allowed for ACME');
 }
 
@@ -103,7 +103,7 @@ const verbatimRole: Role = restrictToServerAuth({
   key_type: 'any',
   key_usage: ['DigitalSignature', 'KeyAgreement', 'KeyEncipherment'],
   cn_validations: ['hostname'],
-  not_before_duration: notBeforeSecondsDefault,
+  not_before_duration: notBeforeBackdateSecondsDefault,
   not_after_bound: 'ttl-limited',
   max_ttl: acmeTtlSecondsMax,
 });

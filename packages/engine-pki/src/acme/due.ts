@@ -5,7 +5,7 @@ import { validateChallenge } from './challenges.ts';
 import { authorizationPrefix, orderPrefix, spentNoncePrefix } from './keys.ts';
 import { nonceCleanupBatchMax } from './limits.ts';
 
-export async function runDueAcmeWork(call: Call, key: string): Promise<Decision<PkiFact>> {
+export async function runScheduledAcmeJob(call: Call, key: string): Promise<Decision<PkiFact>> {
   if (key.startsWith(authorizationPrefix)) return await validateChallenge(call, key);
   if (key.startsWith(orderPrefix))
     return { facts: [{ type: 'acmeOrderDeleted', id: key.slice(orderPrefix.length) }], reply: {} };

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { unmapIpv4, formatIpAddress } from '@lockstep/x509/general-names';
 import { parseName } from '@lockstep/x509/hostnames';
 import { csrBytesMax, rsaBitsMin } from '@lockstep/x509/limits';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { type VerifiedCsr, verifyCsrDer } from '@lockstep/x509/verify-csr';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import { decideLeafIssuance } from '../certificates/issue-certificate.ts';
@@ -145,6 +145,6 @@ export function readOrderCertificate(
   const chain = findIssuerById(request.call.state, issuerId)?.chain ?? [];
   const intermediates = chain.filter(({ isRoot }) => !isRoot);
   const links = (intermediates.length === 0 ? chain : intermediates).map((link) => link.pem);
-  const body = Buffer.from(`${[pem('CERTIFICATE', certificate), ...links].join('\n')}\n`);
+  const body = Buffer.from(`${[encodePem('CERTIFICATE', certificate), ...links].join('\n')}\n`);
   return { raw: { contentType: 'application/pem-certificate-chain', body } };
 }

@@ -1,11 +1,11 @@
 // Storage keys of ACME records.
 export const acmeConfigKey = 'config/acme';
-export const bindingKey = (id: string): string => `${bindingPrefix}${id}`;
-export const bindingPrefix = 'acme/eab/';
+export const eabStorageKey = (id: string): string => `${eabStoragePrefix}${id}`;
+export const eabStoragePrefix = 'acme/eab/';
 export const accountKey = (id: string): string => `${accountPrefix}${id}`;
 export const accountPrefix = 'acme/account/';
 /** Returns the storage key that holds the creation time of the account's most recently finalized order. */
-export const accountUsedKey = (id: string): string => `acme/used/${id}`;
+export const accountLastUsedKey = (id: string): string => `acme/used/${id}`;
 /** Returns the storage key that maps a JWK thumbprint to its account ID. */
 export const thumbprintKey = (thumbprint: string): string => `${thumbprintPrefix}${thumbprint}`;
 export const thumbprintPrefix = 'acme/thumbprint/';

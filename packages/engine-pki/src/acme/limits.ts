@@ -6,21 +6,21 @@ export const nonceLifetimeMs: number = 3600_000;
 export const nonceCleanupBatchMax = 2_000;
 
 /** Maximum identifiers per order, the same as Let's Encrypt. */
-export const identifiersMax = 100;
-export const contactsMax = 10;
+export const identifiersPerOrderMax = 100;
+export const contactsPerAccountMax = 10;
 export const contactLengthMax = 320;
 
 /** Maximum stored orders per mount. Anonymous clients can create them, and each identifier takes about 1 KB. */
-export const ordersMax = 10_000;
+export const ordersPerMountMax = 10_000;
 /**
  * Maximum ACME accounts per mount. At this limit, a registration without an external account binding must evict an
  * unused account.
  */
-export const accountsMax = 10_000;
+export const accountsPerMountMax = 10_000;
 /** Maximum orders per account. A cluster's certificate manager may order thousands at once. */
-export const accountOrdersMax = 5_000;
+export const ordersPerAccountMax = 5_000;
 /** Maximum accounts that one registration inspects to find an unused account to evict. */
-export const evictionCandidatesMax = 64;
+export const accountEvictionCandidatesMax = 64;
 
 /** Time allowed to finalize an order: one day, as in Vault. */
 export const orderLifetimeMs: number = 24 * 3600_000;
@@ -41,15 +41,15 @@ export const challengeTimeoutMs = 10_000;
 export const challengeAttemptTimeoutMs = 20_000;
 /** Maximum size of an HTTP-01 response, which contains only a token, a dot and a thumbprint. */
 export const challengeResponseBytesMax = 1_024;
-export const redirectsMax = 5;
+export const challengeRedirectsMax = 5;
 
 /** Maximum lifetime of an ACME certificate: 90 days, as in Vault. */
 export const acmeTtlSecondsMax: number = 90 * 24 * 3600;
 /** Maximum orders in one list response. */
 export const listedOrdersMax = 1_000;
 /** Maximum characters in each JWS part, enough for a base64url CSR with 100 names. */
-export const jwsTextMax = 65_536;
+export const jwsPartLengthMax = 65_536;
 /** Maximum unused external account bindings per mount. */
-export const bindingsMax = 10_000;
+export const externalAccountBindingsMax = 10_000;
 /** Interval at which clients should poll for renewal information (RFC 9773 §4.3). */
 export const renewalPollIntervalSeconds: number = 6 * 3600;

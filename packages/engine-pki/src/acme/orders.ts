@@ -10,11 +10,11 @@ import { formatIsoTime } from '../iso-time.ts';
 import { type RequestedNames, checkNames } from '../roles/name-rules.ts';
 import type { ResolvedRole } from '../roles/role-profile.ts';
 import type { AcmeResponse, AcmeRequest, AccountWithId } from './acme-request.ts';
-import { reserveOrder } from './capacity.ts';
+import { reserveOrderCapacity } from './capacity.ts';
 import type { AcmeDirectory } from './directory.ts';
 import type { AcmeFact } from './facts.ts';
 import { authorizationKey, orderKey } from './keys.ts';
-import { identifiersMax, orderLifetimeMs } from './limits.ts';
+import { identifiersPerOrderMax, orderLifetimeMs } from './limits.ts';
 import { AcmeProblem, formatProblemType } from './problem.ts';
 import { type AcmeAuthorization, acmeAuthorizationCodec, type AcmeOrder, acmeOrderCodec } from '../facts.generated.ts';
 
@@ -27,7 +27,7 @@ export async function createOrder(request: AcmeRequest, { id: accountId }: Accou
     );
   const identifiers = parseIdentifiers(payload['identifiers']);
   checkIdentifiersAllowed(identifiers, directory.role);
-  const eviction = await reserveOrder(call, accountId);
+  const eviction = await reserveOrderCapacity(call, accountId);
   const expiresMs = call.now + orderLifetimeMs;
   const authorizations = identifiers.map((identifier) =>
     createAuthorization(call, identifier, { accountId, expiresMs }),
@@ -54,8 +54,8 @@ export async function createOrder(request: AcmeRequest, { id: accountId }: Accou
 
 /** Parses and deduplicates identifiers into canonical strings such as `dns:*.example.com` or `ip:10.0.0.1`. */
 function parseIdentifiers(raw: unknown): readonly string[] {
-  if (!Array.isArray(raw) || raw.length === 0 || raw.length > identifiersMax)
-    throw new AcmeProblem('malformed', `identifiers must be a list of 1 to ${identifiersMax} entries`);
+  if (!Array.isArray(raw) || raw.length === 0 || raw.length > identifiersPerOrderMax)
+    throw new AcmeProblem('malformed', `identifiers must be a list of 1 to ${identifiersPerOrderMax} entries`);
   return [...new Set(raw.map(parseIdentifier))];
 }
 

@@ -9,9 +9,9 @@ export class AcmeProblem extends Error {
   }
 }
 
-export type ProblemKind = keyof typeof problemStatus;
+export type ProblemKind = keyof typeof httpStatusByProblemKind;
 
-export const problemStatus = {
+export const httpStatusByProblemKind = {
   accountDoesNotExist: 400,
   badCSR: 400,
   badNonce: 400,

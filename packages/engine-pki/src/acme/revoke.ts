@@ -1,11 +1,11 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
-import { decodeId } from '../apply.ts';
+import { decodeStoredId } from '../apply.ts';
 import { certificateKey } from '../keys.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { decideRevocation, buildRevocationFact } from '../revocation/revoke-certificate.ts';
-import { requireAccount, type AcmeResponse, type AcmeRequest, createSignedHandler } from './acme-request.ts';
+import { requireAccount, type AcmeResponse, type AcmeRequest, createSignedRequestHandler } from './acme-request.ts';
 import type { DirectoryPathParams } from './directory-path.ts';
 import { type AcmeKey, decodeBase64Url, type JwsValues, parseStoredJwk } from './jws.ts';
 import { certificateOwnerKey } from './keys.ts';
@@ -17,11 +17,8 @@ type Values = JwsValues & DirectoryPathParams;
  * Revokes a certificate (RFC 8555 §7.6). The request must be signed by the ordering account or with the certificate's
  * key.
  */
-export const revokeAcmeCertificate: (call: Call, values: Values) => Promise<Decision<PkiFact>> = createSignedHandler(
-  'revoke-cert',
-  resolveSigningKey,
-  revoke,
-);
+export const revokeAcmeCertificate: (call: Call, values: Values) => Promise<Decision<PkiFact>> =
+  createSignedRequestHandler('revoke-cert', resolveSigningKey, revoke);
 
 function resolveSigningKey(request: AcmeRequest): AcmeKey {
   return request.header.jwk ?? parseStoredJwk(requireAccount(request).account.jwk);
@@ -37,7 +34,7 @@ function revoke(request: AcmeRequest): AcmeResponse {
   const owner = call.state.get(certificateOwnerKey(serial));
   const isAllowed =
     header.jwk === undefined
-      ? owner !== undefined && decodeId(owner) === requireAccount(request).id
+      ? owner !== undefined && decodeStoredId(owner) === requireAccount(request).id
       : Buffer.compare(header.jwk.key.export({ type: 'spki', format: 'der' }), spki) === 0;
   if (!isAllowed) throw new AcmeProblem('unauthorized', 'the certificate does not belong to this account or key');
   const stored = call.state.get(certificateKey(serial));

@@ -5,7 +5,12 @@ import { issuerPathFields, rolePathFields } from '../certificates/issue-fields.t
 import type { PkiFact } from '../facts.generated.ts';
 import { updateAccount, changeAccountKey, listOrders, createAccount } from './accounts.ts';
 import * as config from './acme-config.ts';
-import { createAccountHandler, createUnsignedHandler, createJwkHandler, jwsFields } from './acme-request.ts';
+import {
+  createAccountSignedRequestHandler,
+  createUnsignedRequestHandler,
+  createJwkSignedRequestHandler,
+  jwsFields,
+} from './acme-request.ts';
 import { type ChallengePathParams, acceptChallenge } from './challenges.ts';
 import { formatAcmeDirectory } from './directory.ts';
 import { finalizeOrder, type OrderPathParams, readOrderCertificate } from './finalize.ts';
@@ -27,19 +32,19 @@ const orderPath = (rest: string) => {
 
 // biome-ignore format: a table, one row for each route
 const createDirectoryRoutes = (prefix: string, pathFields: Fields): readonly Route<PkiFact>[] => [
-  route({ operation: 'read', path: `${prefix}acme/directory`, summary: 'Read the ACME directory', fields: { ...pathFields }, isPublic: true, handle: createUnsignedHandler((_, directory) => ({ body: formatAcmeDirectory(directory) })) }),
-  route({ operation: 'read', path: `${prefix}acme/new-nonce`, summary: 'Get a new nonce in the Replay-Nonce header', fields: { ...pathFields }, isPublic: true, handle: createUnsignedHandler(() => ({})) }),
-  route({ operation: 'read', path: `${prefix}acme/renewal-info/:certificate_id`, summary: 'Read a certificate\'s suggested renewal window', fields: { ...pathFields, certificate_id: id('certificate identifier (RFC 9773)') }, isPublic: true, handle: createUnsignedHandler<RenewalPathParams>(readRenewalInfo) }),
-  route({ operation: 'write', path: `${prefix}acme/new-account`, summary: 'Create an ACME account', fields: { ...pathFields, ...jwsFields }, isPublic: true, handle: createJwkHandler('new-account', createAccount) }),
-  route({ operation: 'write', path: `${prefix}acme/account/:kid`, summary: 'Read, update or deactivate an ACME account', fields: { ...pathFields, ...jwsFields, kid: id('account ID') }, isPublic: true, handle: createAccountHandler(({ kid }: Signed<{ readonly kid: string }>) => `account/${kid}`, updateAccount) }),
-  route({ operation: 'write', path: `${prefix}acme/account/:kid/orders`, summary: 'List an account\'s orders', fields: { ...pathFields, ...jwsFields, kid: id('account ID') }, isPublic: true, handle: createAccountHandler(({ kid }: Signed<{ readonly kid: string }>) => `account/${kid}/orders`, listOrders) }),
-  route({ operation: 'write', path: `${prefix}acme/key-change`, summary: 'Roll over an account\'s key', fields: { ...pathFields, ...jwsFields }, isPublic: true, handle: createAccountHandler('key-change', changeAccountKey) }),
-  route({ operation: 'write', path: `${prefix}acme/new-order`, summary: 'Create an order', fields: { ...pathFields, ...jwsFields }, isPublic: true, handle: createAccountHandler('new-order', createOrder) }),
-  route({ operation: 'write', path: `${prefix}acme/order/:order_id`, summary: 'Read an order', fields: { ...pathFields, ...order }, isPublic: true, handle: createAccountHandler(orderPath(''), readOrder) }),
-  route({ operation: 'write', path: `${prefix}acme/order/:order_id/finalize`, summary: 'Finalize an order with a CSR', fields: { ...pathFields, ...order }, isPublic: true, handle: createAccountHandler(orderPath('/finalize'), finalizeOrder) }),
-  route({ operation: 'write', path: `${prefix}acme/order/:order_id/cert`, summary: 'Download an order\'s certificate', fields: { ...pathFields, ...order }, isPublic: true, handle: createAccountHandler(orderPath('/cert'), readOrderCertificate) }),
-  route({ operation: 'write', path: `${prefix}acme/authorization/:auth_id`, summary: 'Read or deactivate an authorization', fields: { ...pathFields, ...authorization }, isPublic: true, handle: createAccountHandler(({ auth_id }: Signed<AuthorizationPathParams>) => `authorization/${auth_id}`, updateAuthorization) }),
-  route({ operation: 'write', path: `${prefix}acme/challenge/:auth_id/:challenge_type`, summary: 'Start validation of a challenge', fields: { ...pathFields, ...challenge }, isPublic: true, handle: createAccountHandler(({ auth_id, challenge_type }: Signed<ChallengePathParams>) => `challenge/${auth_id}/${challenge_type}`, acceptChallenge) }),
+  route({ operation: 'read', path: `${prefix}acme/directory`, summary: 'Read the ACME directory', fields: { ...pathFields }, isPublic: true, handle: createUnsignedRequestHandler((_, directory) => ({ body: formatAcmeDirectory(directory) })) }),
+  route({ operation: 'read', path: `${prefix}acme/new-nonce`, summary: 'Get a new nonce in the Replay-Nonce header', fields: { ...pathFields }, isPublic: true, handle: createUnsignedRequestHandler(() => ({})) }),
+  route({ operation: 'read', path: `${prefix}acme/renewal-info/:certificate_id`, summary: 'Read a certificate\'s suggested renewal window', fields: { ...pathFields, certificate_id: id('certificate identifier (RFC 9773)') }, isPublic: true, handle: createUnsignedRequestHandler<RenewalPathParams>(readRenewalInfo) }),
+  route({ operation: 'write', path: `${prefix}acme/new-account`, summary: 'Create an ACME account', fields: { ...pathFields, ...jwsFields }, isPublic: true, handle: createJwkSignedRequestHandler('new-account', createAccount) }),
+  route({ operation: 'write', path: `${prefix}acme/account/:kid`, summary: 'Read, update or deactivate an ACME account', fields: { ...pathFields, ...jwsFields, kid: id('account ID') }, isPublic: true, handle: createAccountSignedRequestHandler(({ kid }: Signed<{ readonly kid: string }>) => `account/${kid}`, updateAccount) }),
+  route({ operation: 'write', path: `${prefix}acme/account/:kid/orders`, summary: 'List an account\'s orders', fields: { ...pathFields, ...jwsFields, kid: id('account ID') }, isPublic: true, handle: createAccountSignedRequestHandler(({ kid }: Signed<{ readonly kid: string }>) => `account/${kid}/orders`, listOrders) }),
+  route({ operation: 'write', path: `${prefix}acme/key-change`, summary: 'Roll over an account\'s key', fields: { ...pathFields, ...jwsFields }, isPublic: true, handle: createAccountSignedRequestHandler('key-change', changeAccountKey) }),
+  route({ operation: 'write', path: `${prefix}acme/new-order`, summary: 'Create an order', fields: { ...pathFields, ...jwsFields }, isPublic: true, handle: createAccountSignedRequestHandler('new-order', createOrder) }),
+  route({ operation: 'write', path: `${prefix}acme/order/:order_id`, summary: 'Read an order', fields: { ...pathFields, ...order }, isPublic: true, handle: createAccountSignedRequestHandler(orderPath(''), readOrder) }),
+  route({ operation: 'write', path: `${prefix}acme/order/:order_id/finalize`, summary: 'Finalize an order with a CSR', fields: { ...pathFields, ...order }, isPublic: true, handle: createAccountSignedRequestHandler(orderPath('/finalize'), finalizeOrder) }),
+  route({ operation: 'write', path: `${prefix}acme/order/:order_id/cert`, summary: 'Download an order\'s certificate', fields: { ...pathFields, ...order }, isPublic: true, handle: createAccountSignedRequestHandler(orderPath('/cert'), readOrderCertificate) }),
+  route({ operation: 'write', path: `${prefix}acme/authorization/:auth_id`, summary: 'Read or deactivate an authorization', fields: { ...pathFields, ...authorization }, isPublic: true, handle: createAccountSignedRequestHandler(({ auth_id }: Signed<AuthorizationPathParams>) => `authorization/${auth_id}`, updateAuthorization) }),
+  route({ operation: 'write', path: `${prefix}acme/challenge/:auth_id/:challenge_type`, summary: 'Start validation of a challenge', fields: { ...pathFields, ...challenge }, isPublic: true, handle: createAccountSignedRequestHandler(({ auth_id, challenge_type }: Signed<ChallengePathParams>) => `challenge/${auth_id}/${challenge_type}`, acceptChallenge) }),
   route({ operation: 'write', path: `${prefix}acme/revoke-cert`, summary: 'Revoke a certificate', fields: { ...pathFields, ...jwsFields }, isPublic: true, allowedWhenDiskFull: true, handle: revokeAcmeCertificate }),
   route({ operation: 'write', path: `${prefix}acme/new-eab`, summary: 'Create an external account binding key', fields: { ...pathFields }, handle: config.createEabKey }),
 ];

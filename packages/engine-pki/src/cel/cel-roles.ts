@@ -3,9 +3,9 @@ import { type Call, type Decision, type Route, createRouteFactory, expectUnchang
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, isObject, objectField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { buildListReply, pageFields, type PageValues, readKeyPage } from '../certificates/list-page.ts';
+import { buildListReply, pageFields, type PaginationParams, readKeyPage } from '../certificates/list-page.ts';
 import { celRoleKey, celRolePrefix } from '../keys.ts';
-import { celTextMax, celVariablesMax, nameLengthMax } from '../limits.ts';
+import { celProgramLengthMax, celVariablesMax, resourceNameLengthMax } from '../limits.ts';
 import { type CelRole, celRoleCodec, type CelVariable, type PkiFact } from '../facts.generated.ts';
 import { checkResourceName } from '../roles/resource-name.ts';
 import { celIssueFields, issueWithCelRole, signWithCelRole } from './issue-with-cel.ts';
@@ -13,7 +13,11 @@ import { evaluateCelProgram } from './offload-program.ts';
 
 const route = createRouteFactory<PkiFact>();
 
-const name: FieldSpec<string> = textField({ required: true, max: nameLengthMax, description: "the role's name" });
+const name: FieldSpec<string> = textField({
+  required: true,
+  max: resourceNameLengthMax,
+  description: "the role's name",
+});
 const program: FieldSpec<JsonObject> = objectField({
   required: true,
   description: 'CEL program: an expression and optional variables, a list of objects with name and expression',
@@ -55,7 +59,8 @@ async function patchCelRole(call: Call, values: CelRoleValues): Promise<Decision
 async function saveCelRole(call: Call, roleName: string, role: CelRole): Promise<Decision<PkiFact>> {
   if (role.expression === '') throw fieldError('cel_program', 'must have an expression');
   const length = [role, ...role.variables].reduce((sum, { expression }) => sum + expression.length, 0);
-  if (length > celTextMax) throw fieldError('cel_program', `must have at most ${celTextMax} characters`);
+  if (length > celProgramLengthMax)
+    throw fieldError('cel_program', `must have at most ${celProgramLengthMax} characters`);
   await evaluateCelProgram(call, role);
   return { facts: [{ type: 'celRoleWritten', name: roleName, role }], reply: { data: formatCelRole(roleName, role) } };
 }
@@ -101,6 +106,6 @@ function deleteCelRole({ state }: Call, values: RoleName): Decision<PkiFact> {
   return { facts: isThere ? [{ type: 'celRoleDeleted', name: values.name }] : [], reply: {} };
 }
 
-async function listCelRoles({ state }: Call, page: PageValues): Promise<Decision<PkiFact>> {
+async function listCelRoles({ state }: Call, page: PaginationParams): Promise<Decision<PkiFact>> {
   return buildListReply(await readKeyPage(state, celRolePrefix, page), (rest) => rest);
 }

@@ -13,7 +13,12 @@ import {
   revokeSupersededCertificates,
   parseKeyType,
 } from '../certificates/issue-certificate.ts';
-import { type FormatValues, formatFields, rolePathFields, type RoleName } from '../certificates/issue-fields.ts';
+import {
+  type OutputFormatValues,
+  outputFormatFields,
+  rolePathFields,
+  type RoleName,
+} from '../certificates/issue-fields.ts';
 import { checkKeyAgainstRole } from '../certificates/sign-csr.ts';
 import { celRoleKey } from '../keys.ts';
 import { celRoleCodec, type PkiFact } from '../facts.generated.ts';
@@ -21,12 +26,12 @@ import { buildRoleProfile } from '../roles/role-profile.ts';
 import { evaluateCelProgram } from './offload-program.ts';
 import { toLeafRequest, type ValidationOutput } from './validation-output.ts';
 
-interface CelIssueValues extends RoleName, FormatValues {
+interface CelIssueValues extends RoleName, OutputFormatValues {
   readonly request: JsonObject;
 }
 export const celIssueFields: { readonly [K in keyof CelIssueValues]: FieldSpec<CelIssueValues[K]> } = {
   ...rolePathFields,
-  ...formatFields,
+  ...outputFormatFields,
   request: bodyField({
     description: 'fields available to the program as `request`, such as common_name and ttl',
   }),

@@ -91,7 +91,7 @@ interface MessageRow {
   readonly nestedType: MessageRow[];
 }
 
-function message(name: string, fields: readonly FieldRow[], nestedType: MessageRow[] = []): MessageRow {
+function defineMessage(name: string, fields: readonly FieldRow[], nestedType: MessageRow[] = []): MessageRow {
   const field = fields.map(([fieldName, number, kind, isList]) => ({
     name: fieldName,
     number,
@@ -111,12 +111,12 @@ export async function loadCelMessageRegistry(): Promise<FileRegistry> {
     syntax: 'proto3',
     dependency: [timestamp.proto.name],
     messageType: [
-      message('PKIX', [], [message('Name', pkix)]),
-      message('net', [], [message('IP', [['IP', 1, Kind.BYTES]])]),
-      message('url', [], [message('URL', address)]),
-      message('ObjectIdentifier', [['arc', 1, Kind.UINT32, 'list']]),
-      message('CertTemplate', template),
-      message('ValidationOutput', output),
+      defineMessage('PKIX', [], [defineMessage('Name', pkix)]),
+      defineMessage('net', [], [defineMessage('IP', [['IP', 1, Kind.BYTES]])]),
+      defineMessage('url', [], [defineMessage('URL', address)]),
+      defineMessage('ObjectIdentifier', [['arc', 1, Kind.UINT32, 'list']]),
+      defineMessage('CertTemplate', template),
+      defineMessage('ValidationOutput', output),
     ],
     enumType: [
       {

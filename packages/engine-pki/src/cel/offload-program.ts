@@ -1,6 +1,6 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { celMillisecondsMax } from '../limits.ts';
+import { celProgramTimeoutMs } from '../limits.ts';
 import type { CelProgram, CelResult, CelTask } from './run-program.ts';
 
 /**
@@ -14,7 +14,7 @@ export async function evaluateCelProgram(
 ): Promise<unknown> {
   const result = await runIsolated(call, {
     program,
-    millisecondsMax: celMillisecondsMax,
+    millisecondsMax: celProgramTimeoutMs,
     ...(input === undefined ? {} : { input }),
   });
   switch (result.kind) {

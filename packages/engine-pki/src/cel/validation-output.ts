@@ -2,7 +2,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LeafRequest } from '../certificates/issue-certificate.ts';
 import type { ValidityValues } from '../certificates/issue-fields.ts';
-import { notBeforeSecondsDefault } from '../limits.ts';
+import { notBeforeBackdateSecondsDefault } from '../limits.ts';
 import { type Role, roleCodec } from '../facts.generated.ts';
 import { extKeyUsagesByNumber, keyUsagesByBit } from './messages.ts';
 
@@ -101,7 +101,7 @@ function toRole(output: ValidationOutput, template: Template): Role {
     postal_code: subject.PostalCode ?? [],
     no_store: output.no_store ?? false,
     generate_lease: output.generate_lease ?? false,
-    not_before_duration: notBeforeSecondsDefault,
+    not_before_duration: notBeforeBackdateSecondsDefault,
     not_before_bound: 'permit',
     not_after_bound: 'ttl-limited',
   };

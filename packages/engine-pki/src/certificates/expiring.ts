@@ -2,7 +2,7 @@ import type { EngineGauge } from '@lockstep/contract/engine-gauge';
 import { readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
 import { expiryCounterKey, expiryCounterPrefix } from '../keys.ts';
-import { expiringHoursMax } from '../limits.ts';
+import { expiryMetricWindowHoursMax } from '../limits.ts';
 
 const windows: readonly (readonly [name: string, hours: number])[] = [
   ['1h', 1],
@@ -23,7 +23,7 @@ export async function countExpiringCertificates(
   const keys = await state.keys({
     prefix: expiryCounterPrefix,
     from: expiryCounterKey(nowMs / 1000),
-    limit: expiringHoursMax,
+    limit: expiryMetricWindowHoursMax,
   });
   const counts = Object.fromEntries(windows.map(([name]) => [name, 0]));
   for (const key of keys) {

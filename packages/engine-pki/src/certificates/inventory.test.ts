@@ -5,7 +5,7 @@ import {
   type TestPkiMount,
   getString,
   createTestPkiMount,
-  webRole,
+  buildWebRole,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
@@ -21,7 +21,7 @@ beforeAll(async () => {
   await mount.request(
     'write',
     'roles/web-2',
-    webRole({ allow_any_name: true, allowed_uri_sans: '*', issuer_ref: 'second' }),
+    buildWebRole({ allow_any_name: true, allowed_uri_sans: '*', issuer_ref: 'second' }),
   );
   const made: readonly (readonly [string, string, RawFields])[] = [
     ['a', 'web', { common_name: 'a.example.com', ttl: '1h' }],

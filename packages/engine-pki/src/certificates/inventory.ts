@@ -13,16 +13,16 @@ import {
   encodeExpiry,
   encodeIndexName,
   inventoryKey,
-  inventoryGroupPrefix,
+  issuerRoleIndexPrefix,
   inventoryPrefix,
   nameIndexPrefix,
   parseInventoryKeySuffix,
 } from '../keys.ts';
-import { inventoryPageSize, nameLengthMax, uriLengthMax } from '../limits.ts';
+import { certificateIndexPageSize, resourceNameLengthMax, uriLengthMax } from '../limits.ts';
 import { type Certificate, certificateCodec } from '../facts.generated.ts';
 import { parseTime } from './validity.ts';
 
-export interface SearchValues {
+export interface CertificateSearchParams {
   readonly name: string;
   readonly issuer: string;
   readonly role: string;
@@ -30,10 +30,12 @@ export interface SearchValues {
   readonly expires_after: string;
 }
 const text = (max: number, description: string): FieldSpec<string> => textField({ default: '', max, description });
-export const searchFields: { readonly [K in keyof SearchValues]: FieldSpec<SearchValues[K]> } = {
+export const certificateSearchFields: {
+  readonly [K in keyof CertificateSearchParams]: FieldSpec<CertificateSearchParams[K]>;
+} = {
   name: text(uriLengthMax, 'filter by name; a leading dot matches the domain and its subdomains'),
-  issuer: text(nameLengthMax, 'filter by issuer: a name, an ID, or "default"'),
-  role: text(nameLengthMax, 'filter by role; - matches certificates issued without a role'),
+  issuer: text(resourceNameLengthMax, 'filter by issuer: a name, an ID, or "default"'),
+  role: text(resourceNameLengthMax, 'filter by role; - matches certificates issued without a role'),
   expires_before: text(
     64,
     'match certificates that expire before this time (RFC 3339) or duration from now, such as 24h',
@@ -67,7 +69,7 @@ export interface SearchCandidate {
  */
 export async function* searchCertificates(
   call: Call,
-  values: SearchValues,
+  values: CertificateSearchParams,
   after: string,
 ): AsyncGenerator<SearchCandidate> {
   const { state } = call;
@@ -84,7 +86,7 @@ export async function* searchCertificates(
   }
 }
 
-function parseQuery(call: Call, values: SearchValues): SearchQuery {
+function parseQuery(call: Call, values: CertificateSearchParams): SearchQuery {
   const found = values.issuer === '' ? undefined : findIssuer(call.state, values.issuer);
   if (values.issuer !== '' && found === undefined) throw fieldError('issuer', `${values.issuer} is not known`);
   const includesSubdomains = values.name.startsWith('.');
@@ -133,10 +135,10 @@ async function* scanBySerial(state: ReadableState, after: string): AsyncGenerato
 async function* scanKeys(state: ReadableState, prefix: string, from: string): AsyncGenerator<string> {
   let at = from;
   for (;;) {
-    const keys = await state.keys({ prefix, from: at, limit: inventoryPageSize });
+    const keys = await state.keys({ prefix, from: at, limit: certificateIndexPageSize });
     yield* keys;
     const end = keys.at(-1);
-    if (end === undefined || keys.length < inventoryPageSize) return;
+    if (end === undefined || keys.length < certificateIndexPageSize) return;
     at = `${end}\0`;
   }
 }
@@ -179,8 +181,8 @@ async function* scanByIssuerAndRole(
     const [key] = await state.keys({ prefix, from, limit: 1 });
     if (key === undefined) return;
     const [, issuerId = '', role = ''] = key.split('/');
-    const group = inventoryGroupPrefix(issuerId, role);
-    const begin = `${inventoryGroupPrefix(issuerId, query.role ?? role)}${encodeExpiry(query.after)}`;
+    const group = issuerRoleIndexPrefix(issuerId, role);
+    const begin = `${issuerRoleIndexPrefix(issuerId, query.role ?? role)}${encodeExpiry(query.after)}`;
     if (query.role !== undefined && role !== query.role) {
       // Seek forward to the requested role, or to the next issuer if the scan has passed it.
       from = key < begin ? begin : `${inventoryPrefix}${issuerId}0`;

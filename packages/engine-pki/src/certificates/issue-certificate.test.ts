@@ -6,9 +6,9 @@ import { parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { EngineHarness } from '@lockstep/contract/try-engine';
 import { normalizeHostname } from '@lockstep/x509/hostnames';
-import { namesMax } from '@lockstep/x509/limits';
+import { namesPerCertificateMax } from '@lockstep/x509/limits';
 import { generateSerial } from '@lockstep/x509/serials';
-import { hasOpenssl, openssl } from '@lockstep/x509/csr.fixture';
+import { hasOpenssl, runOpenssl } from '@lockstep/x509/csr.fixture';
 import * as x509 from '@peculiar/x509';
 import * as asn1js from 'asn1js';
 import fc from 'fast-check';
@@ -27,7 +27,7 @@ import {
   type TestPkiMount,
   getString,
   createTestPkiMount,
-  webRole,
+  buildWebRole,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
@@ -37,7 +37,7 @@ beforeAll(async () => {
 
 /** Requests a certificate with the given role overrides, and returns the error message or `allowed`. */
 async function getRejection(role: RawFields, fields: RawFields): Promise<string> {
-  await mount.request('write', 'roles/changed', webRole(role));
+  await mount.request('write', 'roles/changed', buildWebRole(role));
   return await mount.request('write', 'issue/changed', fields).then(
     () => 'allowed',
     (error: Error) => error.message,
@@ -54,7 +54,7 @@ describe('rejects a certificate request', () => {
 
   test('with Vault’s error if the issuer does not exist', async () => {
     const empty = await createTestPkiMount();
-    await empty.request('write', 'roles/lost', webRole({ issuer_ref: 'nobody' }));
+    await empty.request('write', 'roles/lost', buildWebRole({ issuer_ref: 'nobody' }));
     await expect(empty.request('write', 'issue/lost', { common_name: 'a.example.com' })).rejects.toMatchObject({
       code: 'failed-precondition',
       message: 'could not fetch the CA certificate (was one set?): unable to find PKI issuer for reference: nobody',
@@ -290,11 +290,14 @@ describe('rejects a certificate request', () => {
 
   test('only if it exceeds the limit on names', async () => {
     const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `h${i}.example.com`);
-    const { certificate } = await issue(mount, { common_name: 'h0.example.com', alt_names: names(namesMax) });
-    expect(new X509Certificate(String(certificate)).subjectAltName?.split(', ')).toHaveLength(namesMax);
-    expect(await getRejection({}, { common_name: 'h0.example.com', alt_names: names(namesMax + 1) })).toContain(
-      'at most 256 names',
-    );
+    const { certificate } = await issue(mount, {
+      common_name: 'h0.example.com',
+      alt_names: names(namesPerCertificateMax),
+    });
+    expect(new X509Certificate(String(certificate)).subjectAltName?.split(', ')).toHaveLength(namesPerCertificateMax);
+    expect(
+      await getRejection({}, { common_name: 'h0.example.com', alt_names: names(namesPerCertificateMax + 1) }),
+    ).toContain('at most 256 names');
   });
 
   test('if the issuer has expired or may not issue', async () => {
@@ -502,7 +505,7 @@ describe('an issued certificate', () => {
       }
       if (!hasOpenssl) skip('openssl is not installed');
       const files = Object.fromEntries(made.map((text, at) => [`${at}.pem`, text]));
-      const checked = openssl(
+      const checked = runOpenssl(
         [
           'verify',
           '-x509_strict',
@@ -591,7 +594,7 @@ describe('an issued certificate', () => {
   });
 
   test('never gets a forbidden SAN from its common name, even if cn_validations is disabled', async () => {
-    await mount.request('write', 'roles/unchecked', webRole({ cn_validations: 'disabled' }));
+    await mount.request('write', 'roles/unchecked', buildWebRole({ cn_validations: 'disabled' }));
     expect(
       parseIssuedCertificate(await issue(mount, { common_name: 'evil.com' }, 'issue/unchecked')).subjectAltName,
     ).toBeUndefined();
@@ -609,7 +612,7 @@ describe('an issued certificate', () => {
   });
 
   test('is capped at the maximum TTL, with a warning', async () => {
-    await mount.request('write', 'roles/short', webRole({ ttl: '1h', max_ttl: '2h' }));
+    await mount.request('write', 'roles/short', buildWebRole({ ttl: '1h', max_ttl: '2h' }));
     const reply = await mount.request('write', 'issue/short', { common_name: 'a.example.com', ttl: '3h' });
     expect(reply.warnings).toEqual(['TTL "3h0m0s" is longer than permitted maxTTL "2h0m0s", so maxTTL is being used']);
     expect(reply.data?.['expiration']).toBe(Math.floor(mount.nowMs() / 1000) + 7200);
@@ -624,7 +627,7 @@ describe('an issued certificate', () => {
     expect(reply.warnings?.[0]).toBe(
       'TTL "1000h0m0s" is longer than permitted maxTTL "768h0m0s", so maxTTL is being used',
     );
-    await freshMount.request('write', 'roles/default', webRole({ ttl: 0, max_ttl: '2h' }));
+    await freshMount.request('write', 'roles/default', buildWebRole({ ttl: 0, max_ttl: '2h' }));
     expect(
       (await freshMount.request('write', 'issue/default', { common_name: 'a.example.com' })).warnings,
     ).toBeUndefined();
@@ -713,7 +716,7 @@ describe('the reply', () => {
   });
 
   test('warns if the role overrides the requested key type', async () => {
-    await mount.request('write', 'roles/fixed', webRole({ key_type: 'ec', key_bits: 384 }));
+    await mount.request('write', 'roles/fixed', buildWebRole({ key_type: 'ec', key_bits: 384 }));
     const reply = await mount.request('write', 'issue/fixed', { common_name: 'a.example.com', key_type: 'rsa' });
     expect(reply.warnings).toEqual(['parameters key_type and key_bits ignored as role had specific values']);
     expect(createPublicKey(getString(reply.data ?? {}, 'certificate')).asymmetricKeyDetails?.namedCurve).toBe(
@@ -732,7 +735,7 @@ describe('certificate storage', () => {
     const before = freshMount.state.size;
     await issue(freshMount, { common_name: 'a.example.com' });
     expect(freshMount.state.size).toBe(before + 4);
-    await freshMount.request('write', 'roles/gone', webRole({ no_store: true }));
+    await freshMount.request('write', 'roles/gone', buildWebRole({ no_store: true }));
     const size = freshMount.state.size;
     await issue(freshMount, { common_name: 'a.example.com' }, 'issue/gone');
     expect(freshMount.state.size).toBe(size);
@@ -740,7 +743,7 @@ describe('certificate storage', () => {
 
   test('conflicts with a concurrent change to the role, issuer or default issuer', async () => {
     const changes: readonly (readonly ['write' | 'patch', string, RawFields])[] = [
-      ['write', 'roles/web', webRole({ ttl: '2h' })],
+      ['write', 'roles/web', buildWebRole({ ttl: '2h' })],
       ['patch', 'issuer/default', { issuer_name: 'renamed' }],
     ];
     for (const change of changes) {

@@ -7,7 +7,7 @@ import type { KeyType, PublicKey } from '@lockstep/x509/public-key';
 import { generateSerial } from '@lockstep/x509/serials';
 import {
   parseRequestedNames,
-  type FormatValues,
+  type OutputFormatValues,
   type IssuerPathParams,
   type IssueValues,
   type ValidityValues,
@@ -87,7 +87,7 @@ export interface LeafRequest {
 }
 
 /** Requested validity, output format and issuer. */
-type LeafOptions = ValidityValues & FormatValues & IssuerPathParams;
+type LeafOptions = ValidityValues & OutputFormatValues & IssuerPathParams;
 
 /**
  * Validates a request against its role, signs the certificate and returns the decision. Shared by `issue` and `sign`.
@@ -159,7 +159,7 @@ export interface SignedLeaf {
   readonly expects: readonly Expectation[];
 }
 
-export function buildIssuanceDecision(leaf: SignedLeaf, request: FormatValues): Decision<PkiFact> {
+export function buildIssuanceDecision(leaf: SignedLeaf, request: OutputFormatValues): Decision<PkiFact> {
   const { certificate, serial, signer, validity, role, names } = leaf;
   const { warnings, notAfterMs } = validity;
   const data = formatIssuance(

@@ -7,17 +7,17 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
-import { csrTextMax } from '@lockstep/x509/limits';
+import { csrPemLengthMax } from '@lockstep/x509/limits';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
-import { nameLengthMax } from '../limits.ts';
+import { resourceNameLengthMax } from '../limits.ts';
 import type { RequestedNames } from '../roles/name-rules.ts';
 import { parseIps, parseOtherName } from '../roles/name-rules.ts';
-import { canonicalIp, canonicalName } from '../canonical-forms.ts';
+import { canonicalizeIp, canonicalizeName } from '../canonical-forms.ts';
 
 const list = (description: string): FieldSpec<readonly string[]> => listField({ default: [], description });
 const text = (max: number, description: string): FieldSpec<string | undefined> => textField({ max, description });
 
-export interface NameValues {
+export interface CertificateNameValues {
   readonly common_name: string | undefined;
   readonly alt_names: readonly string[];
   readonly ip_sans: readonly string[];
@@ -25,10 +25,12 @@ export interface NameValues {
   readonly other_sans: readonly string[];
   readonly exclude_cn_from_sans: boolean;
 }
-export const nameFields: { readonly [K in keyof NameValues]: FieldSpec<NameValues[K]> } = {
-  common_name: withCanonicalForm(text(512, "the subject's common name"), canonicalName),
-  alt_names: withCanonicalForm(list('hostnames, wildcards and email addresses'), canonicalName),
-  ip_sans: withCanonicalForm(list('IP addresses'), canonicalIp),
+export const certificateNameFields: {
+  readonly [K in keyof CertificateNameValues]: FieldSpec<CertificateNameValues[K]>;
+} = {
+  common_name: withCanonicalForm(text(512, "the subject's common name"), canonicalizeName),
+  alt_names: withCanonicalForm(list('hostnames, wildcards and email addresses'), canonicalizeName),
+  ip_sans: withCanonicalForm(list('IP addresses'), canonicalizeIp),
   uri_sans: list('URIs'),
   other_sans: list('<oid>;UTF8:<text>'),
   exclude_cn_from_sans: booleanField({
@@ -48,12 +50,12 @@ export const validityFields: { readonly [K in keyof ValidityValues]: FieldSpec<V
   not_before: text(64, 'start of the validity period (RFC 3339), if the role allows it'),
 };
 
-export interface FormatValues {
+export interface OutputFormatValues {
   readonly format: string;
   readonly private_key_format: string;
   readonly remove_roots_from_chain: boolean;
 }
-export const formatFields: { readonly [K in keyof FormatValues]: FieldSpec<FormatValues[K]> } = {
+export const outputFormatFields: { readonly [K in keyof OutputFormatValues]: FieldSpec<OutputFormatValues[K]> } = {
   format: textField({
     default: 'pem',
     oneOf: ['pem', 'der', 'pem_bundle'],
@@ -74,7 +76,7 @@ export interface RoleName {
   readonly role: string;
 }
 export const rolePathFields: { readonly [K in keyof RoleName]: FieldSpec<RoleName[K]> } = {
-  role: textField({ required: true, max: nameLengthMax, description: 'name of the role to issue with' }),
+  role: textField({ required: true, max: resourceNameLengthMax, description: 'name of the role to issue with' }),
 };
 
 /** Issuer selected by the request path. It is never read from the body, which would bypass path-based ACL policies. */
@@ -82,7 +84,11 @@ export interface IssuerPathParams {
   readonly issuer_ref?: string;
 }
 export const issuerPathFields: { readonly issuer_ref: FieldSpec<string> } = {
-  issuer_ref: textField({ required: true, max: nameLengthMax, description: 'the issuer: a name, an id, or "default"' }),
+  issuer_ref: textField({
+    required: true,
+    max: resourceNameLengthMax,
+    description: 'the issuer: a name, an id, or "default"',
+  }),
 };
 
 interface SubjectValues {
@@ -95,11 +101,11 @@ const subjectFields: { readonly [K in keyof SubjectValues]: FieldSpec<SubjectVal
 };
 
 /** Fields of a leaf certificate request, excluding the key. */
-type LeafFieldValues = NameValues & ValidityValues & FormatValues & RoleName & SubjectValues;
+type LeafFieldValues = CertificateNameValues & ValidityValues & OutputFormatValues & RoleName & SubjectValues;
 const leafFields: { readonly [K in keyof LeafFieldValues]: FieldSpec<LeafFieldValues[K]> } = {
-  ...nameFields,
+  ...certificateNameFields,
   ...validityFields,
-  ...formatFields,
+  ...outputFormatFields,
   ...rolePathFields,
   ...subjectFields,
 };
@@ -134,10 +140,10 @@ type SignFieldValues = LeafFieldValues & { readonly csr: string };
 export type SignValues = SignFieldValues & IssuerPathParams;
 export const signFields: { readonly [K in keyof SignFieldValues]: FieldSpec<SignFieldValues[K]> } = {
   ...leafFields,
-  csr: textField({ default: '', max: csrTextMax, description: 'PEM-encoded CSR (PKCS #10)' }),
+  csr: textField({ default: '', max: csrPemLengthMax, description: 'PEM-encoded CSR (PKCS #10)' }),
 };
 
-export function parseRequestedNames(values: NameValues): RequestedNames {
+export function parseRequestedNames(values: CertificateNameValues): RequestedNames {
   return {
     commonName: values.common_name,
     names: values.alt_names,

@@ -2,8 +2,14 @@ import { X509Certificate } from 'node:crypto';
 import type { JsonObject } from '@lockstep/contract/json';
 import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { batchMax } from '../limits.ts';
-import { type RawFields, getString, type TestPkiMount, createTestPkiMount, webRole } from '../pki-mount.fixture.ts';
+import { certificatesPerBatchMax } from '../limits.ts';
+import {
+  type RawFields,
+  getString,
+  type TestPkiMount,
+  createTestPkiMount,
+  buildWebRole,
+} from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeAll(async () => {
@@ -48,18 +54,20 @@ describe('batch issuance', () => {
   test('conflicts with a concurrent change to the role', async () => {
     const requests = [{ common_name: 'a.example.com' }, { common_name: 'b.example.com' }];
     const decision = await mount.decide('write', 'issue-many/web', { requests });
-    await mount.request('write', 'roles/web', webRole({ ttl: '2h' }));
+    await mount.request('write', 'roles/web', buildWebRole({ ttl: '2h' }));
     expect(mount.record(decision).kind).toBe('conflict');
   });
 
   test('enforces the batch size limit', async () => {
     const one = { common_name: 'a.example.com' };
     const buildRequests = (count: number): readonly RawFields[] => Array.from({ length: count }, () => one);
-    expect(await runBatch('issue-many/web', buildRequests(batchMax))).toHaveLength(batchMax);
-    await expect(runBatch('issue-many/web', buildRequests(batchMax + 1))).rejects.toThrow(
-      `must have from 1 to ${batchMax}`,
+    expect(await runBatch('issue-many/web', buildRequests(certificatesPerBatchMax))).toHaveLength(
+      certificatesPerBatchMax,
     );
-    await expect(runBatch('issue-many/web', [])).rejects.toThrow(`must have from 1 to ${batchMax}`);
+    await expect(runBatch('issue-many/web', buildRequests(certificatesPerBatchMax + 1))).rejects.toThrow(
+      `must have from 1 to ${certificatesPerBatchMax}`,
+    );
+    await expect(runBatch('issue-many/web', [])).rejects.toThrow(`must have from 1 to ${certificatesPerBatchMax}`);
     await expect(mount.request('write', 'issue-many/web', { requests: ['a'] })).rejects.toThrow('a list of objects');
   });
 });

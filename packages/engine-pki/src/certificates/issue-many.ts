@@ -5,34 +5,38 @@ import { type FieldSpec, type Fields, type FieldValues, isObject, parseFields } 
 import type { JsonObject } from '@lockstep/contract/json';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { PkiFact } from '../facts.generated.ts';
-import { batchMax } from '../limits.ts';
+import { certificatesPerBatchMax } from '../limits.ts';
 import { issueCertificate, revokeSupersededCertificates } from './issue-certificate.ts';
 import { type IssuerPathParams, issueFields, rolePathFields, type RoleName, signFields } from './issue-fields.ts';
 import { signCsr } from './sign-csr.ts';
 
 type BatchItem = { readonly [name: string]: unknown };
 
-export interface BatchValues extends RoleName {
+export interface BatchIssuanceValues extends RoleName {
   readonly requests: readonly BatchItem[];
 }
-export const batchFields: { readonly [K in keyof BatchValues]: FieldSpec<BatchValues[K]> } = {
+export const batchIssuanceFields: { readonly [K in keyof BatchIssuanceValues]: FieldSpec<BatchIssuanceValues[K]> } = {
   ...rolePathFields,
   requests: {
     type: 'list',
-    description: `at most ${batchMax} objects, each with the fields of one request`,
+    description: `at most ${certificatesPerBatchMax} objects, each with the fields of one request`,
     isRequired: true,
     initial: [],
     itemFields: { ...issueFields, ...signFields },
     parse: (name, raw) => {
       if (!Array.isArray(raw) || !raw.every(isObject)) throw fieldError(name, 'must be a list of objects');
-      if (raw.length === 0 || raw.length > batchMax) throw fieldError(name, `must have from 1 to ${batchMax} elements`);
+      if (raw.length === 0 || raw.length > certificatesPerBatchMax)
+        throw fieldError(name, `must have from 1 to ${certificatesPerBatchMax} elements`);
       return raw;
     },
   },
 };
 
 /** Issues a certificate for each item. A rejected item gets an error in its result and does not affect the others. */
-export async function issueMany(call: Call, values: BatchValues & IssuerPathParams): Promise<Decision<PkiFact>> {
+export async function issueMany(
+  call: Call,
+  values: BatchIssuanceValues & IssuerPathParams,
+): Promise<Decision<PkiFact>> {
   // A retried request revokes the certificates of its earlier attempt. Clear `supersedes` so that this happens once for
   // the batch, not once per item.
   const itemCall: Call = { ...call, supersedes: undefined };
@@ -42,7 +46,7 @@ export async function issueMany(call: Call, values: BatchValues & IssuerPathPara
   return { ...decision, facts: [...revokeSupersededCertificates(call), ...(decision.facts ?? [])] };
 }
 
-export async function signMany(call: Call, values: BatchValues & IssuerPathParams): Promise<Decision<PkiFact>> {
+export async function signMany(call: Call, values: BatchIssuanceValues & IssuerPathParams): Promise<Decision<PkiFact>> {
   return await runBatch(values, signFields, (fields) => signCsr(call, { ...fields, ...pickIssuerRef(values) }));
 }
 
@@ -50,7 +54,7 @@ const pickIssuerRef = ({ issuer_ref }: IssuerPathParams): IssuerPathParams =>
   issuer_ref === undefined ? {} : { issuer_ref };
 
 async function runBatch<S extends Fields>(
-  { requests, role }: BatchValues,
+  { requests, role }: BatchIssuanceValues,
   specs: S,
   decide: (fields: FieldValues<S>) => Decision<PkiFact> | Promise<Decision<PkiFact>>,
 ): Promise<Decision<PkiFact>> {

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { hasOpenssl, openssl, runWithFiles } from '@lockstep/x509/csr.fixture';
+import { hasOpenssl, runOpenssl, runWithFiles } from '@lockstep/x509/csr.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { issue, getString, type TestPkiMount, createTestPkiMount } from '../pki-mount.fixture.ts';
 
@@ -18,13 +18,13 @@ describe('a PKCS #12 file', () => {
       const made = await issue(mount, { common_name: 'a.example.com', key_type, pkcs12_password: password });
       const files = { 'a.p12': Buffer.from(getString(made, 'pkcs12'), 'base64') };
       const args = ['pkcs12', '-in', 'a.p12', '-nodes', '-passin', `pass:${password}`];
-      const { output, status } = openssl(args, files);
+      const { output, status } = runOpenssl(args, files);
       expect([status, output.match(/BEGIN CERTIFICATE/g)?.length, output.includes('PRIVATE KEY')]).toEqual([
         0,
         2,
         true,
       ]);
-      expect(openssl([...args.slice(0, -1), 'pass:another'], files).output).toContain('invalid password');
+      expect(runOpenssl([...args.slice(0, -1), 'pass:another'], files).output).toContain('invalid password');
     },
   );
 
@@ -40,6 +40,8 @@ describe('a PKCS #12 file', () => {
 test('serves an issuer’s chain as PKCS #7', async ({ skip }) => {
   if (!hasOpenssl) skip('openssl is not installed');
   const { raw } = await mount.request('read', 'issuer/default/p7c');
-  const { output } = openssl(['pkcs7', '-inform', 'DER', '-in', 'c.p7c', '-print_certs'], { 'c.p7c': raw?.body ?? '' });
+  const { output } = runOpenssl(['pkcs7', '-inform', 'DER', '-in', 'c.p7c', '-print_certs'], {
+    'c.p7c': raw?.body ?? '',
+  });
   expect(output).toContain('subject=CN = Trial Root');
 });

@@ -1,7 +1,7 @@
 // Builds a leaf certificate from validated inputs, without reading state. Parts that depend only on the role or issuer
 // are pre-encoded.
 import { type Der, sequence } from '@lockstep/x509/der';
-import { subjectAltName, subjectKeyIdentifier } from '@lockstep/x509/extensions';
+import { buildSubjectAltName, buildSubjectKeyIdentifier } from '@lockstep/x509/extensions';
 import { countNames } from '@lockstep/x509/general-names';
 import { computeKeyIdentifier, type PublicKey } from '@lockstep/x509/public-key';
 import { type SigningKey, selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
@@ -40,12 +40,12 @@ export function signLeafCertificate(leaf: LeafParams): Buffer {
   });
   const extensions: Der[] = [
     profile.extensions[publicKey.type],
-    subjectKeyIdentifier(computeKeyIdentifier(publicKey)),
+    buildSubjectKeyIdentifier(computeKeyIdentifier(publicKey)),
     issuer.authorityKeyId,
     leaf.urlExtensions,
   ];
   if (countNames(names.alternatives) > 0)
-    extensions.push(subjectAltName(names.alternatives, { isSubjectEmpty: subject.length === emptyNameLength }));
+    extensions.push(buildSubjectAltName(names.alternatives, { isSubjectEmpty: subject.length === emptyNameLength }));
   return writeCertificate(
     {
       serial,

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import type { Reply } from '@lockstep/contract/engine';
-import { namesMax } from '@lockstep/x509/limits';
+import { namesPerCertificateMax } from '@lockstep/x509/limits';
 import { describe, expect, test } from 'vitest';
-import { detailedListBytesMax, detailedListLimitMax } from '../limits.ts';
+import { certificateDetailsPageBytesMax, certificateDetailsPageSizeMax } from '../limits.ts';
 import { issue, getString, type TestPkiMount, createTestPkiMount, getReplyData } from '../pki-mount.fixture.ts';
 
 const list = (pki: TestPkiMount, fields: object = {}): Promise<Reply> =>
@@ -21,9 +21,11 @@ describe('errors', () => {
 
   test('rejects an excessive limit or an invalid `after`', async () => {
     const pki = await createTestPkiMount();
-    await expect(list(pki, { limit: detailedListLimitMax + 1 })).rejects.toMatchObject({ code: 'invalid-input' });
+    await expect(list(pki, { limit: certificateDetailsPageSizeMax + 1 })).rejects.toMatchObject({
+      code: 'invalid-input',
+    });
     await expect(list(pki, { after: 'x' })).rejects.toMatchObject({ code: 'invalid-input' });
-    expect(getKeys(await list(pki, { limit: detailedListLimitMax })).length).toBe(1);
+    expect(getKeys(await list(pki, { limit: certificateDetailsPageSizeMax })).length).toBe(1);
   });
 });
 
@@ -78,10 +80,13 @@ describe('the detailed certificate list', () => {
   test('ends a page at the byte limit', async () => {
     const pki = await createTestPkiMount({ role: { allow_any_name: true, enforce_hostnames: false } });
     const label = 'x'.repeat(60);
-    const names = Array.from({ length: namesMax - 1 }, (_, at) => `${label}.${label}.${label}.${at}.example.com`);
+    const names = Array.from(
+      { length: namesPerCertificateMax - 1 },
+      (_, at) => `${label}.${label}.${label}.${at}.example.com`,
+    );
     const large = await issue(pki, { common_name: 'large.example.com', alt_names: names.join(',') });
     const bytes = new X509Certificate(getString(large, 'certificate')).raw.length;
-    const count = Math.ceil(detailedListBytesMax / bytes) + 1;
+    const count = Math.ceil(certificateDetailsPageBytesMax / bytes) + 1;
     for (let at = 1; at < count; at++)
       await issue(pki, { common_name: 'large.example.com', alt_names: names.join(',') });
     const first = await list(pki);
@@ -89,7 +94,7 @@ describe('the detailed certificate list', () => {
     const listed = Object.values(getKeyInfo(first)).map(
       ({ certificate }) => new X509Certificate(String(certificate)).raw.length,
     );
-    expect(listed.reduce((sum, one) => sum + one)).toBeLessThanOrEqual(detailedListBytesMax);
+    expect(listed.reduce((sum, one) => sum + one)).toBeLessThanOrEqual(certificateDetailsPageBytesMax);
     expect(first.warnings?.[0]).toContain(`continue with after=${getKeys(first).at(-1)}`);
     expect(getKeys(first).length + getKeys(rest).length).toBe(count + 1);
     expect(rest.warnings).toBeUndefined();

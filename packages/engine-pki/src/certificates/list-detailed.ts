@@ -4,27 +4,27 @@ import { type FieldSpec, integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { getCommonName, formatDistinguishedName } from '@lockstep/x509/format-name';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { formatSerial, parseSerial } from '@lockstep/x509/serials';
 import { formatIsoTime } from '../iso-time.ts';
 import {
-  detailedListBytesMax,
-  detailedListLimitDefault,
-  searchCandidatesMax,
-  detailedListLimitMax,
+  certificateDetailsPageBytesMax,
+  certificateDetailsPageSizeDefault,
+  certificatesScannedPerSearchMax,
+  certificateDetailsPageSizeMax,
 } from '../limits.ts';
 import type { Certificate, PkiFact } from '../facts.generated.ts';
-import { searchCertificates, searchFields, type SearchValues } from './inventory.ts';
-import { formatTruncationWarning, pageFields, type PageValues } from './list-page.ts';
+import { searchCertificates, certificateSearchFields, type CertificateSearchParams } from './inventory.ts';
+import { formatTruncationWarning, pageFields, type PaginationParams } from './list-page.ts';
 
-type DetailedValues = PageValues & SearchValues;
+type DetailedValues = PaginationParams & CertificateSearchParams;
 export const detailedListFields: { readonly [K in keyof DetailedValues]: FieldSpec<DetailedValues[K]> } = {
   ...pageFields,
-  ...searchFields,
+  ...certificateSearchFields,
   limit: integerField({
     default: 0,
-    max: detailedListLimitMax,
-    description: `maximum number of certificates; 0 means ${detailedListLimitDefault}`,
+    max: certificateDetailsPageSizeMax,
+    description: `maximum number of certificates; 0 means ${certificateDetailsPageSizeDefault}`,
   }),
 };
 
@@ -35,7 +35,7 @@ export const detailedListFields: { readonly [K in keyof DetailedValues]: FieldSp
  */
 export async function listCertificateDetails(call: Call, page: DetailedValues): Promise<Decision<PkiFact>> {
   const after = page.after === '' ? '' : parseSerial('after', page.after);
-  const limit = page.limit === 0 ? detailedListLimitDefault : page.limit;
+  const limit = page.limit === 0 ? certificateDetailsPageSizeDefault : page.limit;
   const found: (readonly [serial: string, details: JsonObject])[] = [];
   let bytes = 0;
   let scanned = 0;
@@ -45,8 +45,8 @@ export async function listCertificateDetails(call: Call, page: DetailedValues): 
     const size = certificate?.certificate.length ?? 0;
     isTruncated =
       found.length >= limit ||
-      scanned >= searchCandidatesMax ||
-      (found.length > 0 && bytes + size > detailedListBytesMax);
+      scanned >= certificatesScannedPerSearchMax ||
+      (found.length > 0 && bytes + size > certificateDetailsPageBytesMax);
     if (isTruncated) break;
     bytes += size;
     scanned += 1;
@@ -73,6 +73,6 @@ function formatDetails({ certificate, issuerId, revokedAtMs, names, role }: Cert
     names,
     role: role === '-' ? '' : role,
     revocation_time: revokedAtMs === undefined ? 0 : Math.floor(revokedAtMs / 1000),
-    certificate: pem('CERTIFICATE', certificate),
+    certificate: encodePem('CERTIFICATE', certificate),
   };
 }

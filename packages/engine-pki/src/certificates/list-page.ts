@@ -2,19 +2,19 @@
 import type { Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
-import { limitField } from '@lockstep/contract/list-page';
+import { createPageLimitField } from '@lockstep/contract/list-page';
 import type { ReadableState } from '@lockstep/contract/state';
-import { serialTextMax } from '@lockstep/x509/limits';
+import { serialNumberTextLengthMax } from '@lockstep/x509/limits';
 import type { PkiFact } from '../facts.generated.ts';
 import { listLimitDefault } from '../limits.ts';
 
-export interface PageValues {
+export interface PaginationParams {
   readonly after: string;
   readonly limit: number;
 }
-export const pageFields: { readonly [K in keyof PageValues]: FieldSpec<PageValues[K]> } = {
-  after: textField({ default: '', max: serialTextMax, description: 'start listing after this key' }),
-  limit: limitField(listLimitDefault, `maximum number of keys; 0 means ${listLimitDefault}`),
+export const pageFields: { readonly [K in keyof PaginationParams]: FieldSpec<PaginationParams[K]> } = {
+  after: textField({ default: '', max: serialNumberTextLengthMax, description: 'start listing after this key' }),
+  limit: createPageLimitField(listLimitDefault, `maximum number of keys; 0 means ${listLimitDefault}`),
 };
 
 export interface Page {
@@ -24,7 +24,11 @@ export interface Page {
 }
 
 /** Reads one page of keys under `prefix`, starting after `after`, and strips the prefix. */
-export async function readKeyPage(state: ReadableState, prefix: string, { after, limit }: PageValues): Promise<Page> {
+export async function readKeyPage(
+  state: ReadableState,
+  prefix: string,
+  { after, limit }: PaginationParams,
+): Promise<Page> {
   const pageSize = limit === 0 ? listLimitDefault : limit;
   // Appending U+0000 gives the smallest key greater than `after`.
   const from = after === '' ? prefix : `${prefix}${after}\0`;

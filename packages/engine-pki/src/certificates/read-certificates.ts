@@ -1,11 +1,11 @@
 import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { formatSerial, parseSerial } from '@lockstep/x509/serials';
 import { formatIsoTime } from '../iso-time.ts';
 import { certificateKey, certificatePrefix, parseRevocationKey, revokedPrefix } from '../keys.ts';
-import { buildListReply, type PageValues, readKeyPage } from './list-page.ts';
+import { buildListReply, type PaginationParams, readKeyPage } from './list-page.ts';
 import { type Certificate, certificateCodec, type PkiFact } from '../facts.generated.ts';
 
 interface SerialValues {
@@ -17,7 +17,7 @@ export function readCertificate(call: Call, { serial }: SerialValues): Decision<
   return {
     reply: {
       data: {
-        certificate: pem('CERTIFICATE', certificate),
+        certificate: encodePem('CERTIFICATE', certificate),
         revocation_time: revokedAtMs === undefined ? 0 : Math.floor(revokedAtMs / 1000),
         revocation_time_rfc3339: revokedAtMs === undefined ? '' : formatIsoTime(revokedAtMs),
         issuer_id: issuerId,
@@ -40,7 +40,7 @@ export const buildDerReply = (der: Uint8Array): Reply => ({ raw: { contentType: 
 export const emptyReply: Reply = { raw: { contentType: 'application/pkix-cert', body: Buffer.alloc(0) } };
 
 export function buildPemReply(ders: readonly Uint8Array[]): Reply {
-  const body = Buffer.from(ders.map((der) => pem('CERTIFICATE', der)).join('\n'));
+  const body = Buffer.from(ders.map((der) => encodePem('CERTIFICATE', der)).join('\n'));
   return { raw: { contentType: 'application/pem-certificate-chain', body } };
 }
 
@@ -51,13 +51,13 @@ function requireCertificate(state: ReadableState, text: string): Certificate {
 }
 
 /** Lists the serial numbers of stored certificates in sorted order. */
-export async function listCertificates(call: Call, page: PageValues): Promise<Decision<PkiFact>> {
+export async function listCertificates(call: Call, page: PaginationParams): Promise<Decision<PkiFact>> {
   const after = page.after === '' ? '' : parseSerial('after', page.after);
   return buildListReply(await readKeyPage(call.state, certificatePrefix, { ...page, after }), formatSerial);
 }
 
 /** Lists the serial numbers of revoked certificates, by issuer and then in order of revocation. */
-export async function listRevokedCertificates(call: Call, page: PageValues): Promise<Decision<PkiFact>> {
+export async function listRevokedCertificates(call: Call, page: PaginationParams): Promise<Decision<PkiFact>> {
   if (page.after !== '') throw new LockstepError('invalid-input', 'after is not supported for revoked certificates');
   return buildListReply(await readKeyPage(call.state, revokedPrefix, page), (rest) =>
     formatSerial(parseRevocationKey(`${revokedPrefix}${rest}`).serial),

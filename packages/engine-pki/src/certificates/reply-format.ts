@@ -2,12 +2,12 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KeyPair } from '@lockstep/x509/generate-key';
 import { writeKeyStore } from '@lockstep/x509/pkcs12';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { formatSerial } from '@lockstep/x509/serials';
-import type { FormatValues } from './issue-fields.ts';
+import type { OutputFormatValues } from './issue-fields.ts';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 
-export interface Issuance {
+export interface IssuanceResult {
   readonly certificate: Buffer;
   /** Serial number in lower-case hex. */
   readonly serial: string;
@@ -25,7 +25,7 @@ export interface Pkcs12Options {
   readonly salt: Uint8Array;
 }
 
-export function formatIssuance(issuance: Issuance, options: FormatValues): JsonObject {
+export function formatIssuance(issuance: IssuanceResult, options: OutputFormatValues): JsonObject {
   const { issuer, certificate } = issuance;
   const links = options.remove_roots_from_chain ? issuer.chain.filter((link) => !link.isRoot) : issuer.chain;
   const key = issuance.key === undefined ? undefined : selectKeyEncoding(issuance.key, options);
@@ -44,8 +44,8 @@ export function formatIssuance(issuance: Issuance, options: FormatValues): JsonO
       ...(links.length === 0 ? {} : { ca_chain: links.map(({ der }) => base64(der)) }),
       ...(key === undefined ? {} : { private_key: key.der.toString('base64') }),
     };
-  const text = pem('CERTIFICATE', certificate);
-  const keyText = key === undefined ? undefined : pem(key.label, key.der);
+  const text = encodePem('CERTIFICATE', certificate);
+  const keyText = key === undefined ? undefined : encodePem(key.label, key.der);
   const bundle = [...(keyText === undefined ? [] : [keyText]), text, ...links.map((link) => link.pem)];
   return {
     ...common,
@@ -56,13 +56,16 @@ export function formatIssuance(issuance: Issuance, options: FormatValues): JsonO
   };
 }
 
-function buildPkcs12Field({ certificate, issuer, key, keyStore }: Issuance): JsonObject {
+function buildPkcs12Field({ certificate, issuer, key, keyStore }: IssuanceResult): JsonObject {
   if (key === undefined || keyStore === undefined) return {};
   const certificates = [certificate, ...issuer.chain.map(({ der }) => der)];
   return { pkcs12: writeKeyStore({ pkcs8: key.pkcs8, certificates, ...keyStore }).toString('base64') };
 }
 
-function selectKeyEncoding(key: KeyPair, options: FormatValues): { readonly label: string; readonly der: Buffer } {
+function selectKeyEncoding(
+  key: KeyPair,
+  options: OutputFormatValues,
+): { readonly label: string; readonly der: Buffer } {
   return options.private_key_format === 'pkcs8' ? { label: 'PRIVATE KEY', der: key.pkcs8 } : key.traditional;
 }
 

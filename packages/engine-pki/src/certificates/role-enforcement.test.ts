@@ -5,7 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { parseIpAddress } from '@lockstep/x509/general-names';
 import { derTrue, octetString, oid, sequence, utf8String } from '@lockstep/x509/der';
 import * as oids from '@lockstep/x509/oids';
-import { attribute, buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
+import { buildSubjectAttribute, buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import * as x509 from '@peculiar/x509';
 import fc from 'fast-check';
 import { beforeAll, expect, test } from 'vitest';
@@ -320,8 +320,10 @@ test('no certificate violates its role, for random roles and requests', async ()
       if (key === undefined) throw new Error('expected two keys');
       // The CSR tries to obtain a CA certificate with a different organization.
       const commonName =
-        csrFields.common_name === undefined ? [] : [attribute(oids.commonName, utf8String(csrFields.common_name))];
-      const subject = sequence(attribute(oid('2.5.4.10'), utf8String('Theirs')), ...commonName);
+        csrFields.common_name === undefined
+          ? []
+          : [buildSubjectAttribute(oids.commonName, utf8String(csrFields.common_name))];
+      const subject = sequence(buildSubjectAttribute(oid('2.5.4.10'), utf8String('Theirs')), ...commonName);
       const emails = csrFields.alt_names.filter((text) => text.includes('@'));
       const csr = buildCsrPem({
         key,

@@ -44,26 +44,26 @@ export function checkKeyAgainstRole(key: PublicKey, role: Role): void {
     );
 }
 
-function selectNames(csr: VerifiedCsr, role: Role, asked: RequestedNames): RequestedNames {
-  const alternatives = role.use_csr_sans ? csr : asked;
+function selectNames(csr: VerifiedCsr, role: Role, requested: RequestedNames): RequestedNames {
+  const alternatives = role.use_csr_sans ? csr : requested;
   return {
-    commonName: role.use_csr_common_name ? csr.commonName : asked.commonName,
+    commonName: role.use_csr_common_name ? csr.commonName : requested.commonName,
     names: alternatives.names,
     ips: alternatives.ips,
     uris: alternatives.uris,
     others: alternatives.others,
-    excludesCommonName: asked.excludesCommonName,
+    excludesCommonName: requested.excludesCommonName,
   };
 }
 
 /** Returns warnings for requested names that were ignored because the role takes names from the CSR. */
-function getIgnoredNameWarnings(role: Role, asked: RequestedNames, selected: RequestedNames): readonly string[] {
+function getIgnoredNameWarnings(role: Role, requested: RequestedNames, selected: RequestedNames): readonly string[] {
   const warnings: string[] = [];
   if (
     role.use_csr_common_name &&
-    asked.commonName !== undefined &&
-    asked.commonName !== '' &&
-    asked.commonName !== selected.commonName
+    requested.commonName !== undefined &&
+    requested.commonName !== '' &&
+    requested.commonName !== selected.commonName
   )
     warnings.push(
       'the common_name provided in the request was ignored: the role takes it from the CSR (use_csr_common_name)',
@@ -72,10 +72,10 @@ function getIgnoredNameWarnings(role: Role, asked: RequestedNames, selected: Req
   const listedIps = new Set(selected.ips.map(formatIpAddress));
   const listedUris = new Set(selected.uris);
   const isMissing =
-    asked.names.some((name) => !listed.has(name.toLowerCase())) ||
-    asked.ips.some((ip) => !listedIps.has(formatIpAddress(ip))) ||
-    asked.uris.some((uri) => !listedUris.has(uri)) ||
-    (role.use_csr_sans && asked.others.length > selected.others.length);
+    requested.names.some((name) => !listed.has(name.toLowerCase())) ||
+    requested.ips.some((ip) => !listedIps.has(formatIpAddress(ip))) ||
+    requested.uris.some((uri) => !listedUris.has(uri)) ||
+    (role.use_csr_sans && requested.others.length > selected.others.length);
   if (isMissing)
     warnings.push(
       'alternative names provided in the request were ignored: the role takes them from the CSR (use_csr_sans)',

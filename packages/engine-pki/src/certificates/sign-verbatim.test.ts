@@ -1,8 +1,8 @@
 import '@lockstep/x509/reflect.fixture';
-import { derTrue, namedBits, octetString, sequence, utf8String } from '@lockstep/x509/der';
+import { derTrue, encodeNamedBits, octetString, sequence, utf8String } from '@lockstep/x509/der';
 import { oid } from '@lockstep/x509/der';
 import * as oids from '@lockstep/x509/oids';
-import { attribute, buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
+import { buildSubjectAttribute, buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
@@ -11,7 +11,7 @@ import {
   getString,
   type TestPkiMount,
   createTestPkiMount,
-  webRole,
+  buildWebRole,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
@@ -22,13 +22,13 @@ beforeAll(async () => {
 });
 
 const subject = sequence(
-  attribute(oid('2.5.4.10'), utf8String('Anybody')),
-  attribute(oids.commonName, utf8String('evil.org')),
+  buildSubjectAttribute(oid('2.5.4.10'), utf8String('Anybody')),
+  buildSubjectAttribute(oids.commonName, utf8String('evil.org')),
 );
 const mustStaple = sequence(oid('1.3.6.1.5.5.7.1.24'), octetString(sequence()));
 const caConstraint = sequence(oids.basicConstraints, derTrue, octetString(sequence(derTrue)));
 const usage = (...bits: number[]): ReturnType<typeof sequence> =>
-  sequence(oids.keyUsage, derTrue, octetString(namedBits(bits)));
+  sequence(oids.keyUsage, derTrue, octetString(encodeNamedBits(bits)));
 
 async function signRequest(csr: string, fields: RawFields = {}, path = 'sign-verbatim'): Promise<x509.X509Certificate> {
   return new x509.X509Certificate(getString(await issue(mount, { csr, ...fields }, path), 'certificate'));
@@ -87,7 +87,7 @@ describe('sign-verbatim', () => {
   });
 
   test('does not store the certificate if the role sets no_store', async () => {
-    await mount.request('write', 'roles/gone', webRole({ no_store: true }));
+    await mount.request('write', 'roles/gone', buildWebRole({ no_store: true }));
     const size = mount.state.size;
     await signRequest(buildCsrPem({ key, subject }), {}, 'sign-verbatim/gone');
     expect(mount.state.size).toBe(size);

@@ -3,9 +3,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, integerField, listField, textField } from '@lockstep/contract/fields';
 import type { Der } from '@lockstep/x509/der';
 import { DerReader } from '@lockstep/x509/der-reader';
-import { type RawExtension, subjectKeyIdentifier } from '@lockstep/x509/extensions';
+import { type RawExtension, buildSubjectKeyIdentifier } from '@lockstep/x509/extensions';
 import { formatIpAddress } from '@lockstep/x509/general-names';
-import { csrTextMax } from '@lockstep/x509/limits';
+import { csrPemLengthMax } from '@lockstep/x509/limits';
 import * as oids from '@lockstep/x509/oids';
 import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { generateSerial } from '@lockstep/x509/serials';
@@ -15,22 +15,22 @@ import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { checkSignatureBits } from '../issuers/ca-fields.ts';
 import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
-import { notBeforeSecondsDefault } from '../limits.ts';
+import { notBeforeBackdateSecondsDefault } from '../limits.ts';
 import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
 import { requireRole, buildRoleProfile } from '../roles/role-profile.ts';
 import { buildIssuanceDecision } from './issue-certificate.ts';
 import {
-  type FormatValues,
-  formatFields,
+  type OutputFormatValues,
+  outputFormatFields,
   type IssuerPathParams,
   type RoleName,
   type ValidityValues,
   validityFields,
 } from './issue-fields.ts';
 import { computeLeafValidity } from './validity.ts';
-import { canonicalKeyUsage } from '../canonical-forms.ts';
+import { canonicalizeKeyUsage } from '../canonical-forms.ts';
 
-export interface SignVerbatimValues extends ValidityValues, FormatValues {
+export interface SignVerbatimValues extends ValidityValues, OutputFormatValues {
   readonly csr: string;
   readonly key_usage: readonly string[];
   readonly ext_key_usage: readonly string[];
@@ -41,18 +41,18 @@ export interface SignVerbatimValues extends ValidityValues, FormatValues {
 }
 export const signVerbatimFields: { readonly [K in keyof SignVerbatimValues]: FieldSpec<SignVerbatimValues[K]> } = {
   ...validityFields,
-  ...formatFields,
-  csr: textField({ default: '', max: csrTextMax, description: 'PEM-encoded CSR (PKCS #10)' }),
+  ...outputFormatFields,
+  csr: textField({ default: '', max: csrPemLengthMax, description: 'PEM-encoded CSR (PKCS #10)' }),
   key_usage: withCanonicalForm(
     listField({
       default: ['DigitalSignature', 'KeyAgreement', 'KeyEncipherment'],
       description: 'key usages, if the CSR has none',
     }),
-    canonicalKeyUsage,
+    canonicalizeKeyUsage,
   ),
   ext_key_usage: withCanonicalForm(
     listField({ default: [], description: 'extended key usages by name, if the CSR has none' }),
-    canonicalKeyUsage,
+    canonicalizeKeyUsage,
   ),
   ext_key_usage_oids: listField({ default: [], description: 'extended key usages by OID, if the CSR has none' }),
   signature_bits: integerField({ default: 0, max: 512, description: 'SHA-2 variant for RSA: 256, 384 or 512' }),
@@ -90,7 +90,7 @@ export function signVerbatim(
       spki: csr.publicKey.spki,
       extensions: [
         ...buildLeafExtensions(csr, role),
-        subjectKeyIdentifier(computeKeyIdentifier(csr.publicKey)),
+        buildSubjectKeyIdentifier(computeKeyIdentifier(csr.publicKey)),
         signer.issuer.authorityKeyId,
         getIssuerUrlExtensions(call.state, signer, serial),
       ],
@@ -121,7 +121,11 @@ export function signVerbatim(
 const constraintsIgnored = 'specified CSR contained a Basic Constraints extension that was ignored during issuance';
 
 function buildVerbatimRole(role: Role | undefined, values: SignVerbatimValues): Role {
-  const from = role ?? { ...roleCodec.initial, issuer_ref: 'default', not_before_duration: notBeforeSecondsDefault };
+  const from = role ?? {
+    ...roleCodec.initial,
+    issuer_ref: 'default',
+    not_before_duration: notBeforeBackdateSecondsDefault,
+  };
   return {
     ...roleCodec.initial,
     issuer_ref: from.issuer_ref,

@@ -34,7 +34,7 @@ export function computeLeafValidity(
   call: ValidityContext,
   role: Role,
   issuer: ParsedIssuer,
-  asked: RequestedValidity,
+  requested: RequestedValidity,
 ): Validity {
   if (issuer.certificate.notAfterMs <= call.now)
     throw new LockstepError(
@@ -45,10 +45,11 @@ export function computeLeafValidity(
     ...(role.ttl === 0 ? getMountDefault(call) : { defaultSeconds: role.ttl, isRoleDefault: true }),
     maxSeconds: capTtl(role.max_ttl, call.mount.maxLeaseTtlSeconds),
   };
-  const fixed = getFixedNotAfter(role, asked);
-  const desired = computeNotAfter(call, limits, { ...asked, notAfter: fixed });
-  if (fixed !== undefined && asked.notAfter !== undefined) checkNotAfterBound(call, role, { ...desired, ...limits });
-  const isExplicit = fixed !== undefined || (asked.ttl ?? 0) !== 0 || role.ttl !== 0;
+  const fixed = getFixedNotAfter(role, requested);
+  const desired = computeNotAfter(call, limits, { ...requested, notAfter: fixed });
+  if (fixed !== undefined && requested.notAfter !== undefined)
+    checkNotAfterBound(call, role, { ...desired, ...limits });
+  const isExplicit = fixed !== undefined || (requested.ttl ?? 0) !== 0 || role.ttl !== 0;
   // A certificate that would outlive its issuer is shortened, not rejected, if its TTL came only from the mount's
   // default.
   const end = applyIssuerExpiry(
@@ -57,7 +58,7 @@ export function computeLeafValidity(
     isExplicit ? issuer.record.leafNotAfterBehavior : 'truncate',
   );
   return checkValidityOrder({
-    notBeforeMs: computeNotBefore(call, role, asked),
+    notBeforeMs: computeNotBefore(call, role, requested),
     notAfterMs: end.notAfterMs,
     warnings: [...desired.warnings, ...end.warnings],
     decidedMs: call.now,
@@ -68,18 +69,18 @@ function computeNotBefore(call: ValidityContext, role: Role, { notBefore }: Requ
   const defaultMs = floorToSecond(call.now) - role.not_before_duration * 1000;
   if (notBefore === undefined || notBefore === '')
     return role.not_before === '' ? defaultMs : parseTime('not_before', role.not_before);
-  const asked = parseTime('not_before', notBefore);
+  const requested = parseTime('not_before', notBefore);
   if (role.not_before_bound === 'forbid')
     throw new LockstepError(
       'invalid-input',
       'not_before is not allowed by this role: its not_before_bound is "forbid"',
     );
-  if (role.not_before_bound === 'duration' && asked < defaultMs)
+  if (role.not_before_bound === 'duration' && requested < defaultMs)
     throw new LockstepError(
       'invalid-input',
       `not_before is earlier than this role allows: its not_before_duration is ${role.not_before_duration}s, and its not_before_bound is "duration"`,
     );
-  return asked;
+  return requested;
 }
 
 function checkValidityOrder(validity: Validity): Validity {
@@ -124,9 +125,9 @@ function getMountDefault(call: ValidityContext): Pick<TtlLimits, 'defaultSeconds
 }
 
 /** Returns the request's `not_after`, or the role's if the request sets neither `not_after` nor `ttl`. */
-function getFixedNotAfter(role: Role, asked: RequestedValidity): string | undefined {
-  if (asked.notAfter !== undefined && asked.notAfter !== '') return asked.notAfter;
-  const hasTtl = asked.ttl !== undefined && asked.ttl !== 0;
+function getFixedNotAfter(role: Role, requested: RequestedValidity): string | undefined {
+  if (requested.notAfter !== undefined && requested.notAfter !== '') return requested.notAfter;
+  const hasTtl = requested.ttl !== undefined && requested.ttl !== 0;
   return role.not_after === '' || hasTtl ? undefined : role.not_after;
 }
 
@@ -163,7 +164,7 @@ function computeNotAfter(
 function checkNotAfterBound(
   call: ValidityContext,
   role: Role,
-  asked: TtlLimits & { readonly notAfterMs: number },
+  requested: TtlLimits & { readonly notAfterMs: number },
 ): void {
   const reject = (limit: string): never => {
     throw new LockstepError('invalid-input', `not_after is later than this role allows: ${limit}`);
@@ -177,11 +178,11 @@ function checkNotAfterBound(
         'not_after is not allowed by this role: its not_after_bound is "forbid"',
       );
     case 'ttl-limited':
-      if (asked.notAfterMs > floorToSecond(call.now) + asked.maxSeconds * 1000)
-        reject(`its maximum TTL is ${asked.maxSeconds}s, and its not_after_bound is "ttl-limited"`);
+      if (requested.notAfterMs > floorToSecond(call.now) + requested.maxSeconds * 1000)
+        reject(`its maximum TTL is ${requested.maxSeconds}s, and its not_after_bound is "ttl-limited"`);
       return;
     default:
-      if (asked.notAfterMs > parseTime('not_after_bound', role.not_after_bound))
+      if (requested.notAfterMs > parseTime('not_after_bound', role.not_after_bound))
         reject(`its not_after_bound is ${role.not_after_bound}`);
   }
 }

@@ -3,9 +3,9 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { expect, test } from 'vitest';
 import { pki } from '../engine.ts';
 import { expiryScanKey } from '../keys.ts';
-import { expiryStepKeysMax } from '../limits.ts';
-import { issue, type TestPkiMount, createTestPkiMount, webRole } from '../pki-mount.fixture.ts';
-import { writeExpiryConfig } from './expiry-config.ts';
+import { expiryScanBatchSizeMax } from '../limits.ts';
+import { issue, type TestPkiMount, createTestPkiMount, buildWebRole } from '../pki-mount.fixture.ts';
+import { writeExpiryEventConfig } from './expiry-config.ts';
 
 const hour = 3600_000;
 const config = 'config/expiry-events';
@@ -26,7 +26,7 @@ async function step(
 
 test('reports a certificate once, unless it is revoked, expired or filtered out by role', async () => {
   const mount = await open();
-  await mount.request('write', 'roles/other', webRole({}));
+  await mount.request('write', 'roles/other', buildWebRole({}));
   for (const ttl of ['1h', '10h', '30h']) await issue(mount, { common_name: `${ttl}.example.com`, ttl });
   await issue(mount, { common_name: 'other.example.com', ttl: '10h' }, 'issue/other');
   const { serial_number } = await issue(mount, { common_name: 'revoked.example.com', ttl: '10h' });
@@ -41,7 +41,7 @@ test('reports a certificate once, unless it is revoked, expired or filtered out 
 
 test('scan steps are bounded and skip certificates outside the notice period', async () => {
   const mount = await open();
-  const count = expiryStepKeysMax + 20;
+  const count = expiryScanBatchSizeMax + 20;
   for (let at = 0; at < count; at++) await issue(mount, { common_name: `n${at}.example.com`, ttl: '30h' });
   await mount.request('write', config, { certificate_notice: '24h' });
   let read = 0;
@@ -52,7 +52,7 @@ test('scan steps are bounded and skip certificates outside the notice period', a
   expect(await step(mount, 0, { ...mount.state.readable, keys })).toEqual([]);
   const first = await step(mount, 7 * hour);
   const all = names([...first, ...(await step(mount, 1_000))]);
-  expect([first.length <= expiryStepKeysMax, all.length, new Set(all).size]).toEqual([true, count, count]);
+  expect([first.length <= expiryScanBatchSizeMax, all.length, new Set(all).size]).toEqual([true, count, count]);
   expect(await step(mount, hour, { ...mount.state.readable, keys })).toEqual([]);
   expect(read).toBeLessThan(10);
 });
@@ -77,5 +77,5 @@ test('emits an event only for the first revocation', async () => {
 test('the configuration is refused until the upgrade is finished', async () => {
   const call = (await open()).call({ factVersion: 2 });
   const values = { certificate_notice: 1, issuer_notice: 1, roles: [] };
-  expect(() => writeExpiryConfig(call, values)).toThrow('lockstep upgrade finish');
+  expect(() => writeExpiryEventConfig(call, values)).toThrow('lockstep upgrade finish');
 });

@@ -4,8 +4,8 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldSpecs, listField } from '@lockstep/contract/fields';
 import type { PkiFact } from '../facts.generated.ts';
 import { expiryScanKey } from '../keys.ts';
-import { expiryRolesMax, nameLengthMax } from '../limits.ts';
-import { readExpiryScan } from './expiry-record.ts';
+import { expiryEventFilterRolesMax, resourceNameLengthMax } from '../limits.ts';
+import { readExpiryScanState } from './expiry-record.ts';
 
 interface Values {
   readonly certificate_notice: number | undefined;
@@ -13,14 +13,14 @@ interface Values {
   readonly roles: readonly string[] | undefined;
 }
 
-export const expiryFields: FieldSpecs<Values> = {
+export const expiryEventConfigFields: FieldSpecs<Values> = {
   certificate_notice: durationField({ description: 'report a certificate this long before it expires; 0 is off' }),
   issuer_notice: durationField({ description: 'report an issuer daily from this long before it expires; 0 is off' }),
   roles: listField({ description: 'report only certificates of these roles; empty for all' }),
 };
 
-export function readExpiryConfig({ state }: Call): Decision<PkiFact> {
-  const { certificateNoticeSeconds, issuerNoticeSeconds, roles } = readExpiryScan(state);
+export function readExpiryEventConfig({ state }: Call): Decision<PkiFact> {
+  const { certificateNoticeSeconds, issuerNoticeSeconds, roles } = readExpiryScanState(state);
   const data = { certificate_notice: certificateNoticeSeconds, issuer_notice: issuerNoticeSeconds, roles };
   return { reply: { data } };
 }
@@ -29,12 +29,15 @@ export function readExpiryConfig({ state }: Call): Decision<PkiFact> {
  * Configures the events that warn of expiring certificates and issuers. Omitted fields keep their values. The
  * background scan restarts, so earlier warnings are sent again.
  */
-export function writeExpiryConfig(call: Call, values: Values): Decision<PkiFact> {
+export function writeExpiryEventConfig(call: Call, values: Values): Decision<PkiFact> {
   requireFactVersion(call, 3, 'reporting expiring certificates');
-  const before = readExpiryScan(call.state);
+  const before = readExpiryScanState(call.state);
   const roles = values.roles ?? before.roles;
-  if (roles.length > expiryRolesMax || roles.some((role) => role.length > nameLengthMax))
-    throw fieldError('roles', `must be at most ${expiryRolesMax} names of at most ${nameLengthMax} characters`);
+  if (roles.length > expiryEventFilterRolesMax || roles.some((role) => role.length > resourceNameLengthMax))
+    throw fieldError(
+      'roles',
+      `must be at most ${expiryEventFilterRolesMax} names of at most ${resourceNameLengthMax} characters`,
+    );
   const certificateNoticeSeconds = values.certificate_notice ?? before.certificateNoticeSeconds;
   const issuerNoticeSeconds = values.issuer_notice ?? before.issuerNoticeSeconds;
   const dueMs = certificateNoticeSeconds === 0 && issuerNoticeSeconds === 0 ? 0 : call.now;

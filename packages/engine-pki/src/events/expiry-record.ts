@@ -2,6 +2,6 @@ import { emptyValue, type ReadableState } from '@lockstep/contract/state';
 import { type ExpiryScan, expiryScanCodec } from '../facts.generated.ts';
 import { expiryScanKey } from '../keys.ts';
 
-export function readExpiryScan(state: Pick<ReadableState, 'get'>): ExpiryScan {
+export function readExpiryScanState(state: Pick<ReadableState, 'get'>): ExpiryScan {
   return expiryScanCodec.decode(state.get(expiryScanKey) ?? emptyValue);
 }

@@ -9,36 +9,36 @@ import { formatIsoTime } from '../iso-time.ts';
 import {
   encodeExpiry,
   expiryScanKey,
-  inventoryGroupPrefix,
+  issuerRoleIndexPrefix,
   inventoryPrefix,
   issuerPrefix,
   parseInventoryKeySuffix,
 } from '../keys.ts';
 import {
-  expiryPassIntervalMs,
-  expiryStepIntervalMs,
-  expiryStepKeysMax,
-  issuerReminderMs,
-  issuersMax,
+  expiryScanIntervalMs,
+  expiryScanBatchIntervalMs,
+  expiryScanBatchSizeMax,
+  issuerExpiryReminderIntervalMs,
+  issuersPerMountMax,
 } from '../limits.ts';
 import { buildExpiryEvents } from './certificate-events.ts';
-import { readExpiryScan } from './expiry-record.ts';
+import { readExpiryScanState } from './expiry-record.ts';
 import type { ExpiryScan, PkiFact } from '../facts.generated.ts';
 
 /**
  * Runs one bounded step of the expiry scan. The events and the new cursor commit together, so a failover neither
  * repeats nor loses events.
  */
-export async function scanExpiry({ state, now }: Call): Promise<Decision<PkiFact>> {
+export async function scanExpiringCertificates({ state, now }: Call): Promise<Decision<PkiFact>> {
   const expects = [expectUnchanged(state, expiryScanKey)];
-  const before = readExpiryScan(state);
+  const before = readExpiryScanState(state);
   if (before.dueMs === 0) return { reply: {} };
   const scan = getCurrentPass(before, Math.floor(now / 1000));
   const { serials, cursor } = await readNextSerials(state, scan);
   const areIssuersDue = scan.issuerNoticeSeconds > 0 && scan.issuersDueMs <= now;
   const issuers = areIssuersDue ? await buildIssuerExpiryEvents(state, now, scan.issuerNoticeSeconds) : [];
-  const issuersDueMs = areIssuersDue ? now + issuerReminderMs : scan.issuersDueMs;
-  const dueMs = now + (cursor === '' ? expiryPassIntervalMs : expiryStepIntervalMs);
+  const issuersDueMs = areIssuersDue ? now + issuerExpiryReminderIntervalMs : scan.issuersDueMs;
+  const dueMs = now + (cursor === '' ? expiryScanIntervalMs : expiryScanBatchIntervalMs);
   return {
     facts: [{ type: 'expiryScanChanged', ...scan, cursor, issuersDueMs, dueMs }],
     events: [...issuers, ...serials.flatMap((serial) => buildExpiryEvents(state, serial))],
@@ -64,11 +64,11 @@ async function readNextSerials(
   const serials: string[] = [];
   if (scan.fromSeconds >= scan.untilSeconds) return { serials, cursor: '' };
   let { cursor } = scan;
-  for (let read = 0; read < expiryStepKeysMax; read++) {
+  for (let read = 0; read < expiryScanBatchSizeMax; read++) {
     const [key] = await state.keys({ prefix: inventoryPrefix, from: cursor, limit: 1 });
     if (key === undefined) return { serials, cursor: '' };
     const [, issuerId = '', role = ''] = key.split('/');
-    const group = inventoryGroupPrefix(issuerId, role);
+    const group = issuerRoleIndexPrefix(issuerId, role);
     const { serial, notAfterSeconds } = parseInventoryKeySuffix(key);
     const isWanted = scan.roles.length === 0 || scan.roles.includes(role);
     // "0" follows "/" in ASCII, so this cursor skips the remaining certificates of this issuer and role.
@@ -87,7 +87,7 @@ async function buildIssuerExpiryEvents(
   nowMs: number,
   seconds: number,
 ): Promise<readonly EngineEvent[]> {
-  const keys = await state.keys({ prefix: issuerPrefix, limit: issuersMax });
+  const keys = await state.keys({ prefix: issuerPrefix, limit: issuersPerMountMax });
   return keys.flatMap((key) => {
     const id = key.slice(issuerPrefix.length);
     const endMs = findIssuerById(state, id)?.certificate.notAfterMs;

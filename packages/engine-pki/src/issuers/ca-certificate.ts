@@ -5,20 +5,20 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { type Der, encode } from '@lockstep/x509/der';
 import {
-  caBasicConstraints,
+  buildCaBasicConstraints,
   buildCaKeyUsage,
-  extendedKeyUsage,
-  subjectAltName,
-  subjectKeyIdentifier,
+  buildExtendedKeyUsage,
+  buildSubjectAltName,
+  buildSubjectKeyIdentifier,
 } from '@lockstep/x509/extensions';
 import { countNames } from '@lockstep/x509/general-names';
 import { encodeOrganisationAttributes, buildSubjectName } from '@lockstep/x509/subject';
 import { parseRequestedNames } from '../certificates/issue-fields.ts';
-import { issuerNameKey, urlsKey } from '../keys.ts';
+import { issuerNameKey, urlsConfigKey } from '../keys.ts';
 import { roleCodec } from '../facts.generated.ts';
 import { type ValidatedNames, checkNames, parseNameRules } from '../roles/name-rules.ts';
 import { checkResourceName } from '../roles/resource-name.ts';
-import type { CaSubjectValues, ConstraintValues } from './ca-fields.ts';
+import type { CaSubjectValues, CaConstraintValues } from './ca-fields.ts';
 import { buildNameConstraints } from './ca-fields.ts';
 
 /** Rules that allow any name. CA creation is restricted by ACL policies instead. */
@@ -52,18 +52,18 @@ export function buildCaNames(values: CaSubjectValues): CaNames {
 
 /** Builds a CA certificate's extensions, except those that refer to its issuer. */
 export function buildCaExtensions(
-  values: ConstraintValues,
+  values: CaConstraintValues,
   keyId: Uint8Array,
   { alternatives }: ValidatedNames,
 ): readonly Der[] {
-  const purposes = extendedKeyUsage({ ...noFlags, ...values });
+  const purposes = buildExtendedKeyUsage({ ...noFlags, ...values });
   const constraints = buildNameConstraints(values);
   return [
     buildCaKeyUsage(values.key_usage),
     ...(purposes === undefined ? [] : [purposes]),
-    caBasicConstraints(values.max_path_length < 0 ? undefined : values.max_path_length),
-    subjectKeyIdentifier(keyId),
-    ...(countNames(alternatives) === 0 ? [] : [subjectAltName(alternatives, { isSubjectEmpty: false })]),
+    buildCaBasicConstraints(values.max_path_length < 0 ? undefined : values.max_path_length),
+    buildSubjectKeyIdentifier(keyId),
+    ...(countNames(alternatives) === 0 ? [] : [buildSubjectAltName(alternatives, { isSubjectEmpty: false })]),
     ...(constraints === undefined ? [] : [constraints]),
   ];
 }
@@ -91,7 +91,7 @@ export function buildReply(data: JsonObject, warnings: readonly string[]): Reply
 
 /** Returns Vault's warning if the mount has no AIA or CRL URLs configured. */
 export function getAiaWarnings(call: Pick<Call, 'state'>): readonly string[] {
-  if (call.state.get(urlsKey) !== undefined) return [];
+  if (call.state.get(urlsConfigKey) !== undefined) return [];
   return [
     "This mount hasn't configured any authority information access (AIA) fields; this may make it harder for systems to find missing certificates in the chain or to validate revocation status of certificates. Consider updating /config/urls or the newly generated issuer with this information.",
   ];

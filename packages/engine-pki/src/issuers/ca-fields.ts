@@ -9,35 +9,36 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import { normalizeHostname } from '@lockstep/x509/hostnames';
-import { type NameConstraints, nameConstraints } from '@lockstep/x509/extensions';
+import { type NameConstraints, buildNameConstraintsExtension } from '@lockstep/x509/extensions';
 import { parseIpNetwork } from '@lockstep/x509/general-names';
 import type { Der } from '@lockstep/x509/der';
 import { signatureBitsAllowed } from '@lockstep/x509/sign-der';
 import type { SubjectOrganisation } from '@lockstep/x509/subject';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import {
-  type FormatValues,
-  formatFields,
-  type NameValues,
-  nameFields,
+  type OutputFormatValues,
+  outputFormatFields,
+  type CertificateNameValues,
+  certificateNameFields,
   type ValidityValues,
   validityFields,
 } from '../certificates/issue-fields.ts';
-import { nameLengthMax, notBeforeSecondsDefault } from '../limits.ts';
-import { canonicalKeyUsage } from '../canonical-forms.ts';
+import { resourceNameLengthMax, notBeforeBackdateSecondsDefault } from '../limits.ts';
+import { canonicalizeKeyUsage } from '../canonical-forms.ts';
 
 const list = (description: string): FieldSpec<readonly string[]> => listField({ default: [], description });
-const name = (description: string): FieldSpec<string> => textField({ default: '', max: nameLengthMax, description });
+const name = (description: string): FieldSpec<string> =>
+  textField({ default: '', max: resourceNameLengthMax, description });
 
 /** Subject and signature parameters common to all CA requests. */
-export interface CaSubjectValues extends NameValues, FormatValues, SubjectOrganisation {
+export interface CaSubjectValues extends CertificateNameValues, OutputFormatValues, SubjectOrganisation {
   readonly serial_number: string;
   readonly signature_bits: number;
   readonly use_pss: boolean;
 }
 const subjectFields: { readonly [K in keyof CaSubjectValues]: FieldSpec<CaSubjectValues[K]> } = {
-  ...nameFields,
-  ...formatFields,
+  ...certificateNameFields,
+  ...outputFormatFields,
   signature_bits: integerField({ default: 0, max: 512, description: 'SHA-2 variant for RSA: 256, 384 or 512' }),
   use_pss: booleanField({ default: false, description: 'sign with RSASSA-PSS if the signing key is RSA' }),
   serial_number: textField({ default: '', max: 64, description: "the subject's serialNumber attribute" }),
@@ -57,7 +58,7 @@ export interface CaKeyValues {
   readonly key_type: string;
   readonly key_bits: number;
 }
-export const keyFields: { readonly [K in keyof CaKeyValues]: FieldSpec<CaKeyValues[K]> } = {
+export const caKeyFields: { readonly [K in keyof CaKeyValues]: FieldSpec<CaKeyValues[K]> } = {
   exported: textField({
     required: true,
     oneOf: ['internal', 'exported', 'existing', 'kms'],
@@ -66,7 +67,7 @@ export const keyFields: { readonly [K in keyof CaKeyValues]: FieldSpec<CaKeyValu
   key_name: name('name of the key'),
   key_ref: textField({
     default: 'default',
-    max: nameLengthMax,
+    max: resourceNameLengthMax,
     description: 'the key for "existing": a name, an id, or "default"',
   }),
   key_type: textField({ default: 'rsa', oneOf: ['rsa', 'ec', 'ed25519'], description: 'type of the key' }),
@@ -78,7 +79,7 @@ export const keyFields: { readonly [K in keyof CaKeyValues]: FieldSpec<CaKeyValu
 };
 
 /** Validity, usage and constraint parameters for root and intermediate CA certificates. */
-export interface ConstraintValues extends ValidityValues {
+export interface CaConstraintValues extends ValidityValues {
   readonly issuer_name: string;
   readonly max_path_length: number;
   readonly permitted_dns_domains: readonly string[];
@@ -94,7 +95,7 @@ export interface ConstraintValues extends ValidityValues {
   readonly ext_key_usage: readonly string[];
   readonly ext_key_usage_oids: readonly string[];
 }
-const constraintFields: { readonly [K in keyof ConstraintValues]: FieldSpec<ConstraintValues[K]> } = {
+const constraintFields: { readonly [K in keyof CaConstraintValues]: FieldSpec<CaConstraintValues[K]> } = {
   ...validityFields,
   issuer_name: name('a name for the issuer'),
   max_path_length: integerField({
@@ -112,32 +113,34 @@ const constraintFields: { readonly [K in keyof ConstraintValues]: FieldSpec<Cons
   permitted_uri_domains: list('name constraint: permitted URI domains'),
   excluded_uri_domains: list('name constraint: excluded URI domains'),
   not_before_duration: durationField({
-    default: notBeforeSecondsDefault,
+    default: notBeforeBackdateSecondsDefault,
     description: 'duration by which to backdate notBefore, to allow for clock skew',
   }),
-  key_usage: withCanonicalForm(list('key usages in addition to CertSign and CRLSign'), canonicalKeyUsage),
-  ext_key_usage: withCanonicalForm(list('extended key usages by name, such as ServerAuth'), canonicalKeyUsage),
+  key_usage: withCanonicalForm(list('key usages in addition to CertSign and CRLSign'), canonicalizeKeyUsage),
+  ext_key_usage: withCanonicalForm(list('extended key usages by name, such as ServerAuth'), canonicalizeKeyUsage),
   ext_key_usage_oids: list('extended key usages by object identifier'),
 };
 
-export type RootValues = CaSubjectValues & CaKeyValues & ConstraintValues;
-export const rootFields: { readonly [K in keyof RootValues]: FieldSpec<RootValues[K]> } = {
+export type GenerateRootValues = CaSubjectValues & CaKeyValues & CaConstraintValues;
+export const generateRootFields: { readonly [K in keyof GenerateRootValues]: FieldSpec<GenerateRootValues[K]> } = {
   ...subjectFields,
-  ...keyFields,
+  ...caKeyFields,
   ...constraintFields,
 };
 
-export type IntermediateValues = CaSubjectValues & CaKeyValues & { readonly add_basic_constraints: boolean };
-export const intermediateFields: { readonly [K in keyof IntermediateValues]: FieldSpec<IntermediateValues[K]> } = {
+export type GenerateIntermediateValues = CaSubjectValues & CaKeyValues & { readonly add_basic_constraints: boolean };
+export const generateIntermediateFields: {
+  readonly [K in keyof GenerateIntermediateValues]: FieldSpec<GenerateIntermediateValues[K]>;
+} = {
   ...subjectFields,
-  ...keyFields,
+  ...caKeyFields,
   add_basic_constraints: booleanField({
     default: false,
     description: 'add a CA basic constraints extension to the CSR, which some issuers require',
   }),
 };
 
-export type SignedCaValues = CaSubjectValues & ConstraintValues;
+export type SignedCaValues = CaSubjectValues & CaConstraintValues;
 export const signedCaFields: {
   readonly [K in keyof SignedCaValues]: FieldSpec<SignedCaValues[K]>;
 } = { ...subjectFields, ...constraintFields };
@@ -151,7 +154,7 @@ export function checkSignatureBits(values: Pick<CaSubjectValues, 'signature_bits
  * Builds the name constraints extension, or returns undefined if none is requested. Throws on an invalid domain,
  * mailbox or network.
  */
-export function buildNameConstraints(values: ConstraintValues): Der | undefined {
+export function buildNameConstraints(values: CaConstraintValues): Der | undefined {
   const part = (kind: 'permitted' | 'excluded'): NameConstraints => ({
     dns: parseDomains(`${kind}_dns_domains`, values[`${kind}_dns_domains`]),
     emails: values[`${kind}_email_addresses`].map((text) => parseMailbox(`${kind}_email_addresses`, text)),
@@ -160,7 +163,7 @@ export function buildNameConstraints(values: ConstraintValues): Der | undefined 
       (text) => parseIpNetwork(text) ?? reject(`${kind}_ip_ranges`, text, 'a network such as 10.0.0.0/8'),
     ),
   });
-  return nameConstraints(part('permitted'), part('excluded'));
+  return buildNameConstraintsExtension(part('permitted'), part('excluded'));
 }
 
 function reject(field: string, text: string, wanted: string): never {

@@ -4,15 +4,15 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { generateKey, type KeyPair, resolveKeySpec } from '@lockstep/x509/generate-key';
 import { derivePublicKey } from '@lockstep/x509/import-key';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import type { PublicKey } from '@lockstep/x509/public-key';
 import { type SigningKey, loadSigningKey } from '@lockstep/x509/sign-der';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { decodeId } from '../apply.ts';
+import { decodeStoredId } from '../apply.ts';
 import { parseKeyType } from '../certificates/issue-certificate.ts';
-import type { FormatValues } from '../certificates/issue-fields.ts';
-import { caKeyStateKey, caKeyPrefix, defaultKeyIdKey } from '../keys.ts';
-import { issuersMax } from '../limits.ts';
+import type { OutputFormatValues } from '../certificates/issue-fields.ts';
+import { caKeyStorageKey, caKeyPrefix, defaultKeyIdKey } from '../keys.ts';
+import { issuersPerMountMax } from '../limits.ts';
 import { type CaKey, caKeyCodec, type PkiFact } from '../facts.generated.ts';
 import { checkResourceName } from '../roles/resource-name.ts';
 import type { CaKeyValues } from './ca-fields.ts';
@@ -66,7 +66,7 @@ function useExistingKey(state: ReadableState, { id, record }: StoredCaKey): Reso
     publicKey: derivePublicKey(record.pkcs8, 'key'),
     exportedKey: undefined,
     facts: [],
-    expects: [expectUnchanged(state, caKeyStateKey(id))],
+    expects: [expectUnchanged(state, caKeyStorageKey(id))],
   };
 }
 
@@ -78,7 +78,7 @@ export interface StoredCaKey {
 /** Looks up a key by ID, name or `default`. Throws Vault's error message if it does not exist. */
 export async function requireCaKey(state: ReadableState, ref: string): Promise<StoredCaKey> {
   const id = ref === 'default' ? getDefaultKeyId(state) : ref;
-  const bytes = id === undefined ? undefined : state.get(caKeyStateKey(id));
+  const bytes = id === undefined ? undefined : state.get(caKeyStorageKey(id));
   if (id !== undefined && bytes !== undefined) return { id, record: caKeyCodec.decode(bytes) };
   const named = ref === 'default' ? undefined : (await loadCaKeys(state)).find(({ record }) => record.name === ref);
   if (named !== undefined) return named;
@@ -90,11 +90,11 @@ export async function requireCaKey(state: ReadableState, ref: string): Promise<S
 /** Returns the ID of the configured default key, falling back to the default issuer's key. */
 export function getDefaultKeyId(state: ReadableState): string | undefined {
   const stored = state.get(defaultKeyIdKey);
-  return stored === undefined ? findIssuer(state, 'default')?.issuer.record.keyId : decodeId(stored);
+  return stored === undefined ? findIssuer(state, 'default')?.issuer.record.keyId : decodeStoredId(stored);
 }
 
 export async function loadCaKeys(state: ReadableState): Promise<readonly StoredCaKey[]> {
-  const keys = await state.keys({ prefix: caKeyPrefix, limit: issuersMax });
+  const keys = await state.keys({ prefix: caKeyPrefix, limit: issuersPerMountMax });
   return keys.flatMap((key) => {
     const bytes = state.get(key);
     return bytes === undefined ? [] : [{ id: key.slice(caKeyPrefix.length), record: caKeyCodec.decode(bytes) }];
@@ -110,7 +110,10 @@ export async function checkKeyName(state: ReadableState, name: string): Promise<
 }
 
 /** Encodes a private key in the requested response format. */
-export function formatPrivateKey(key: KeyPair, options: Pick<FormatValues, 'format' | 'private_key_format'>): string {
+export function formatPrivateKey(
+  key: KeyPair,
+  options: Pick<OutputFormatValues, 'format' | 'private_key_format'>,
+): string {
   const form = options.private_key_format === 'pkcs8' ? { label: 'PRIVATE KEY', der: key.pkcs8 } : key.traditional;
-  return options.format === 'der' ? form.der.toString('base64') : pem(form.label, form.der);
+  return options.format === 'der' ? form.der.toString('base64') : encodePem(form.label, form.der);
 }

@@ -25,7 +25,7 @@ export async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerPa
 }
 
 /** Deletes all issuers and keys of the mount. */
-export async function deleteRoot(call: Call): Promise<Decision<PkiFact>> {
+export async function deleteAllIssuersAndKeys(call: Call): Promise<Decision<PkiFact>> {
   const { issuers, keys, unchanged: expect } = await loadIssuersAndKeys(call.state);
   return {
     facts: [

@@ -1,38 +1,38 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { FieldSpec } from '@lockstep/contract/fields';
-import { caBasicConstraints, subjectAltName } from '@lockstep/x509/extensions';
+import { buildCaBasicConstraints, buildSubjectAltName } from '@lockstep/x509/extensions';
 import { countNames } from '@lockstep/x509/general-names';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCsr } from '@lockstep/x509/write-csr';
 import type { PkiFact } from '../facts.generated.ts';
-import { issuersMax } from '../limits.ts';
+import { issuersPerMountMax } from '../limits.ts';
 import { loadIssuersAndKeys, checkIssuerAndKeyLimit } from './issuer-chains.ts';
 import { buildCaNames, getAiaWarnings, buildReply } from './ca-certificate.ts';
-import { type IntermediateValues, intermediateFields, checkSignatureBits } from './ca-fields.ts';
+import { type GenerateIntermediateValues, generateIntermediateFields, checkSignatureBits } from './ca-fields.ts';
 import { resolveCaKey, formatPrivateKey } from './ca-key.ts';
 
 /**
  * Generates a CSR (PKCS #10) for an intermediate CA and stores its key. After the parent CA signs the CSR,
  * `intermediate/set-signed` imports the certificate.
  */
-export async function generateIntermediate(call: Call, values: IntermediateValues): Promise<Decision<PkiFact>> {
+export async function generateIntermediate(call: Call, values: GenerateIntermediateValues): Promise<Decision<PkiFact>> {
   checkSignatureBits(values);
   const { subject, names } = buildCaNames(values);
   const existing = await loadIssuersAndKeys(call.state);
-  checkIssuerAndKeyLimit(issuersMax - 1, existing);
+  checkIssuerAndKeyLimit(issuersPerMountMax - 1, existing);
   const key = await resolveCaKey(call, values);
   const { alternatives } = names;
   const extensions = [
-    ...(countNames(alternatives) === 0 ? [] : [subjectAltName(alternatives, { isSubjectEmpty: false })]),
-    ...(values.add_basic_constraints ? [caBasicConstraints(undefined)] : []),
+    ...(countNames(alternatives) === 0 ? [] : [buildSubjectAltName(alternatives, { isSubjectEmpty: false })]),
+    ...(values.add_basic_constraints ? [buildCaBasicConstraints(undefined)] : []),
   ];
   const algorithm = selectSignatureAlgorithm(key.signing.record, {
     bits: values.signature_bits,
     isPss: values.use_pss,
   });
   const der = writeCsr({ subject, publicKey: key.publicKey, extensions }, key.signing, algorithm);
-  const csr = values.format === 'der' ? der.toString('base64') : pem('CERTIFICATE REQUEST', der);
+  const csr = values.format === 'der' ? der.toString('base64') : encodePem('CERTIFICATE REQUEST', der);
   const privateKey = key.exportedKey === undefined ? undefined : formatPrivateKey(key.exportedKey, values);
   return {
     isSecret: privateKey !== undefined,
@@ -49,8 +49,8 @@ export async function generateIntermediate(call: Call, values: IntermediateValue
   };
 }
 
-type CrossSignValues = Omit<IntermediateValues, 'exported'>;
-const { exported: _, ...withoutKind } = intermediateFields;
+type CrossSignValues = Omit<GenerateIntermediateValues, 'exported'>;
+const { exported: _, ...withoutKind } = generateIntermediateFields;
 export const crossSignFields: { readonly [K in keyof CrossSignValues]: FieldSpec<CrossSignValues[K]> } = withoutKind;
 
 /** Generates a CSR for an existing key, so that another CA can cross-sign it. */

@@ -1,6 +1,6 @@
 import '@lockstep/x509/reflect.fixture';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { hasOpenssl, openssl } from '@lockstep/x509/csr.fixture';
+import { hasOpenssl, runOpenssl } from '@lockstep/x509/csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { certificateCodec } from '../facts.generated.ts';
@@ -141,7 +141,7 @@ describe('a root', () => {
       decoded.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId,
     );
     if (!hasOpenssl) skip('openssl is not installed');
-    const checked = openssl(
+    const checked = runOpenssl(
       ['verify', '-x509_strict', '-check_ss_sig', '-attime', String(mount.nowMs() / 1000), '-CAfile', 'r.pem', 'r.pem'],
       { 'r.pem': root.toString() },
     );
@@ -168,7 +168,7 @@ describe('a root', () => {
     if (!hasOpenssl) skip('openssl is not installed');
     const freshMount = await createTestPkiMount({ root: { permitted_dns_domains: 'example.org' } });
     const leaf = getReplyData(await freshMount.request('write', 'issue/web', { common_name: 'a.example.com' }));
-    const checked = openssl(['verify', '-attime', String(freshMount.nowMs() / 1000), '-CAfile', 'r.pem', 'l.pem'], {
+    const checked = runOpenssl(['verify', '-attime', String(freshMount.nowMs() / 1000), '-CAfile', 'r.pem', 'l.pem'], {
       'r.pem': getString(freshMount.root, 'certificate'),
       'l.pem': getString(leaf, 'certificate'),
     });

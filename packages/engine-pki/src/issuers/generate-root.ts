@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { authorityKeyIdentifier } from '@lockstep/x509/extensions';
-import { pem } from '@lockstep/x509/pem';
+import { buildAuthorityKeyIdentifier } from '@lockstep/x509/extensions';
+import { encodePem } from '@lockstep/x509/pem';
 import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { formatSerial, generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
@@ -8,7 +8,7 @@ import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { computeRootValidity } from '../certificates/validity.ts';
 import { defaultIssuerKey, followsLatestIssuerKey } from '../keys.ts';
-import { issuersMax } from '../limits.ts';
+import { issuersPerMountMax } from '../limits.ts';
 import { type Issuer, issuerCodec, type PkiFact } from '../facts.generated.ts';
 import { loadIssuersAndKeys, buildIssuerFacts, checkIssuerAndKeyLimit } from './issuer-chains.ts';
 import {
@@ -19,20 +19,20 @@ import {
   buildReply,
   getAiaWarnings,
 } from './ca-certificate.ts';
-import { checkSignatureBits, type RootValues } from './ca-fields.ts';
+import { checkSignatureBits, type GenerateRootValues } from './ca-fields.ts';
 import { type ResolvedCaKey, resolveCaKey, formatPrivateKey } from './ca-key.ts';
 
 /**
  * Generates a self-signed root CA. A mount's first root becomes its default issuer. The private key is stored
  * encrypted, and is returned only for `exported`.
  */
-export async function generateRoot(call: Call, values: RootValues): Promise<Decision<PkiFact>> {
+export async function generateRoot(call: Call, values: GenerateRootValues): Promise<Decision<PkiFact>> {
   checkSignatureBits(values);
   const nameExpects = reserveIssuerName(call.state, values.issuer_name);
   const caNames = buildCaNames(values);
   const validity = computeRootValidity(call, values);
   const existing = await loadIssuersAndKeys(call.state);
-  checkIssuerAndKeyLimit(issuersMax - 1, existing);
+  checkIssuerAndKeyLimit(issuersPerMountMax - 1, existing);
   const key = await resolveCaKey(call, values);
   const serialBytes = generateSerial(call.random);
   const certificate = signRootCertificate(values, { caNames, key, serialBytes, ...validity });
@@ -66,7 +66,7 @@ export async function generateRoot(call: Call, values: RootValues): Promise<Deci
 }
 
 /** Generates a successor root, named `next` unless the request gives a name. */
-export async function rotateRoot(call: Call, values: RootValues): Promise<Decision<PkiFact>> {
+export async function rotateRoot(call: Call, values: GenerateRootValues): Promise<Decision<PkiFact>> {
   return await generateRoot(call, { ...values, issuer_name: values.issuer_name === '' ? 'next' : values.issuer_name });
 }
 
@@ -93,7 +93,7 @@ interface RootParams {
 }
 
 function signRootCertificate(
-  values: RootValues,
+  values: GenerateRootValues,
   { caNames, key, serialBytes, notBeforeMs, notAfterMs }: RootParams,
 ): Buffer {
   const { subject, names } = caNames;
@@ -106,7 +106,7 @@ function signRootCertificate(
       notBeforeMs,
       notAfterMs,
       spki: key.publicKey.spki,
-      extensions: [...buildCaExtensions(values, keyId, names), authorityKeyIdentifier(keyId)],
+      extensions: [...buildCaExtensions(values, keyId, names), buildAuthorityKeyIdentifier(keyId)],
     },
     key.signing,
     selectSignatureAlgorithm(key.signing.record, { bits: values.signature_bits, isPss: values.use_pss }),
@@ -116,9 +116,9 @@ function signRootCertificate(
 function formatCertificate(
   certificate: Buffer,
   key: ResolvedCaKey,
-  values: RootValues,
+  values: GenerateRootValues,
 ): { readonly [name: string]: string } {
-  const text = values.format === 'der' ? certificate.toString('base64') : pem('CERTIFICATE', certificate);
+  const text = values.format === 'der' ? certificate.toString('base64') : encodePem('CERTIFICATE', certificate);
   if (key.exportedKey === undefined) return { certificate: text, issuing_ca: text };
   const keyText = formatPrivateKey(key.exportedKey, values);
   return {

@@ -10,27 +10,27 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { defaultKeyIdKey } from '../keys.ts';
-import { bundleTextMax, issuersMax } from '../limits.ts';
+import { pemBundleLengthMax, issuersPerMountMax } from '../limits.ts';
 import type { CaKey, Issuer, PkiFact } from '../facts.generated.ts';
 import { loadIssuersAndKeys, type IssuersAndKeys, buildIssuerFacts, checkIssuerAndKeyLimit } from './issuer-chains.ts';
 import { getAiaWarnings, buildReply } from './ca-certificate.ts';
 import { checkKeyName } from './ca-key.ts';
 import { buildDefaultIssuerFacts, createIssuerRecord } from './generate-root.ts';
 
-export interface BundleValues {
+export interface PemBundleValues {
   readonly pem_bundle: string;
   readonly certificate: string;
 }
-export const bundleFields: { readonly [K in keyof BundleValues]: FieldSpec<BundleValues[K]> } = {
-  pem_bundle: textField({ default: '', max: bundleTextMax, description: 'certificates and private keys in PEM' }),
+export const pemBundleFields: { readonly [K in keyof PemBundleValues]: FieldSpec<PemBundleValues[K]> } = {
+  pem_bundle: textField({ default: '', max: pemBundleLengthMax, description: 'certificates and private keys in PEM' }),
   certificate: aliasField(
     'pem_bundle',
-    textField({ default: '', max: bundleTextMax, description: 'alias of pem_bundle, used by set-signed' }),
+    textField({ default: '', max: pemBundleLengthMax, description: 'alias of pem_bundle, used by set-signed' }),
   ),
 };
 
 /** Imports certificates and rejects private keys. Handles `set-signed` and `issuers/import/cert`. */
-export async function importCertificates(call: Call, values: BundleValues): Promise<Decision<PkiFact>> {
+export async function importCertificates(call: Call, values: PemBundleValues): Promise<Decision<PkiFact>> {
   const blocks = parseBundle(values);
   if (blocks.some(isPrivateKey))
     throw new LockstepError(
@@ -40,11 +40,11 @@ export async function importCertificates(call: Call, values: BundleValues): Prom
   return await importBlocks(call, blocks);
 }
 
-export async function importBundle(call: Call, values: BundleValues): Promise<Decision<PkiFact>> {
+export async function importBundle(call: Call, values: PemBundleValues): Promise<Decision<PkiFact>> {
   return await importBlocks(call, parseBundle(values));
 }
 
-function parseBundle({ pem_bundle, certificate }: BundleValues): readonly PemBlock[] {
+function parseBundle({ pem_bundle, certificate }: PemBundleValues): readonly PemBlock[] {
   const text = pem_bundle === '' ? certificate : pem_bundle;
   const field = pem_bundle === '' ? 'certificate' : 'pem_bundle';
   if (text === '') throw new LockstepError('invalid-input', "'pem_bundle' and 'certificate' parameters were empty");
@@ -75,7 +75,7 @@ interface ImportedIssuer {
 /** Imports new keys and certificates. Links them by public key, regardless of which was imported first. */
 async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<Decision<PkiFact>> {
   const before = await loadIssuersAndKeys(call.state);
-  checkIssuerAndKeyLimit(issuersMax - blocks.length, before);
+  checkIssuerAndKeyLimit(issuersPerMountMax - blocks.length, before);
   const keys: ImportedKey[] = [];
   await mapYielding(blocks.filter(isPrivateKey), (block) => {
     const imported = resolveImportedKey(call, block, before);
@@ -186,7 +186,7 @@ export interface KeyImportValues {
   readonly key_name: string;
 }
 export const keyImportFields: { readonly [K in keyof KeyImportValues]: FieldSpec<KeyImportValues[K]> } = {
-  pem_bundle: textField({ required: true, max: bundleTextMax, description: 'one private key in PEM' }),
+  pem_bundle: textField({ required: true, max: pemBundleLengthMax, description: 'one private key in PEM' }),
   key_name: textField({ default: '', max: 128, description: 'name of the key' }),
 };
 
@@ -196,7 +196,7 @@ export async function importKey(call: Call, values: KeyImportValues): Promise<De
   if (block === undefined || blocks.length > 1)
     throw new LockstepError('invalid-input', 'only a single key can be present within the pem_bundle for importing');
   const before = await loadIssuersAndKeys(call.state);
-  checkIssuerAndKeyLimit(issuersMax - 1, before);
+  checkIssuerAndKeyLimit(issuersPerMountMax - 1, before);
   const { id, publicKey, added } = resolveImportedKey(call, block, before);
   const data = { key_id: id, key_name: values.key_name, key_type: publicKey.type };
   if (added === undefined) {

@@ -1,10 +1,17 @@
 import { X509Certificate } from 'node:crypto';
 import { randomBytes } from 'node:crypto';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
-import { hasOpenssl, openssl } from '@lockstep/x509/csr.fixture';
+import { hasOpenssl, runOpenssl } from '@lockstep/x509/csr.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { pki } from '../engine.ts';
-import { issue, type RawFields, getString, createTestPkiMount, getReplyData, webRole } from '../pki-mount.fixture.ts';
+import {
+  issue,
+  type RawFields,
+  getString,
+  createTestPkiMount,
+  getReplyData,
+  buildWebRole,
+} from '../pki-mount.fixture.ts';
 
 const createEmptyMount = (): EngineHarness => tryEngine(pki, { random: randomBytes, mountPath: 'pki/' });
 
@@ -20,7 +27,7 @@ async function getOnlyIssuerId(mount: EngineHarness): Promise<string> {
 /** Verifies the leaf and its chain against the root, and returns OpenSSL's output. */
 function verifyWithOpenssl(mount: EngineHarness, leaf: RawFields, root: RawFields): string {
   const chain = leaf['ca_chain'];
-  const { output } = openssl(
+  const { output } = runOpenssl(
     [
       'verify',
       '-x509_strict',
@@ -63,7 +70,7 @@ describe('an intermediate CA under an external root', () => {
       imported_issuers: null,
       existing_issuers: imported['imported_issuers'],
     });
-    await mount.request('write', 'roles/web', webRole({ key_type: 'ec' }));
+    await mount.request('write', 'roles/web', buildWebRole({ key_type: 'ec' }));
     const leaf = await issue(mount, { common_name: 'a.example.com', ttl: '1h' });
     expect(new X509Certificate(getString(leaf, 'certificate')).issuer).toBe('CN=Ours');
     expect(leaf['ca_chain']).toHaveLength(2);
@@ -92,7 +99,8 @@ describe('an intermediate CA under an external root', () => {
         issuer_name: `short-${path}`,
       });
       const signed = await write(company, `issuer/short-${path}/sign-intermediate`, { csr, ...fields });
-      return openssl(['x509', '-noout', '-text', '-in', 'c.pem'], { 'c.pem': getString(signed, 'certificate') }).output;
+      return runOpenssl(['x509', '-noout', '-text', '-in', 'c.pem'], { 'c.pem': getString(signed, 'certificate') })
+        .output;
     };
     if (hasOpenssl) expect(await signWithPathLength(2)).toContain('CA:TRUE, pathlen:1');
     await expect(signWithPathLength(0)).rejects.toMatchObject({
@@ -105,7 +113,7 @@ describe('an intermediate CA under an external root', () => {
     const keylessMount = createEmptyMount();
     await write(keylessMount, 'issuers/import/cert', { pem_bundle: getString(company.root, 'certificate') });
     expect((await keylessMount.request('read', 'config/issuers')).data?.['default']).toBe('');
-    await keylessMount.request('write', 'roles/web', webRole({ key_type: 'ec' }));
+    await keylessMount.request('write', 'roles/web', buildWebRole({ key_type: 'ec' }));
     const id = await getOnlyIssuerId(keylessMount);
     await expect(write(keylessMount, `issuer/${id}/issue/web`, { common_name: 'a.example.com' })).rejects.toThrow(
       'this mount has no key for it',
@@ -125,7 +133,7 @@ describe('an imported CA', () => {
       const mount = createEmptyMount();
       for (const part of parts) await write(mount, part === key ? 'keys/import' : 'config/ca', { pem_bundle: part });
       const id = await getOnlyIssuerId(mount);
-      await mount.request('write', 'roles/web', webRole({ key_type: 'ec' }));
+      await mount.request('write', 'roles/web', buildWebRole({ key_type: 'ec' }));
       const leaf = await issue(mount, { common_name: 'a.example.com' }, `issuer/${id}/issue/web`);
       expect(new X509Certificate(getString(leaf, 'certificate')).issuer).toBe('CN=Old');
     }

@@ -6,8 +6,8 @@ import { chargeWork, filterYielding, mapYielding } from '@lockstep/contract/work
 import { isIssuedBy, isSelfIssued } from '@lockstep/x509/parse-certificate';
 import { derivePublicKey } from '@lockstep/x509/import-key';
 import type { PublicKey } from '@lockstep/x509/public-key';
-import { caVersionKey, caKeyStateKey, caKeyPrefix, issuerPrefix } from '../keys.ts';
-import { chainLinksMax, issuersMax } from '../limits.ts';
+import { caChangeCounterKey, caKeyStorageKey, caKeyPrefix, issuerPrefix } from '../keys.ts';
+import { caChainLengthMax, issuersPerMountMax } from '../limits.ts';
 import { type CaKey, caKeyCodec, type Issuer, type PkiFact } from '../facts.generated.ts';
 import { findIssuerById, type ParsedIssuer, parseIssuerRecord } from './load-issuer.ts';
 
@@ -35,9 +35,9 @@ const parseKey = memoizeParser((bytes): Omit<CaKeyEntry, 'id'> => {
 });
 
 export async function loadIssuersAndKeys(state: ReadableState): Promise<IssuersAndKeys> {
-  const expect = expectUnchanged(state, caVersionKey);
-  const issuerKeys = await state.keys({ prefix: issuerPrefix, limit: issuersMax });
-  const keyKeys = await state.keys({ prefix: caKeyPrefix, limit: issuersMax });
+  const expect = expectUnchanged(state, caChangeCounterKey);
+  const issuerKeys = await state.keys({ prefix: issuerPrefix, limit: issuersPerMountMax });
+  const keyKeys = await state.keys({ prefix: caKeyPrefix, limit: issuersPerMountMax });
   const issuers = await mapYielding(issuerKeys, (key) => {
     const id = key.slice(issuerPrefix.length);
     const issuer = findIssuerById(state, id);
@@ -45,7 +45,7 @@ export async function loadIssuersAndKeys(state: ReadableState): Promise<IssuersA
   });
   const keys = await mapYielding(keyKeys, (key) => {
     const id = key.slice(caKeyPrefix.length);
-    const bytes = state.get(caKeyStateKey(id));
+    const bytes = state.get(caKeyStorageKey(id));
     return bytes === undefined ? [] : [{ id, ...parseKey(bytes) }];
   });
   return { issuers: issuers.flat(), keys: keys.flat(), unchanged: expect };
@@ -91,7 +91,7 @@ export async function buildIssuerChain(
   if (manualChain.length > 0)
     return manualChain.slice(1).flatMap((id) => all.find((other) => other.id === id)?.issuer.record.certificate ?? []);
   const found: IssuerEntry[] = [entry];
-  for (let at = 0; at < found.length && found.length < chainLinksMax; at++) {
+  for (let at = 0; at < found.length && found.length < caChainLengthMax; at++) {
     const child = found[at];
     if (child === undefined) continue;
     const others = all.filter((other) => !found.includes(other));
@@ -99,14 +99,14 @@ export async function buildIssuerChain(
     if (isRoot && at > 0) continue;
     const parents = isRoot
       ? others.filter((other) => hasSameSubjectAndKey(child, other))
-      : await findParents(child, others, verified);
+      : await findParentIssuers(child, others, verified);
     found.push(...parents.toSorted(compareRootsLast));
   }
-  return found.slice(1, chainLinksMax).map(({ issuer }) => issuer.record.certificate);
+  return found.slice(1, caChainLengthMax).map(({ issuer }) => issuer.record.certificate);
 }
 
 /** Returns the issuers whose key signed `child`. `verified` caches the results by child and key. */
-export function findParents(
+export function findParentIssuers(
   child: IssuerEntry,
   candidates: readonly IssuerEntry[],
   verified: Map<string, boolean> = new Map(),

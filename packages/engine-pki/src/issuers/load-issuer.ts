@@ -3,12 +3,19 @@ import { type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { encode } from '@lockstep/x509/der';
-import { authorityKeyIdentifier, buildUrlExtensions } from '@lockstep/x509/extensions';
+import { buildAuthorityKeyIdentifier, buildUrlExtensions } from '@lockstep/x509/extensions';
 import { isSelfIssued, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { type SigningKey, loadSigningKey } from '@lockstep/x509/sign-der';
-import { decodeId } from '../apply.ts';
-import { caKeyStateKey, clusterKey, defaultIssuerKey, issuerKey, issuerNameKey, urlsKey } from '../keys.ts';
+import { decodeStoredId } from '../apply.ts';
+import {
+  caKeyStorageKey,
+  clusterConfigKey,
+  defaultIssuerKey,
+  issuerKey,
+  issuerNameKey,
+  urlsConfigKey,
+} from '../keys.ts';
 import {
   caKeyCodec,
   clusterAddressCodec,
@@ -52,13 +59,13 @@ export function parseIssuerRecord(record: Issuer): ParsedIssuer {
   return {
     record,
     certificate,
-    pem: pem('CERTIFICATE', record.certificate),
+    pem: encodePem('CERTIFICATE', record.certificate),
     chain: [record.certificate, ...record.chain].map((der) => ({
       der,
-      pem: pem('CERTIFICATE', der),
+      pem: encodePem('CERTIFICATE', der),
       isRoot: isSelfIssued(parseCertificate(der, 'issuer')),
     })),
-    authorityKeyId: encode(authorityKeyIdentifier(certificate.subjectKeyId)),
+    authorityKeyId: encode(buildAuthorityKeyIdentifier(certificate.subjectKeyId)),
     urlExtensions: record.urls === undefined || record.urls.isTemplated ? undefined : encodeUrlExtensions(record.urls),
   };
 }
@@ -76,7 +83,7 @@ export function findIssuer(state: ReadableState, ref: string): ResolvedIssuer | 
   const indexKey = ref === 'default' ? defaultIssuerKey : issuerNameKey(ref);
   const isId = ref !== 'default' && state.get(issuerKey(ref)) !== undefined;
   const named = isId ? undefined : state.get(indexKey);
-  const id = isId ? ref : named === undefined ? undefined : decodeId(named);
+  const id = isId ? ref : named === undefined ? undefined : decodeStoredId(named);
   if (id === undefined) return undefined;
   const bytes = state.get(issuerKey(id));
   assert(bytes !== undefined, 'an indexed issuer must exist');
@@ -116,7 +123,7 @@ export function getIssuerSigningKey(state: ReadableState, issuer: ParsedIssuer):
 }
 
 export function getSigningKeyById(state: ReadableState, keyId: string): SigningKey {
-  const bytes = state.get(caKeyStateKey(keyId));
+  const bytes = state.get(caKeyStorageKey(keyId));
   assert(bytes !== undefined, 'the key of an issuer must exist');
   return parseKey(bytes);
 }
@@ -133,7 +140,7 @@ export function getIssuerUrlExtensions(
   if (issuer.urlExtensions !== undefined) return issuer.urlExtensions;
   const shard = getCrlShard(serial.toString('hex'));
   if (issuer.record.urls !== undefined) return encodeUrlExtensions(resolveIssuerUrls(state, { id, issuer }, shard));
-  const bytes = state.get(urlsKey);
+  const bytes = state.get(urlsConfigKey);
   if (bytes === undefined) return noExtensions;
   return parseUrls(bytes).extensions ?? encodeUrlExtensions(resolveIssuerUrls(state, { id, issuer }, shard));
 }
@@ -144,17 +151,17 @@ export function resolveIssuerUrls(
   { id, issuer }: Pick<ResolvedIssuer, 'id' | 'issuer'>,
   shard: number,
 ): StoredUrls {
-  const stored = state.get(clusterKey);
+  const stored = state.get(clusterConfigKey);
   const cluster = stored === undefined ? clusterAddressCodec.initial : clusterAddressCodec.decode(stored);
   return expandUrlTemplates(issuer.record.urls ?? getMountUrls(state), { issuerId: id, cluster, shard });
 }
 
 export function getMountUrls(state: ReadableState): StoredUrls {
-  const bytes = state.get(urlsKey);
+  const bytes = state.get(urlsConfigKey);
   return bytes === undefined ? storedUrlsCodec.initial : parseUrls(bytes).record;
 }
 
 /** Creates Vault's error for JSON certificate and CRL endpoints when no default issuer is set. */
-export function noDefaultIssuerError(): LockstepError {
+export function createNoDefaultIssuerError(): LockstepError {
   return new LockstepError('invalid-input', 'no default issuer currently configured');
 }

@@ -7,17 +7,21 @@ import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { derivePublicKey } from '@lockstep/x509/import-key';
 import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import type { PkiFact } from '../facts.generated.ts';
-import { caKeyStateKey } from '../keys.ts';
-import { issuersMax, nameLengthMax } from '../limits.ts';
+import { caKeyStorageKey } from '../keys.ts';
+import { issuersPerMountMax, resourceNameLengthMax } from '../limits.ts';
 import { loadIssuersAndKeys, checkIssuerAndKeyLimit } from './issuer-chains.ts';
-import { type CaKeyValues, keyFields } from './ca-fields.ts';
+import { type CaKeyValues, caKeyFields } from './ca-fields.ts';
 import { loadCaKeys, checkKeyName, getDefaultKeyId, requireCaKey, createCaKey, formatPrivateKey } from './ca-key.ts';
 
 export interface KeyPathParams {
   readonly key_ref: string;
 }
 export const keyPathFields: { readonly key_ref: FieldSpec<string> } = {
-  key_ref: textField({ required: true, max: nameLengthMax, description: 'the key: a name, an id, or "default"' }),
+  key_ref: textField({
+    required: true,
+    max: resourceNameLengthMax,
+    description: 'the key: a name, an id, or "default"',
+  }),
 };
 
 export async function listKeys(call: Call, page: PageRequest): Promise<Decision<PkiFact>> {
@@ -53,7 +57,7 @@ export async function renameKey(
   await checkKeyName(call.state, key_name);
   return {
     facts: [{ type: 'keyRenamed', keyId: id, name: key_name }],
-    expects: [expectUnchanged(call.state, caKeyStateKey(id))],
+    expects: [expectUnchanged(call.state, caKeyStorageKey(id))],
     reply: { data },
   };
 }
@@ -71,7 +75,7 @@ export async function deleteKey(call: Call, { key_ref }: KeyPathParams): Promise
 }
 
 type GenerateKeyValues = Omit<CaKeyValues, 'key_ref'>;
-const { key_ref: _, ...generateFields } = keyFields;
+const { key_ref: _, ...generateFields } = caKeyFields;
 export const generateKeyFields: { readonly [K in keyof GenerateKeyValues]: FieldSpec<GenerateKeyValues[K]> } =
   generateFields;
 
@@ -82,7 +86,7 @@ export async function generateCaKey(call: Call, values: GenerateKeyValues): Prom
       `keys/generate/${values.exported} is not supported: use internal or exported`,
     );
   const before = await loadIssuersAndKeys(call.state);
-  checkIssuerAndKeyLimit(issuersMax - 1, before);
+  checkIssuerAndKeyLimit(issuersPerMountMax - 1, before);
   const key = await createCaKey(call, values);
   const exportedFields =
     key.exportedKey === undefined

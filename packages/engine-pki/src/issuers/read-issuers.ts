@@ -6,11 +6,11 @@ import { writePkcs7Bundle } from '@lockstep/x509/pkcs12';
 import { formatSerial } from '@lockstep/x509/serials';
 import type { PkiFact } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
-import { decodeId } from '../apply.ts';
+import { decodeStoredId } from '../apply.ts';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { defaultIssuerKey, issuerPrefix } from '../keys.ts';
-import { issuersMax } from '../limits.ts';
-import { type ResolvedIssuer, findIssuer, findIssuerById, noDefaultIssuerError } from './load-issuer.ts';
+import { issuersPerMountMax } from '../limits.ts';
+import { type ResolvedIssuer, findIssuer, findIssuerById, createNoDefaultIssuerError } from './load-issuer.ts';
 import { buildDerReply, emptyReply, buildPemReply } from '../certificates/read-certificates.ts';
 
 /** Returns the default issuer's certificate in DER, or an empty response if there is none. */
@@ -32,7 +32,7 @@ export function readCaChain(call: Call): Decision<PkiFact> {
 /** Returns the default issuer's certificate and chain as JSON, for `cert/ca` and `cert/ca_chain`. */
 export function readCaJson(call: Call): Decision<PkiFact> {
   const found = findIssuer(call.state, 'default');
-  if (found === undefined) throw noDefaultIssuerError();
+  if (found === undefined) throw createNoDefaultIssuerError();
   const { issuer, id } = found;
   return {
     reply: {
@@ -48,10 +48,10 @@ export function readCaJson(call: Call): Decision<PkiFact> {
 }
 
 export async function listIssuers(call: Call, page: PageRequest): Promise<Decision<PkiFact>> {
-  const ids = await listPage(call.state, issuerPrefix, page, issuersMax);
+  const ids = await listPage(call.state, issuerPrefix, page, issuersPerMountMax);
   if (ids.length === 0) throw new LockstepError('not-found', '');
   const storedDefault = call.state.get(defaultIssuerKey);
-  const defaultId = storedDefault === undefined ? '' : decodeId(storedDefault);
+  const defaultId = storedDefault === undefined ? '' : decodeStoredId(storedDefault);
   const info = ids.map((id): readonly [string, JsonObject] => {
     const issuer = findIssuerById(call.state, id);
     return [

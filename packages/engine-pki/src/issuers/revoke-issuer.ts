@@ -4,7 +4,7 @@ import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { buildReply } from './ca-certificate.ts';
 import { issuerKey } from '../keys.ts';
 import type { Issuer, PkiFact } from '../facts.generated.ts';
-import { loadIssuersAndKeys, findParents } from './issuer-chains.ts';
+import { loadIssuersAndKeys, findParentIssuers } from './issuer-chains.ts';
 import { findIssuer, parseIssuerRecord } from './load-issuer.ts';
 import { requireExistingIssuer, formatIssuer } from './read-issuers.ts';
 
@@ -15,7 +15,7 @@ export async function revokeIssuer(call: Call, { issuer_ref }: Required<IssuerPa
   if (record.revokedAtMs !== undefined) return { reply: { data: formatIssuer({ id, issuer }) } };
   const expect = expectUnchanged(call.state, issuerKey(id));
   const { issuers, unchanged: expectAll } = await loadIssuersAndKeys(call.state);
-  const parent = isSelfIssued(certificate) ? undefined : (await findParents({ id, issuer }, issuers))[0];
+  const parent = isSelfIssued(certificate) ? undefined : (await findParentIssuers({ id, issuer }, issuers))[0];
   const revoked: Issuer = { ...record, mayIssue: false, revokedAtMs: call.now };
   const isDefault = findIssuer(call.state, 'default')?.id === id;
   return {

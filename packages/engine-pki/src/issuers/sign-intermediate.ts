@@ -2,14 +2,14 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { csrTextMax } from '@lockstep/x509/limits';
-import { pem } from '@lockstep/x509/pem';
+import { csrPemLengthMax } from '@lockstep/x509/limits';
+import { encodePem } from '@lockstep/x509/pem';
 import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { formatSerial, generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
-import type { FormatValues, IssuerPathParams } from '../certificates/issue-fields.ts';
+import type { OutputFormatValues, IssuerPathParams } from '../certificates/issue-fields.ts';
 import { computeIntermediateValidity } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { certificateKey } from '../keys.ts';
@@ -32,7 +32,7 @@ export const signIntermediateFields: {
   readonly [K in keyof SignIntermediateValues]: FieldSpec<SignIntermediateValues[K]>;
 } = {
   ...signedCaFields,
-  csr: textField({ default: '', max: csrTextMax, description: 'PEM-encoded CSR (PKCS #10)' }),
+  csr: textField({ default: '', max: csrPemLengthMax, description: 'PEM-encoded CSR (PKCS #10)' }),
   use_csr_values: booleanField({
     default: false,
     description: 'use the subject and SANs of the CSR instead of the request fields',
@@ -134,7 +134,7 @@ function resolveSubjectKeyId(csr: VerifiedCsr, skid: string): Uint8Array {
 function formatCertificate(
   certificate: Buffer,
   { issuer }: ResolvedIssuer,
-  { format }: Pick<FormatValues, 'format'>,
+  { format }: Pick<OutputFormatValues, 'format'>,
 ): JsonObject {
   const chain = issuer.chain.map((link) => link.pem);
   if (format === 'der') {
@@ -146,7 +146,7 @@ function formatCertificate(
       ca_chain: [encoded, ...issuer.chain.map((link) => base64(link.der))],
     };
   }
-  const own = pem('CERTIFICATE', certificate);
+  const own = encodePem('CERTIFICATE', certificate);
   return {
     certificate: format === 'pem_bundle' ? [own, ...chain].join('\n') : own,
     issuing_ca: issuer.pem,

@@ -1,11 +1,11 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, textField } from '@lockstep/contract/fields';
-import { authorityKeyIdentifier } from '@lockstep/x509/extensions';
-import { certificateBytesMax, certificateTextMax } from '@lockstep/x509/limits';
+import { buildAuthorityKeyIdentifier } from '@lockstep/x509/extensions';
+import { certificateBytesMax, certificatePemLengthMax } from '@lockstep/x509/limits';
 import * as oids from '@lockstep/x509/oids';
 import { isIssuedBy, isSelfIssued, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
-import { derFromPem, pem } from '@lockstep/x509/pem';
+import { decodePem, encodePem } from '@lockstep/x509/pem';
 import { generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
@@ -15,24 +15,25 @@ import type { PkiFact } from '../facts.generated.ts';
 import { certificateKey } from '../keys.ts';
 import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from './load-issuer.ts';
 
-export interface SelfIssuedValues {
+export interface SignSelfIssuedValues {
   readonly certificate: string;
   readonly require_matching_certificate_algorithms: boolean;
 }
-export const selfIssuedFields: { readonly [K in keyof SelfIssuedValues]: FieldSpec<SelfIssuedValues[K]> } = {
-  certificate: textField({
-    required: true,
-    max: certificateTextMax,
-    description: 'PEM-encoded self-signed CA certificate',
-  }),
-  require_matching_certificate_algorithms: booleanField({
-    default: false,
-    description: "require the certificate's key type to match the issuer's",
-  }),
-};
+export const signSelfIssuedFields: { readonly [K in keyof SignSelfIssuedValues]: FieldSpec<SignSelfIssuedValues[K]> } =
+  {
+    certificate: textField({
+      required: true,
+      max: certificatePemLengthMax,
+      description: 'PEM-encoded self-signed CA certificate',
+    }),
+    require_matching_certificate_algorithms: booleanField({
+      default: false,
+      description: "require the certificate's key type to match the issuer's",
+    }),
+  };
 
 /** Cross-signs another root's certificate, so that clients that trust this issuer also trust that root. */
-export function signSelfIssued(call: Call, values: SelfIssuedValues & IssuerPathParams): Decision<PkiFact> {
+export function signSelfIssued(call: Call, values: SignSelfIssuedValues & IssuerPathParams): Decision<PkiFact> {
   const found = requireSigningIssuer(call.state, values.issuer_ref ?? 'default');
   const { id, issuer, expects } = found;
   const original = parseSelfIssued(values.certificate);
@@ -53,7 +54,7 @@ export function signSelfIssued(call: Call, values: SelfIssuedValues & IssuerPath
       spki: original.publicKey.spki,
       extensions: [
         ...original.extensions.filter(({ id: kind }) => !isIssuerSpecific(kind)).map((extension) => extension.der),
-        authorityKeyIdentifier(issuer.certificate.subjectKeyId),
+        buildAuthorityKeyIdentifier(issuer.certificate.subjectKeyId),
         getIssuerUrlExtensions(call.state, found, serialBytes),
       ],
     },
@@ -75,12 +76,12 @@ export function signSelfIssued(call: Call, values: SelfIssuedValues & IssuerPath
       },
     ],
     expects: [...expects, { kind: 'absent', key: certificateKey(serial) }],
-    reply: { data: { certificate: pem('CERTIFICATE', certificate), issuing_ca: issuer.pem } },
+    reply: { data: { certificate: encodePem('CERTIFICATE', certificate), issuing_ca: issuer.pem } },
   };
 }
 
 function parseSelfIssued(text: string): ParsedCertificate {
-  const der = derFromPem(text, { field: 'certificate', labels: ['CERTIFICATE'], bytesMax: certificateBytesMax });
+  const der = decodePem(text, { field: 'certificate', labels: ['CERTIFICATE'], bytesMax: certificateBytesMax });
   const certificate = parseCertificate(der, 'certificate');
   parseUntrustedPublicKey(certificate.publicKey.spki, 'certificate');
   if (!certificate.isAuthority) throw new LockstepError('invalid-input', 'given certificate is not a CA certificate');

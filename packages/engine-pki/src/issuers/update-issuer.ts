@@ -4,9 +4,9 @@ import { type FieldSpec, listField, textField } from '@lockstep/contract/fields'
 import { findSignatureAlgorithmByName } from '@lockstep/x509/sign-der';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { issuerKey } from '../keys.ts';
-import { chainLinksMax } from '../limits.ts';
+import { caChainLengthMax } from '../limits.ts';
 import { type Issuer, issuerCodec, type PkiFact, storedUrlsCodec } from '../facts.generated.ts';
-import { mergeUrls, templatingField, type UrlValues, urlFields } from '../settings/urls.ts';
+import { mergeUrls, urlTemplatingField, type UrlValues, urlFields } from '../settings/urls.ts';
 import { loadIssuersAndKeys, buildIssuerChain } from './issuer-chains.ts';
 import { reserveIssuerName } from './ca-certificate.ts';
 import { findIssuer, parseIssuerRecord, getIssuerSigningKey } from './load-issuer.ts';
@@ -36,7 +36,7 @@ export const issuerUpdateFields: { readonly [K in keyof IssuerUpdate]: FieldSpec
     description:
       'signature algorithm for CRLs and OCSP responses, such as SHA256WithRSAPSS; empty uses the default for the key',
   }),
-  enable_aia_url_templating: templatingField,
+  enable_aia_url_templating: urlTemplatingField,
 };
 
 const usages: readonly string[] = ['read-only', 'issuing-certificates', 'crl-signing', 'ocsp-signing'];
@@ -118,8 +118,8 @@ function parseUsage(asked: readonly string[] | undefined, before: Usage): Usage 
 
 function resolveChainIds(call: Call, id: string, refs: readonly string[] | undefined): readonly string[] | undefined {
   if (refs === undefined || refs.length === 0) return refs;
-  if (refs.length > chainLinksMax)
-    throw new LockstepError('invalid-input', `manual_chain must have at most ${chainLinksMax} issuers`);
+  if (refs.length > caChainLengthMax)
+    throw new LockstepError('invalid-input', `manual_chain must have at most ${caChainLengthMax} issuers`);
   const ids = refs.map((ref, at) => {
     // `self` lets an unnamed issuer refer to itself.
     if (at === 0 && ref === 'self') return id;

@@ -1,7 +1,7 @@
 // Derives the current CRL version from replicated state and the Raft log's clock, so that every node builds the same
 // CRL.
 import { integerFromBytes, type Der } from '@lockstep/x509/der';
-import { crlEpochSeconds } from '../limits.ts';
+import { crlTimeGranularitySeconds } from '../limits.ts';
 import type { CrlConfig } from '../facts.generated.ts';
 import { getCrlSettings } from '../settings/crl-config.ts';
 import type { CrlEntryCache } from './revoked-entries.ts';
@@ -23,7 +23,7 @@ export interface CrlVersion {
 export function getCompleteCrlVersion(config: CrlConfig, entries: CrlEntryCache, nowMs: number): CrlVersion {
   const settings = getCrlSettings(config);
   if (!settings.autoRebuild) return getLatestVersion(config, entries, nowMs);
-  const intervalSeconds = Math.max(config.expirySeconds - settings.graceSeconds, crlEpochSeconds);
+  const intervalSeconds = Math.max(config.expirySeconds - settings.graceSeconds, crlTimeGranularitySeconds);
   return getVersionAt(config, entries, getLastRebuildSeconds(config, nowMs, intervalSeconds));
 }
 
@@ -37,7 +37,7 @@ export function getDeltaCrlVersion(config: CrlConfig, entries: CrlEntryCache, no
 function getLatestVersion(config: CrlConfig, entries: CrlEntryCache, nowMs: number): CrlVersion {
   return {
     lastOrdinal: entries.lastOrdinal,
-    atSeconds: Math.floor(nowMs / 1000 / crlEpochSeconds) * crlEpochSeconds,
+    atSeconds: Math.floor(nowMs / 1000 / crlTimeGranularitySeconds) * crlTimeGranularitySeconds,
     generation: config.generation,
   };
 }
@@ -61,6 +61,6 @@ export function encodeCrlNumber({ lastOrdinal: through, generation, atSeconds }:
   const bytes = Buffer.alloc(18);
   bytes.writeUIntBE(rollbackMs, 0, 6);
   bytes.writeBigUInt64BE(BigInt(through + generation), 6);
-  bytes.writeUInt32BE(Math.floor(atSeconds / crlEpochSeconds), 14);
+  bytes.writeUInt32BE(Math.floor(atSeconds / crlTimeGranularitySeconds), 14);
   return integerFromBytes(bytes);
 }

@@ -3,7 +3,7 @@ import { derNull, encode, integer, integerFromBytes, octetString, sequence } fro
 import { ocspCertIdsMax, ocspRequestBytesMax } from '@lockstep/x509/limits';
 import * as oids from '@lockstep/x509/oids';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
-import { hasCerttool, hasOpenssl, openssl, runWithFiles } from '@lockstep/x509/csr.fixture';
+import { hasCerttool, hasOpenssl, runOpenssl, runWithFiles } from '@lockstep/x509/csr.fixture';
 import { beforeEach, describe, expect, test } from 'vitest';
 import {
   issue,
@@ -11,7 +11,7 @@ import {
   type TestPkiMount,
   getString,
   createTestPkiMount,
-  webRole,
+  buildWebRole,
 } from '../pki-mount.fixture.ts';
 import { handleOcspPost } from './ocsp-responder.ts';
 
@@ -41,9 +41,9 @@ async function get(body: Uint8Array): Promise<HttpResponse> {
 /** Sends an OCSP request built by OpenSSL, and returns OpenSSL's output for the response. */
 async function queryWithOpenssl(leaf: RawFields, send = post): Promise<string> {
   const files = { 'r.pem': getString(leaf, 'issuing_ca'), 'l.pem': getString(leaf, 'certificate') };
-  const request = openssl(['ocsp', '-issuer', 'r.pem', '-cert', 'l.pem', '-reqout', 'made'], files).outputFile;
+  const request = runOpenssl(['ocsp', '-issuer', 'r.pem', '-cert', 'l.pem', '-reqout', 'made'], files).outputFile;
   const { body } = await send(request);
-  const read = openssl(
+  const read = runOpenssl(
     ['ocsp', '-reqin', 'q.der', '-respin', 'a.der', '-CAfile', 'r.pem', '-verify_other', 'r.pem', '-resp_text'],
     {
       ...files,
@@ -83,7 +83,7 @@ describe('openssl', () => {
       issuer_name: 'other',
       key_type: 'ec',
     });
-    await mount.request('write', 'roles/other', webRole({ issuer_ref: 'other' }));
+    await mount.request('write', 'roles/other', buildWebRole({ issuer_ref: 'other' }));
     const leaf = await issue(mount, { common_name: 'a.example.com' }, 'issue/other');
     expect(await queryWithOpenssl(leaf)).toMatch(/Cert Status: good[^]*Response verify OK/);
   });
@@ -93,7 +93,7 @@ test('GnuTLS verifies the response', async ({ skip }) => {
   if (!hasOpenssl || !hasCerttool) skip('openssl or certtool is not installed');
   const leaf = await issue(mount, { common_name: 'a.example.com' });
   const files = { 'r.pem': getString(leaf, 'issuing_ca'), 'l.pem': getString(leaf, 'certificate') };
-  const request = openssl(['ocsp', '-issuer', 'r.pem', '-cert', 'l.pem', '-reqout', 'made'], files).outputFile;
+  const request = runOpenssl(['ocsp', '-issuer', 'r.pem', '-cert', 'l.pem', '-reqout', 'made'], files).outputFile;
   const { body } = await post(request);
   const args = ['--verify-response', '--load-signer', 'r.pem', '--load-response', 'a.der'];
   expect(runWithFiles('ocsptool', args, { ...files, 'a.der': body }).output).toContain(

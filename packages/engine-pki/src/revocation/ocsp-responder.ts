@@ -16,7 +16,7 @@ import {
 import { decodeCrlConfig } from '../apply.ts';
 import { findIssuer, findIssuerById, type ParsedIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
 import { certificateKey, crlConfigKey, issuerPrefix } from '../keys.ts';
-import { issuersMax } from '../limits.ts';
+import { issuersPerMountMax } from '../limits.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { getCrlSettings } from '../settings/crl-config.ts';
 import { getRevocationAlgorithm } from './revocation-algorithm.ts';
@@ -105,7 +105,7 @@ function tryParseRequest(der: Uint8Array): OcspRequest | undefined {
 async function findResponder(state: ReadableState, certId: CertificateId): Promise<ParsedIssuer | undefined> {
   const defaultIssuer = findIssuer(state, 'default')?.issuer;
   if (defaultIssuer !== undefined && canRespond(defaultIssuer, certId)) return defaultIssuer;
-  const keys = await state.keys({ prefix: issuerPrefix, limit: issuersMax });
+  const keys = await state.keys({ prefix: issuerPrefix, limit: issuersPerMountMax });
   for (const key of keys) {
     const issuer = findIssuerById(state, key.slice(issuerPrefix.length));
     if (issuer !== undefined && canRespond(issuer, certId)) return issuer;

@@ -2,7 +2,7 @@ import '@lockstep/x509/reflect.fixture';
 import { X509Certificate } from 'node:crypto';
 import { encodeCounter } from '@lockstep/contract/counter';
 import type { EngineHarness } from '@lockstep/contract/try-engine';
-import { hasOpenssl, openssl } from '@lockstep/x509/csr.fixture';
+import { hasOpenssl, runOpenssl } from '@lockstep/x509/csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { crlConfigKey } from '../keys.ts';
@@ -82,9 +82,9 @@ describe('a CRL', () => {
         'good.pem': getString(good, 'certificate'),
         'bad.pem': getString(bad, 'certificate'),
       };
-      expect(openssl(['crl', '-in', 'c.pem', '-noout', '-CAfile', 'r.pem'], files).output).toContain('verify OK');
+      expect(runOpenssl(['crl', '-in', 'c.pem', '-noout', '-CAfile', 'r.pem'], files).output).toContain('verify OK');
       const check = (name: string): string =>
-        openssl(
+        runOpenssl(
           [
             'verify',
             '-x509_strict',

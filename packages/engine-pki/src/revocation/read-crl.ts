@@ -9,13 +9,17 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField } from '@lockstep/contract/fields';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { writeCrl } from '@lockstep/x509/crl';
-import { crlNumber, deltaCrlIndicator, issuingDistributionPoint } from '@lockstep/x509/extensions';
-import { pem } from '@lockstep/x509/pem';
+import {
+  buildCrlNumberExtension,
+  buildDeltaCrlIndicator,
+  buildIssuingDistributionPoint,
+} from '@lockstep/x509/extensions';
+import { encodePem } from '@lockstep/x509/pem';
 import { decodeCrlConfig } from '../apply.ts';
 import {
   type ResolvedIssuer,
   findIssuer,
-  noDefaultIssuerError,
+  createNoDefaultIssuerError,
   getIssuerSigningKey,
   resolveIssuerUrls,
 } from '../issuers/load-issuer.ts';
@@ -42,14 +46,14 @@ export const shardPathFields: { readonly shard: FieldSpec<number> } = {
   shard: integerField({ required: true, max: crlShardCount - 1, description: 'CRL shard number' }),
 };
 
-export const readCrlDer = (kind: Kind): Read => {
+export const createCrlDerHandler = (kind: Kind): Read => {
   return async (call, { issuer_ref }) => {
     const crl = await getCurrentCrl(call, kind, issuer_ref ?? 'default');
     return crl === undefined ? { reply: emptyReply } : toDerResponse(crl);
   };
 };
 
-export const readCrlPem = (kind: Kind): Read => {
+export const createCrlPemHandler = (kind: Kind): Read => {
   return async (call, { issuer_ref }) => {
     const crl = await getCurrentCrl(call, kind, issuer_ref ?? 'default');
     return crl === undefined ? { reply: emptyReply } : toPemResponse(crl);
@@ -68,7 +72,7 @@ type ShardValues = Required<IssuerPathParams> & ShardPathParams;
 
 async function requireShardCrl(call: Call, ref: string, shard: number): Promise<Crl> {
   const crl = await getCurrentCrl(call, shard, ref);
-  if (crl === undefined) throw noDefaultIssuerError();
+  if (crl === undefined) throw createNoDefaultIssuerError();
   return crl;
 }
 
@@ -89,23 +93,23 @@ class Crl {
   }
 
   get pem(): Buffer {
-    this.#pem ??= Buffer.from(pem('X509 CRL', this.der));
+    this.#pem ??= Buffer.from(encodePem('X509 CRL', this.der));
     return this.#pem;
   }
 }
 
 /** Creates a handler that returns the default issuer's CRL as JSON, as `cert/crl` does. */
-export const readCrlJson = (kind: Kind): Read => {
+export const createCrlJsonHandler = (kind: Kind): Read => {
   return async (call) => {
     const crl = await getCurrentCrl(call, kind, 'default');
-    if (crl === undefined) throw noDefaultIssuerError();
+    if (crl === undefined) throw createNoDefaultIssuerError();
     const certificate = crl.pem.toString();
     return { reply: { data: { certificate, revocation_time: 0, revocation_time_rfc3339: '', issuer_id: '' } } };
   };
 };
 
 /** Creates a handler that returns an issuer's CRL as JSON, as `issuer/:issuer_ref/crl` does. */
-export const readIssuerCrl = (kind: Kind): Read => {
+export const createIssuerCrlHandler = (kind: Kind): Read => {
   return async (call, { issuer_ref = 'default' }) => {
     const crl = await getCurrentCrl(call, kind, issuer_ref);
     const found = findIssuer(call.state, issuer_ref);
@@ -242,9 +246,9 @@ async function signCrl(
       entries: der,
       extensions: [
         issuer.authorityKeyId,
-        crlNumber(encodeCrlNumber(version, rollbackMs)),
-        ...(delta === undefined ? [] : [deltaCrlIndicator(encodeCrlNumber(base, rollbackMs))]),
-        ...(distributionPoints.length === 0 ? [] : [issuingDistributionPoint(distributionPoints)]),
+        buildCrlNumberExtension(encodeCrlNumber(version, rollbackMs)),
+        ...(delta === undefined ? [] : [buildDeltaCrlIndicator(encodeCrlNumber(base, rollbackMs))]),
+        ...(distributionPoints.length === 0 ? [] : [buildIssuingDistributionPoint(distributionPoints)]),
       ],
     },
     key,

@@ -7,7 +7,7 @@ import {
   type TestPkiMount,
   getString,
   createTestPkiMount,
-  webRole,
+  buildWebRole,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
@@ -105,7 +105,7 @@ describe('a revocation', () => {
   test.each(['ec', 'ed25519', 'rsa'])(
     'accepts and stores an unstored certificate from an issuer of type %s',
     async (key_type) => {
-      const freshMount = await createTestPkiMount({ root: { key_type }, role: webRole({ no_store: true }) });
+      const freshMount = await createTestPkiMount({ root: { key_type }, role: buildWebRole({ no_store: true }) });
       const made = await issue(freshMount, { common_name: 'a.example.com' });
       await expect(freshMount.request('read', `cert/${getSerial(made)}`)).rejects.toMatchObject({ code: 'not-found' });
       await freshMount.request('write', 'revoke', { certificate: made['certificate'] });

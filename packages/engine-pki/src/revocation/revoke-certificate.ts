@@ -3,16 +3,16 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { filterYielding } from '@lockstep/contract/work-budget';
-import { certificateBytesMax, certificateTextMax, serialTextMax } from '@lockstep/x509/limits';
+import { certificateBytesMax, certificatePemLengthMax, serialNumberTextLengthMax } from '@lockstep/x509/limits';
 import { isIssuedBy, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
-import { derFromPem } from '@lockstep/x509/pem';
+import { decodePem } from '@lockstep/x509/pem';
 import { normalizeSerial, formatSerial, parseSerial } from '@lockstep/x509/serials';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { decodeCrlConfig } from '../apply.ts';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import type { CertificateRevoked } from '../facts.ts';
 import { certificateKey, crlConfigKey, issuerPrefix } from '../keys.ts';
-import { issuersMax } from '../limits.ts';
+import { issuersPerMountMax } from '../limits.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { getCrlSettings } from '../settings/crl-config.ts';
 
@@ -23,13 +23,13 @@ export interface RevokeValues {
 export const revokeFields: { readonly [K in keyof RevokeValues]: FieldSpec<RevokeValues[K]> } = {
   serial_number: withCanonicalForm(
     textField({
-      max: serialTextMax,
+      max: serialNumberTextLengthMax,
       description: 'the serial of the certificate, with colons or hyphens',
     }),
     normalizeSerial,
   ),
   certificate: textField({
-    max: certificateTextMax,
+    max: certificatePemLengthMax,
     description: 'PEM-encoded certificate, which does not have to be stored',
   }),
 };
@@ -87,7 +87,7 @@ export async function resolveRevocationRequest(call: Call, values: RevokeValues)
  * Builds the revocation fact for a PEM certificate, which must be stored in this mount or signed by one of its issuers.
  */
 async function resolvePresentedCertificate(call: Call, text: string): Promise<CertificateRevoked> {
-  const der = derFromPem(text, { field: 'certificate', labels: ['CERTIFICATE'], bytesMax: certificateBytesMax });
+  const der = decodePem(text, { field: 'certificate', labels: ['CERTIFICATE'], bytesMax: certificateBytesMax });
   const certificate = parseCertificate(der, 'certificate');
   const stored = call.state.get(certificateKey(certificate.serial));
   const fact = buildRevocationFact(call.state, certificate.serial);
@@ -111,7 +111,7 @@ async function resolvePresentedCertificate(call: Call, text: string): Promise<Ce
 }
 
 async function findSigningIssuerId(state: ReadableState, certificate: ParsedCertificate): Promise<string | undefined> {
-  const keys = await state.keys({ prefix: issuerPrefix, limit: issuersMax });
+  const keys = await state.keys({ prefix: issuerPrefix, limit: issuersPerMountMax });
   const ids = keys.map((key) => key.slice(issuerPrefix.length));
   const signers = await filterYielding(ids, (id) => {
     const issuer = findIssuerById(state, id);

@@ -1,5 +1,5 @@
 import { createPublicKey } from 'node:crypto';
-import { dsaPrivateKey, forgePrivateKey } from '@lockstep/x509/hostile-keys.fixture';
+import { buildSlowDsaPrivateKey, forgePrivateKey } from '@lockstep/x509/hostile-keys.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
   issue,
@@ -7,7 +7,7 @@ import {
   getString,
   type TestPkiMount,
   createTestPkiMount,
-  webRole,
+  buildWebRole,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
@@ -32,7 +32,7 @@ describe('revoke-with-key', () => {
   });
 
   test('accepts an unstored certificate', async () => {
-    await mount.request('write', 'roles/gone', webRole({ no_store: true, key_type: 'ec' }));
+    await mount.request('write', 'roles/gone', buildWebRole({ no_store: true, key_type: 'ec' }));
     const { certificate, private_key } = await issue(mount, { common_name: 'a.example.com' }, 'issue/gone');
     await expect(revoke({ certificate, private_key: leaf['private_key'] })).rejects.toThrow('does not match');
     expect(await revoke({ certificate, private_key })).toMatchObject({ state: 'revoked' });
@@ -55,7 +55,7 @@ test.each([
   ['ec', 521],
   ['ed25519', 0],
 ])("rejects a forged %s %i key that carries the certificate's public half", async (key_type, key_bits) => {
-  await mount.request('write', 'roles/typed', webRole({ key_type, key_bits }));
+  await mount.request('write', 'roles/typed', buildWebRole({ key_type, key_bits }));
   const { certificate, serial_number, private_key } = await issue(
     mount,
     { common_name: 'a.example.com' },
@@ -67,6 +67,6 @@ test.each([
 });
 
 test('rejects a DSA key before parsing it', async () => {
-  const fields = { serial_number: other['serial_number'], private_key: dsaPrivateKey(256) };
+  const fields = { serial_number: other['serial_number'], private_key: buildSlowDsaPrivateKey(256) };
   await expect(revoke(fields)).rejects.toThrow('unsupported algorithm');
 });

@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
-import { certificateTextMax } from '@lockstep/x509/limits';
+import { certificatePemLengthMax } from '@lockstep/x509/limits';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
@@ -16,7 +16,7 @@ export const revokeWithKeyFields: { readonly [K in keyof RevokeWithKeyValues]: F
   ...revokeFields,
   private_key: textField({
     required: true,
-    max: certificateTextMax,
+    max: certificatePemLengthMax,
     description: "the certificate's PEM-encoded private key, as proof of possession",
   }),
 };

@@ -1,7 +1,7 @@
 import { readCounter } from '@lockstep/contract/counter';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
-import { encode, integerFromBytes, sequence, time } from '@lockstep/x509/der';
+import { encode, integerFromBytes, sequence, encodeTime } from '@lockstep/x509/der';
 import {
   type Revocation,
   parseRevocationKey,
@@ -61,7 +61,7 @@ export class CrlEntryCache {
     const last = this.#entries.at(-1);
     assert(last === undefined || last.revokedAtSeconds <= revokedAtSeconds, "the log's time never goes back");
     const serial = integerFromBytes(Buffer.from(revocation.serial, 'hex'));
-    this.#append(encode(sequence(serial, time(revokedAtSeconds * 1000))));
+    this.#append(encode(sequence(serial, encodeTime(revokedAtSeconds * 1000))));
     this.#entries.push({ end: this.#length, ordinal, revokedAtSeconds, notAfterSeconds });
     this.#firstNotAfter = Math.min(this.#firstNotAfter, notAfterSeconds);
     this.#lastOrdinal = ordinal;

@@ -1,5 +1,5 @@
 import '@lockstep/x509/reflect.fixture';
-import { hasOpenssl, openssl } from '@lockstep/x509/csr.fixture';
+import { hasOpenssl, runOpenssl } from '@lockstep/x509/csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeEach, expect, test } from 'vitest';
 import { crlShardCount } from '../limits.ts';
@@ -49,7 +49,7 @@ test('OpenSSL accepts only the certificate’s own shard', async ({ skip }) => {
   const root = getString(mount.root, 'certificate');
   const verify = async (certificate: typeof good, shard: number): Promise<string> => {
     const files = { 'r.pem': root, 'l.pem': certificate.pem, 'c.pem': await readShard(shard) };
-    return openssl(['verify', '-crl_check', '-CAfile', 'r.pem', '-CRLfile', 'c.pem', 'l.pem'], files).output;
+    return runOpenssl(['verify', '-crl_check', '-CAfile', 'r.pem', '-CRLfile', 'c.pem', 'l.pem'], files).output;
   };
   expect(await verify(good, good.shard)).toContain('l.pem: OK');
   expect(await verify(bad, bad.shard)).toContain('certificate revoked');

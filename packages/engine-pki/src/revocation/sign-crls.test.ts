@@ -1,5 +1,5 @@
 import { readCrl } from '@lockstep/x509/crl';
-import { hasOpenssl, openssl } from '@lockstep/x509/csr.fixture';
+import { hasOpenssl, runOpenssl } from '@lockstep/x509/csr.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
   issue,
@@ -37,7 +37,7 @@ describe('CRL signing', () => {
     if (!hasOpenssl) skip('openssl is not installed');
     const made = await sign('sign-revocation-list', { format: 'pem', crl_number: 5, delta_crl_base_number: 4 });
     const files = { 'c.pem': getString(made, 'crl'), 'r.pem': getString(mount.root, 'certificate') };
-    const { output } = openssl(['crl', '-in', 'c.pem', '-CAfile', 'r.pem', '-noout', '-text'], files);
+    const { output } = runOpenssl(['crl', '-in', 'c.pem', '-CAfile', 'r.pem', '-noout', '-text'], files);
     expect(output).toMatch(/Delta CRL Indicator: critical\s+4[^]*verify OK/);
   });
 

@@ -5,10 +5,10 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpec, integerField, isObject, textField } from '@lockstep/contract/fields';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { type CrlEntry, readCrl, writeCrl } from '@lockstep/x509/crl';
-import { encode, integer, integerFromBytes, sequence, time } from '@lockstep/x509/der';
-import { crlNumber, deltaCrlIndicator } from '@lockstep/x509/extensions';
+import { encode, integer, integerFromBytes, sequence, encodeTime } from '@lockstep/x509/der';
+import { buildCrlNumberExtension, buildDeltaCrlIndicator } from '@lockstep/x509/extensions';
 import { getCertificatePublicKey } from '@lockstep/x509/parse-certificate';
-import { derFromPem, pem } from '@lockstep/x509/pem';
+import { decodePem, encodePem } from '@lockstep/x509/pem';
 import { parseSerial } from '@lockstep/x509/serials';
 import { findSignatureAlgorithm, verifySignature } from '@lockstep/x509/sign-der';
 import { requireExistingIssuer } from '../issuers/read-issuers.ts';
@@ -77,7 +77,7 @@ export async function resignCrls(
 
 /** Returns the entries of a PEM CRL. Throws unless this issuer signed it. */
 function parseVerifiedEntries(text: string, { issuer }: ResolvedIssuer): readonly CrlEntry[] {
-  const der = derFromPem(text, { field: 'crls', labels: ['X509 CRL'], bytesMax: mergedCrlBytesMax });
+  const der = decodePem(text, { field: 'crls', labels: ['X509 CRL'], bytesMax: mergedCrlBytesMax });
   const crl = readCrl(der, 'crls');
   const algorithm = findSignatureAlgorithm(crl.algorithm);
   const key = getCertificatePublicKey(issuer.certificate, 'issuer');
@@ -139,7 +139,7 @@ export async function signRevocationList(
         ? parseDuration(label('revocation_time'), at) * 1000
         : parseTime(label('revocation_time'), at);
     return encode(
-      sequence(integerFromBytes(Buffer.from(parseSerial(label('serial_number'), serial), 'hex')), time(ms)),
+      sequence(integerFromBytes(Buffer.from(parseSerial(label('serial_number'), serial), 'hex')), encodeTime(ms)),
     );
   });
   return await signCrl(call, found, values, Buffer.concat(entries));
@@ -167,12 +167,15 @@ async function signCrl(
       entries,
       extensions: [
         issuer.authorityKeyId,
-        crlNumber(integer(values.crl_number)),
-        ...(base < 0 ? [] : [deltaCrlIndicator(integer(base))]),
+        buildCrlNumberExtension(integer(values.crl_number)),
+        ...(base < 0 ? [] : [buildDeltaCrlIndicator(integer(base))]),
       ],
     },
     key,
     getRevocationAlgorithm(issuer, key),
   );
-  return { expects, reply: { data: { crl: values.format === 'der' ? crl.toString('base64') : pem('X509 CRL', crl) } } };
+  return {
+    expects,
+    reply: { data: { crl: values.format === 'der' ? crl.toString('base64') : encodePem('X509 CRL', crl) } },
+  };
 }

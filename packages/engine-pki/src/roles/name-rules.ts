@@ -13,7 +13,7 @@ import {
   parseIpNetwork,
 } from '@lockstep/x509/general-names';
 import { normalizeHostname, type ParsedName, parseName } from '@lockstep/x509/hostnames';
-import { namesMax } from '@lockstep/x509/limits';
+import { namesPerCertificateMax } from '@lockstep/x509/limits';
 import { hasControlCharacter } from '@lockstep/x509/subject';
 import { commonNameLengthMax, otherNameLengthMax, uriLengthMax } from '../limits.ts';
 import type { Role } from '../facts.generated.ts';
@@ -68,34 +68,38 @@ function canonicalizeDomain(domain: string): string {
 }
 
 /** Validates a certificate's names against a role. Throws `invalid-input` with the name and the violated rule. */
-export function checkNames(asked: RequestedNames, rules: NameRules): ValidatedNames {
-  const commonName = checkCommonName(asked.commonName, rules);
+export function checkNames(requested: RequestedNames, rules: NameRules): ValidatedNames {
+  const commonName = checkCommonName(requested.commonName, rules);
   const dns: string[] = [];
   const emails: string[] = [];
   const add = (parsed: ParsedName): void => {
     const list = parsed.kind === 'email' ? emails : dns;
     if (!list.includes(parsed.name)) list.push(parsed.name);
   };
-  if (commonName?.parsed !== undefined && !asked.excludesCommonName) {
+  if (commonName?.parsed !== undefined && !requested.excludesCommonName) {
     // Even if common name validation is disabled, the name becomes a SAN only if the role allows it.
     if (commonName.isChecked || findViolation(commonName.parsed, rules) === undefined) add(commonName.parsed);
   }
-  if (asked.names.length + asked.ips.length + asked.uris.length + asked.others.length > namesMax) rejectTooManyNames();
-  checkGlobCost('alt_names', { patterns: rules.domains, texts: asked.names });
-  for (const name of asked.names) add(checkSan(name, rules));
+  if (
+    requested.names.length + requested.ips.length + requested.uris.length + requested.others.length >
+    namesPerCertificateMax
+  )
+    rejectTooManyNames();
+  checkGlobCost('alt_names', { patterns: rules.domains, texts: requested.names });
+  for (const name of requested.names) add(checkSan(name, rules));
   const alternatives = {
     dns,
     emails,
-    ips: checkIps(asked.ips, rules),
-    uris: checkUris(asked.uris, rules),
-    others: checkOtherNames(asked.others, rules),
+    ips: checkIps(requested.ips, rules),
+    uris: checkUris(requested.uris, rules),
+    others: checkOtherNames(requested.others, rules),
   };
-  if (countNames(alternatives) > namesMax) rejectTooManyNames();
+  if (countNames(alternatives) > namesPerCertificateMax) rejectTooManyNames();
   return { commonName: commonName?.name, alternatives };
 }
 
 function rejectTooManyNames(): never {
-  throw new LockstepError('invalid-input', `a certificate must have at most ${namesMax} names`);
+  throw new LockstepError('invalid-input', `a certificate must have at most ${namesPerCertificateMax} names`);
 }
 
 interface CommonName {

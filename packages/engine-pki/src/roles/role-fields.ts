@@ -11,9 +11,9 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
-import { nameLengthMax, notBeforeSecondsDefault } from '../limits.ts';
+import { resourceNameLengthMax, notBeforeBackdateSecondsDefault } from '../limits.ts';
 import type { Role } from '../facts.generated.ts';
-import { canonicalKeyUsage, canonicalName } from '../canonical-forms.ts';
+import { canonicalizeKeyUsage, canonicalizeName } from '../canonical-forms.ts';
 
 const list = (description: string): FieldSpec<readonly string[]> => listField({ default: [], description });
 const offByDefault = (description: string): FieldSpec<boolean> => booleanField({ default: false, description });
@@ -24,7 +24,7 @@ const seconds = (description: string): FieldSpec<number> => durationField({ defa
 export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   issuer_ref: textField({
     default: 'default',
-    max: nameLengthMax,
+    max: resourceNameLengthMax,
     description: 'the issuer that signs: a name, an id, or "default"',
   }),
   ttl: seconds("default certificate TTL; 0 uses the mount's default"),
@@ -32,7 +32,7 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   allow_localhost: onByDefault('allow localhost and localdomain'),
   allowed_domains: withCanonicalForm(
     list('domains used by allow_bare_domains, allow_subdomains and allow_glob_domains'),
-    canonicalName,
+    canonicalizeName,
   ),
   allow_bare_domains: offByDefault('allow exact matches of allowed_domains'),
   allow_subdomains: offByDefault('allow subdomains of allowed_domains, including wildcards'),
@@ -72,9 +72,9 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
       default: ['DigitalSignature', 'KeyAgreement', 'KeyEncipherment'],
       description: 'key usages; those invalid for the key type are omitted (RFC 8813 §3, RFC 8410 §5)',
     }),
-    canonicalKeyUsage,
+    canonicalizeKeyUsage,
   ),
-  ext_key_usage: withCanonicalForm(list('extended key usages by name, such as ServerAuth'), canonicalKeyUsage),
+  ext_key_usage: withCanonicalForm(list('extended key usages by name, such as ServerAuth'), canonicalizeKeyUsage),
   ext_key_usage_oids: list('extended key usages by object identifier'),
   use_csr_common_name: onByDefault("use the CSR's common name instead of the request's"),
   use_csr_sans: onByDefault("use the CSR's SANs instead of the request's"),
@@ -94,7 +94,7 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   policy_identifiers: list('object identifiers of certificate policies'),
   basic_constraints_valid_for_non_ca: offByDefault('add a basic constraints extension with CA:FALSE'),
   not_before_duration: durationField({
-    default: notBeforeSecondsDefault,
+    default: notBeforeBackdateSecondsDefault,
     description: 'duration by which to backdate notBefore, to allow for clock skew',
   }),
   not_after: textField({

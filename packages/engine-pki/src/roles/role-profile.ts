@@ -4,9 +4,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type Der, encode } from '@lockstep/x509/der';
 import {
-  certificatePolicies,
-  extendedKeyUsage,
-  keyUsage,
+  buildCertificatePolicies,
+  buildExtendedKeyUsage,
+  buildKeyUsage,
   leafBasicConstraints,
   parseLeafKeyUsage,
 } from '@lockstep/x509/extensions';
@@ -32,12 +32,12 @@ export interface RoleProfile {
 export function buildRoleProfile(role: Role): RoleProfile {
   const usage = parseLeafKeyUsage(role.key_usage);
   const rest: Der[] = [];
-  const purposes = extendedKeyUsage(role);
+  const purposes = buildExtendedKeyUsage(role);
   if (purposes !== undefined) rest.push(purposes);
   if (role.basic_constraints_valid_for_non_ca) rest.push(leafBasicConstraints);
-  if (role.policy_identifiers.length > 0) rest.push(certificatePolicies(role.policy_identifiers));
+  if (role.policy_identifiers.length > 0) rest.push(buildCertificatePolicies(role.policy_identifiers));
   const extensionsFor = (type: KeyType): Buffer => {
-    const usageExtension = keyUsage(usage, type);
+    const usageExtension = buildKeyUsage(usage, type);
     return Buffer.concat([...(usageExtension === undefined ? [] : [usageExtension]), ...rest].map(encode));
   };
   return {

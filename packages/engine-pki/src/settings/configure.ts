@@ -3,20 +3,20 @@ import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/en
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { decodeId } from '../apply.ts';
+import { decodeStoredId } from '../apply.ts';
 import { getDefaultKeyId, requireCaKey } from '../issuers/ca-key.ts';
 import { getMountUrls, requireIssuer } from '../issuers/load-issuer.ts';
-import { caKeyStateKey, clusterKey, defaultIssuerKey, followsLatestIssuerKey, urlsKey } from '../keys.ts';
-import { nameLengthMax, uriLengthMax } from '../limits.ts';
+import { caKeyStorageKey, clusterConfigKey, defaultIssuerKey, followsLatestIssuerKey, urlsConfigKey } from '../keys.ts';
+import { resourceNameLengthMax, uriLengthMax } from '../limits.ts';
 import { type ClusterAddress, clusterAddressCodec, type PkiFact, type StoredUrls } from '../facts.generated.ts';
-import { mergeUrls, templatingField, type UrlValues, urlFields } from './urls.ts';
+import { mergeUrls, urlTemplatingField, type UrlValues, urlFields } from './urls.ts';
 
 export interface IssuersConfig {
   readonly default: string | undefined;
   readonly default_follows_latest_issuer: boolean | undefined;
 }
 export const issuersConfigFields: { readonly [K in keyof IssuersConfig]: FieldSpec<IssuersConfig[K]> } = {
-  default: textField({ max: nameLengthMax, description: 'the default issuer: a name or an id' }),
+  default: textField({ max: resourceNameLengthMax, description: 'the default issuer: a name or an id' }),
   default_follows_latest_issuer: booleanField({
     description: 'make each new issuer that has a key the default',
   }),
@@ -24,7 +24,9 @@ export const issuersConfigFields: { readonly [K in keyof IssuersConfig]: FieldSp
 
 export function readIssuersConfig(call: Call): Decision<PkiFact> {
   const storedDefault = call.state.get(defaultIssuerKey);
-  return { reply: { data: formatIssuersConfig(call, storedDefault === undefined ? '' : decodeId(storedDefault)) } };
+  return {
+    reply: { data: formatIssuersConfig(call, storedDefault === undefined ? '' : decodeStoredId(storedDefault)) },
+  };
 }
 
 const formatIssuersConfig = (call: Call, id: string): JsonObject => ({
@@ -42,7 +44,7 @@ export interface ReplaceRootValues {
   readonly default: string;
 }
 export const replaceRootFields: { readonly [K in keyof ReplaceRootValues]: FieldSpec<ReplaceRootValues[K]> } = {
-  default: textField({ default: 'next', max: nameLengthMax, description: 'the issuer to make the default' }),
+  default: textField({ default: 'next', max: resourceNameLengthMax, description: 'the issuer to make the default' }),
 };
 
 /** Completes a root rotation by making the new root the default issuer. */
@@ -71,7 +73,7 @@ export interface KeysConfig {
   readonly default: string;
 }
 export const keysConfigFields: { readonly [K in keyof KeysConfig]: FieldSpec<KeysConfig[K]> } = {
-  default: textField({ required: true, max: nameLengthMax, description: 'the default key: a name or an id' }),
+  default: textField({ required: true, max: resourceNameLengthMax, description: 'the default key: a name or an id' }),
 };
 
 export function readKeysConfig(call: Call): Decision<PkiFact> {
@@ -82,7 +84,7 @@ export async function writeKeysConfig(call: Call, values: KeysConfig): Promise<D
   const { id } = await requireCaKey(call.state, values.default);
   return {
     facts: [{ type: 'defaultKeySet', keyId: id }],
-    expects: [expectUnchanged(call.state, caKeyStateKey(id))],
+    expects: [expectUnchanged(call.state, caKeyStorageKey(id))],
     reply: { data: { default: id } },
   };
 }
@@ -92,7 +94,7 @@ export interface UrlsConfig extends UrlValues {
 }
 export const urlsConfigFields: { readonly [K in keyof UrlsConfig]: FieldSpec<UrlsConfig[K]> } = {
   ...urlFields,
-  enable_templating: templatingField,
+  enable_templating: urlTemplatingField,
 };
 
 export function readUrlsConfig(call: Call): Decision<PkiFact> {
@@ -104,7 +106,7 @@ export function writeUrlsConfig(call: Call, values: UrlsConfig): Decision<PkiFac
   const urls = mergeUrls(getMountUrls(call.state), values, values.enable_templating);
   return {
     facts: [{ type: 'urlsConfigured', urls }],
-    expects: [expectUnchanged(call.state, urlsKey)],
+    expects: [expectUnchanged(call.state, urlsConfigKey)],
     reply: { data: formatUrls(urls) },
   };
 }
@@ -135,7 +137,7 @@ export const clusterConfigFields: { readonly [K in keyof ClusterConfig]: FieldSp
 };
 
 export function getClusterAddress(call: Pick<Call, 'state'>): ClusterAddress {
-  const stored = call.state.get(clusterKey);
+  const stored = call.state.get(clusterConfigKey);
   return stored === undefined ? clusterAddressCodec.initial : clusterAddressCodec.decode(stored);
 }
 
@@ -153,7 +155,7 @@ export function writeClusterConfig(call: Call, values: ClusterConfig): Decision<
   };
   return {
     facts: [{ type: 'clusterConfigured', address }],
-    expects: [expectUnchanged(call.state, clusterKey)],
+    expects: [expectUnchanged(call.state, clusterConfigKey)],
     reply: { data: formatClusterConfig(address) },
   };
 }

@@ -6,10 +6,10 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { decodeCrlConfig } from '../apply.ts';
 import { crlConfigKey } from '../keys.ts';
 import {
-  crlEpochSeconds,
+  crlTimeGranularitySeconds,
   crlExpirySecondsMin,
   crlGraceSecondsDefault,
-  deltaSecondsDefault,
+  deltaCrlIntervalSecondsDefault,
   ocspExpirySecondsDefault,
 } from '../limits.ts';
 import type { CrlConfig, CrlSettings, PkiFact } from '../facts.generated.ts';
@@ -81,8 +81,8 @@ function checkSettings(expirySeconds: number, settings: CrlSettings): void {
     reject(
       `CRL delta rebuild window (${formatShortDuration(deltaSeconds)}) must be strictly shorter than CRL expiry (${formatShortDuration(expirySeconds)}) value when delta CRLs are enabled`,
     );
-  if (deltaSeconds < crlEpochSeconds)
-    throw fieldError('delta_rebuild_interval', `must be at least ${crlEpochSeconds}s`);
+  if (deltaSeconds < crlTimeGranularitySeconds)
+    throw fieldError('delta_rebuild_interval', `must be at least ${crlTimeGranularitySeconds}s`);
 }
 
 /** Returns the stored CRL settings, or Vault's defaults. */
@@ -95,7 +95,7 @@ export function getCrlSettings({ settings }: Pick<CrlConfig, 'settings'>): CrlSe
       autoRebuild: false,
       graceSeconds: crlGraceSecondsDefault,
       hasDeltas: false,
-      deltaSeconds: deltaSecondsDefault,
+      deltaSeconds: deltaCrlIntervalSecondsDefault,
       allowsExpiredRevocation: false,
     }
   );

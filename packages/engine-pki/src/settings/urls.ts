@@ -1,7 +1,7 @@
 // Issuer, CRL and OCSP URLs embedded in certificates.
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, listField } from '@lockstep/contract/fields';
-import { uriLengthMax, urlsMax } from '../limits.ts';
+import { uriLengthMax, certificateUrlsPerKindMax } from '../limits.ts';
 import type { ClusterAddress, StoredUrls } from '../facts.generated.ts';
 
 export interface UrlValues {
@@ -16,7 +16,7 @@ export const urlFields: { readonly [K in keyof UrlValues]: FieldSpec<UrlValues[K
   ocsp_servers: listField({ description: "URLs of the issuer's OCSP responders" }),
   delta_crl_distribution_points: listField({ description: "URLs of the issuer's delta CRL" }),
 };
-export const templatingField: FieldSpec<boolean | undefined> = booleanField({
+export const urlTemplatingField: FieldSpec<boolean | undefined> = booleanField({
   description:
     'expand {{issuer_id}}, {{cluster_path}} and {{cluster_aia_path}} (see config/cluster) in URLs, and {{crl_shard}} in CRL URLs',
 });
@@ -44,7 +44,8 @@ export function mergeUrls(before: StoredUrls, values: UrlValues, isTemplated: bo
 }
 
 function checkUrls(field: string, urls: readonly string[]): void {
-  if (urls.length > urlsMax) throw new LockstepError('invalid-input', `${field} must have at most ${urlsMax} elements`);
+  if (urls.length > certificateUrlsPerKindMax)
+    throw new LockstepError('invalid-input', `${field} must have at most ${certificateUrlsPerKindMax} elements`);
   for (const url of urls) {
     if (url.length > uriLengthMax || !/^(https?|ldaps?):\/\/[\x21-\x7e]+$/i.test(url) || !URL.canParse(url))
       throw new LockstepError('invalid-input', `${field} must hold http, https or ldap URLs in ASCII`);

@@ -5,11 +5,11 @@ import { loadIssuersAndKeys, buildIssuerFacts } from '../issuers/issuer-chains.t
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { accountPrefix } from '../acme/keys.ts';
 import { certificateKey, crlConfigKey, legacyExpiryPrefix, inventoryPrefix, parseInventoryKeySuffix } from '../keys.ts';
-import { crlEpochSeconds, tidySkipsMax } from '../limits.ts';
+import { crlTimeGranularitySeconds, tidyRangeReadsPerStepMax } from '../limits.ts';
 import { certificateCodec, type PkiFact, type TidyOptions } from '../facts.generated.ts';
 import { findUnusedAccounts } from './unused-accounts.ts';
 
-export interface ExpiredPage {
+export interface ExpiredRecordsPage {
   /** Serial numbers of expired certificates that were not revoked. */
   readonly expired: readonly string[];
   readonly revoked: readonly string[];
@@ -23,7 +23,7 @@ export interface ExpiredPage {
  * Returns one page of deletable records, starting at the storage key `from`. Certificates are scanned first, then ACME
  * accounts.
  */
-export async function scanExpiredPage(call: Call, from: string, work: TidyOptions): Promise<ExpiredPage> {
+export async function scanExpiredRecords(call: Call, from: string, work: TidyOptions): Promise<ExpiredRecordsPage> {
   if (from.startsWith(accountPrefix))
     return { expired: [], revoked: [], ...(await findUnusedAccounts(call, from, work)) };
   const expired: string[] = [];
@@ -34,7 +34,7 @@ export async function scanExpiredPage(call: Call, from: string, work: TidyOption
   const latest = Math.max(cutoffs.expired, cutoffs.revoked);
   let at: string | undefined = from === '' ? inventoryPrefix : from;
   let seen = 0;
-  for (let skips = 0; at !== undefined && skips < tidySkipsMax && seen < work.pageSize; skips++) {
+  for (let skips = 0; at !== undefined && skips < tidyRangeReadsPerStepMax && seen < work.pageSize; skips++) {
     const prefix: string = at.startsWith(legacyExpiryPrefix) ? legacyExpiryPrefix : inventoryPrefix;
     const limit = work.pageSize - seen;
     const keys = await call.state.keys({ prefix, from: at, limit });
@@ -69,7 +69,7 @@ const keyAfterGroup = (group: string): string => `${group}0`;
 function computeCutoffs(call: Call, work: TidyOptions): { readonly expired: number; readonly revoked: number } {
   const now = Math.floor(call.now / 1000);
   const { expirySeconds } = decodeCrlConfig(call.state.get(crlConfigKey));
-  const listed = expirySeconds + 2 * crlEpochSeconds;
+  const listed = expirySeconds + 2 * crlTimeGranularitySeconds;
   return { expired: now - work.safetySeconds, revoked: now - Math.max(work.revokedSafetySeconds, listed) };
 }
 

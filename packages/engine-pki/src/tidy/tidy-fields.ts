@@ -3,7 +3,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec, integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
-import { tidyPageDefault, tidyPageMax } from '../limits.ts';
+import { tidyPageSizeDefault, tidyPageSizeMax } from '../limits.ts';
 import type { TidyOptions } from '../facts.generated.ts';
 
 export interface TidyValues {
@@ -46,7 +46,7 @@ export const tidyFields: { readonly [K in keyof TidyValues]: FieldSpec<TidyValue
   acme_account_safety_buffer: durationField({
     description: 'time to retain an ACME account without a valid certificate',
   }),
-  page_size: integerField({ min: 1, max: tidyPageMax, description: 'number of certificates to examine per step' }),
+  page_size: integerField({ min: 1, max: tidyPageSizeMax, description: 'number of certificates to examine per step' }),
   pause_duration: durationField({ description: 'pause between steps' }),
 };
 
@@ -60,7 +60,7 @@ export const defaultTidyOptions: TidyOptions = {
   revokedSafetySeconds: 72 * 3600,
   issuerSafetySeconds: 365 * 24 * 3600,
   acmeSafetySeconds: 30 * 24 * 3600,
-  pageSize: tidyPageDefault,
+  pageSize: tidyPageSizeDefault,
   pauseSeconds: 0,
 };
 

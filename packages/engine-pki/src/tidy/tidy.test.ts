@@ -7,13 +7,13 @@ import {
   type TestPkiMount,
   createTestPkiMount,
   getReplyData,
-  webRole,
+  buildWebRole,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeEach(async () => {
   mount = await createTestPkiMount({ root: { ttl: '700h' } });
-  await mount.request('write', 'roles/web.2', webRole({}));
+  await mount.request('write', 'roles/web.2', buildWebRole({}));
 });
 
 const advanceHours = (count: number): void => mount.advance(count * 3600_000);

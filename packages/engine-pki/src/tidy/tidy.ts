@@ -6,7 +6,7 @@ import { booleanField, durationField, type FieldSpec } from '@lockstep/contract/
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { formatIsoTime } from '../iso-time.ts';
-import { autoTidyKey, tidyKey } from '../keys.ts';
+import { autoTidyKey, tidyStatusKey } from '../keys.ts';
 import { tidyIntervalSecondsMin } from '../limits.ts';
 import {
   type AutoTidy,
@@ -16,7 +16,7 @@ import {
   tidyRunCodec,
   type TidyOptions,
 } from '../facts.generated.ts';
-import { deleteExpiredIssuers, scanExpiredPage } from './expired.ts';
+import { deleteExpiredIssuers, scanExpiredRecords } from './expired.ts';
 import {
   hasTidyOperation,
   tidyOperationsHint,
@@ -39,7 +39,7 @@ export function startTidy(call: Call, values: TidyValues): Decision<PkiFact> {
     return { reply: acceptedReply('Tidy operation already in progress.') };
   return {
     facts: [{ type: 'tidyAdvanced', run: createRun(work, call.now), serials: [] }],
-    expects: [expectUnchanged(call.state, tidyKey)],
+    expects: [expectUnchanged(call.state, tidyStatusKey)],
     reply: acceptedReply('Tidy operation successfully started. Read tidy-status for its progress.'),
   };
 }
@@ -52,7 +52,7 @@ const createRun = (work: TidyOptions, startedMs: number): TidyRun => ({
 });
 
 function getLastRun(state: ReadableState): TidyRun | undefined {
-  const stored = state.get(tidyKey);
+  const stored = state.get(tidyStatusKey);
   return stored === undefined ? undefined : tidyRunCodec.decode(stored);
 }
 
@@ -65,14 +65,14 @@ function getAutoTidySettings(state: ReadableState): AutoTidy {
 
 /** Runs one step of the current tidy operation, or starts a scheduled one. */
 export async function advanceTidy(call: Call): Promise<Decision<PkiFact>> {
-  const expects = [expectUnchanged(call.state, tidyKey)];
+  const expects = [expectUnchanged(call.state, tidyStatusKey)];
   const run = getLastRun(call.state);
   if (run?.state !== 'running' || run.options === undefined) {
     const { isEnabled, options: work } = getAutoTidySettings(call.state);
     if (!isEnabled || work === undefined) return { reply: {} };
     return { facts: [{ type: 'tidyAdvanced', run: createRun(work, call.now), serials: [] }], expects, reply: {} };
   }
-  const page = await scanExpiredPage(call, run.next, run.options);
+  const page = await scanExpiredRecords(call, run.next, run.options);
   const isLast = page.next === undefined;
   const issuers = isLast && run.options.expiredIssuers ? await deleteExpiredIssuers(call, run.options) : undefined;
   const after: TidyRun = {
@@ -104,7 +104,7 @@ export function cancelTidy(call: Call): Decision<PkiFact> {
   const cancelled: TidyRun = { ...run, state: 'cancelled', finishedMs: call.now };
   return {
     facts: [{ type: 'tidyAdvanced', run: cancelled, serials: [] }],
-    expects: [expectUnchanged(call.state, tidyKey)],
+    expects: [expectUnchanged(call.state, tidyStatusKey)],
     reply: { data: formatStatus(cancelled) },
   };
 }

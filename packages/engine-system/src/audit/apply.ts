@@ -1,6 +1,13 @@
 import type { WritableState } from '@lockstep/contract/state';
 import { auditChainsPerNodeMax } from '../limits.ts';
-import { devicesKey, headersKey, chainHeadsKey, readDevices, readAuditedHeaders, readChainHeads } from './records.ts';
+import {
+  auditDevicesKey,
+  auditedHeadersKey,
+  chainHeadsKey,
+  readAuditDevices,
+  readAuditedHeaders,
+  readAuditChainHeads,
+} from './records.ts';
 import {
   type AuditFact,
   type ChainHead,
@@ -12,28 +19,28 @@ import {
 export function apply(state: WritableState, fact: AuditFact): undefined {
   switch (fact.type) {
     case 'deviceEnabled': {
-      const others = readDevices(state).filter(({ name }) => name !== fact.name);
-      state.put(devicesKey, storedDevicesCodec.encode({ devices: [...others, fact] }));
+      const others = readAuditDevices(state).filter(({ name }) => name !== fact.name);
+      state.put(auditDevicesKey, storedDevicesCodec.encode({ devices: [...others, fact] }));
       return undefined;
     }
     case 'deviceDisabled': {
-      const devices = readDevices(state).filter(({ name }) => name !== fact.name);
-      state.put(devicesKey, storedDevicesCodec.encode({ devices }));
+      const devices = readAuditDevices(state).filter(({ name }) => name !== fact.name);
+      state.put(auditDevicesKey, storedDevicesCodec.encode({ devices }));
       return undefined;
     }
     case 'chainHeadsReported': {
-      const heads = fact.heads.reduce(mergeHead, readChainHeads(state, fact.node));
+      const heads = fact.heads.reduce(mergeHead, readAuditChainHeads(state, fact.node));
       state.put(chainHeadsKey(fact.node), storedHeadsCodec.encode({ heads: heads.slice(-auditChainsPerNodeMax) }));
       return undefined;
     }
     case 'auditedHeaderSet': {
       const others = readAuditedHeaders(state).filter(({ name }) => name !== fact.name);
-      state.put(headersKey, storedHeadersCodec.encode({ headers: [...others, fact] }));
+      state.put(auditedHeadersKey, storedHeadersCodec.encode({ headers: [...others, fact] }));
       return undefined;
     }
     case 'auditedHeaderDeleted': {
       const headers = readAuditedHeaders(state).filter(({ name }) => name !== fact.name);
-      state.put(headersKey, storedHeadersCodec.encode({ headers }));
+      state.put(auditedHeadersKey, storedHeadersCodec.encode({ headers }));
       return undefined;
     }
     default:

@@ -11,10 +11,10 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
-import { auditedHeadersMax, auditHeadNodesMax } from '../limits.ts';
+import { auditedHeadersMax, auditHeadsResponseNodesMax } from '../limits.ts';
 import { apply } from './apply.ts';
 import { type AuditFact, auditFacts } from './facts.generated.ts';
-import { headersKey, chainHeadsPrefix, readAuditedHeaders, readChainHeads } from './records.ts';
+import { auditedHeadersKey, chainHeadsPrefix, readAuditedHeaders, readAuditChainHeads } from './records.ts';
 
 const route = createRouteFactory<AuditFact>();
 const header = caseInsensitiveField(
@@ -35,10 +35,10 @@ export const auditEngine: Engine = defineEngine<AuditFact>({
       needsSudo: true,
       fields: {},
       handle: async ({ state }) => {
-        const keys = await state.keys({ prefix: chainHeadsPrefix, limit: auditHeadNodesMax });
+        const keys = await state.keys({ prefix: chainHeadsPrefix, limit: auditHeadsResponseNodesMax });
         const heads = keys.flatMap((key) => {
           const node = key.slice(chainHeadsPrefix.length);
-          return readChainHeads(state, Number(node)).map(({ device, run, sequence, hash, timeMs }) => {
+          return readAuditChainHeads(state, Number(node)).map(({ device, run, sequence, hash, timeMs }) => {
             return { node, device, run, sequence, hash, time: new Date(timeMs).toISOString() };
           });
         });
@@ -89,7 +89,7 @@ function createHeaderRoutes(): readonly Route<AuditFact>[] {
           throw new LockstepError('invalid-input', `at most ${auditedHeadersMax} headers can be audited`);
         return {
           facts: [{ type: 'auditedHeaderSet', name, isHashed: fields.hmac || isCredential(name) }],
-          expects: [expectUnchanged(call.state, headersKey)],
+          expects: [expectUnchanged(call.state, auditedHeadersKey)],
           reply: {},
         };
       },

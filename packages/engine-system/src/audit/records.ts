@@ -9,9 +9,9 @@ import {
 } from './facts.generated.ts';
 
 /** Storage key of the audit device list. It is one value, read on every request and parsed once per change. */
-export const devicesKey = 'devices';
+export const auditDevicesKey = 'devices';
 /** Storage key of the list of audited headers. */
-export const headersKey = 'headers';
+export const auditedHeadersKey = 'headers';
 export const chainHeadsPrefix = 'heads/';
 
 /** Returns the storage key of the record that lists the latest line of each of a node's audit hash chains. */
@@ -26,17 +26,17 @@ const parseDevices = memoizeParser((bytes) => storedDevicesCodec.decode(bytes).d
 const parseHeaders = memoizeParser((bytes) => storedHeadersCodec.decode(bytes).headers);
 
 /** Returns the enabled audit devices. The same array is returned until they change. */
-export function readDevices(state: Readable): readonly DeviceRecord[] {
-  const stored = state.get(devicesKey);
+export function readAuditDevices(state: Readable): readonly DeviceRecord[] {
+  const stored = state.get(auditDevicesKey);
   return stored === undefined ? none : parseDevices(stored);
 }
 
 export function readAuditedHeaders(state: Readable): readonly AuditHeaderConfig[] {
-  const stored = state.get(headersKey);
+  const stored = state.get(auditedHeadersKey);
   return stored === undefined ? none : parseHeaders(stored);
 }
 
-export function readChainHeads(state: Readable, node: number): readonly ChainHead[] {
+export function readAuditChainHeads(state: Readable, node: number): readonly ChainHead[] {
   const stored = state.get(chainHeadsKey(node));
   return stored === undefined ? none : storedHeadsCodec.decode(stored).heads;
 }

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { bodyField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import { cubbyholeListMax, cubbyholePathLengthMax } from '../limits.ts';
+import { cubbyholeListKeysMax, cubbyholePathLengthMax } from '../limits.ts';
 import { type CubbyholeFact, cubbyholeFacts } from './facts.generated.ts';
 import { cubbyholePrefix } from './keys.ts';
 
@@ -28,11 +28,11 @@ function readValue(call: Call, valuePath: string): JsonObject | undefined {
 async function listValues(call: Call, folder: string): Promise<readonly string[]> {
   const folderPrefix = folder === '' || folder.endsWith('/') ? folder : `${folder}/`;
   const prefix = cubbyholePrefix(requireOwnerTokenId(call)) + folderPrefix;
-  const keys = await call.state.keys({ prefix, limit: cubbyholeListMax + 1 });
-  if (keys.length > cubbyholeListMax)
+  const keys = await call.state.keys({ prefix, limit: cubbyholeListKeysMax + 1 });
+  if (keys.length > cubbyholeListKeysMax)
     throw new LockstepError(
       'failed-precondition',
-      `cannot list a folder with more than ${cubbyholeListMax} values below it`,
+      `cannot list a folder with more than ${cubbyholeListKeysMax} values below it`,
     );
   return [...new Set(keys.map((key) => key.slice(prefix.length).replace(/\/.*/, '/')))];
 }

@@ -1,20 +1,26 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import { appendToJournal, endJournal, startJournal } from './journal.ts';
-import { forwardedMountsKey, writeHoldExpiryKey, isForwarded, oldVaultKey, readForwardedMounts } from './records.ts';
+import { appendToWriteJournal, deleteWriteJournal, startWriteJournal } from './journal.ts';
+import {
+  forwardedMountsKey,
+  writeHoldExpiryKey,
+  isMountForwarded,
+  sourceVaultKey,
+  readForwardedMounts,
+} from './records.ts';
 import { type ForwardedMount, type ForwardingFact, oldVaultCodec, storedMountsCodec } from './facts.generated.ts';
 
 export function apply(state: WritableState, fact: ForwardingFact): JsonObject | undefined {
   switch (fact.type) {
     case 'oldVaultConfigured':
-      state.put(oldVaultKey, oldVaultCodec.encode(fact));
+      state.put(sourceVaultKey, oldVaultCodec.encode(fact));
       return undefined;
     case 'oldVaultRemoved':
       for (const { path } of readForwardedMounts(state)) {
         state.wake(writeHoldExpiryKey(path), undefined);
-        endJournal(state, path);
+        deleteWriteJournal(state, path);
       }
-      state.delete(oldVaultKey);
+      state.delete(sourceVaultKey);
       state.delete(forwardedMountsKey);
       return undefined;
     case 'mountForwarded':
@@ -22,15 +28,15 @@ export function apply(state: WritableState, fact: ForwardingFact): JsonObject | 
       return putMounts(state, [...listOtherMounts(state, fact.path), toForwardedMount(fact)]);
     case 'mountMoved':
       state.wake(writeHoldExpiryKey(fact.path), undefined);
-      endJournal(state, fact.path);
+      deleteWriteJournal(state, fact.path);
       return putMounts(state, listOtherMounts(state, fact.path));
     case 'journalStarted':
-      return startJournal(state, fact.mount, fact.id);
+      return startWriteJournal(state, fact.mount, fact.id);
     case 'writeJournaled':
-      appendToJournal(state, fact.mount, fact.path);
-      return { forwarded: isForwarded(state, fact.mount) };
+      appendToWriteJournal(state, fact.mount, fact.path);
+      return { forwarded: isMountForwarded(state, fact.mount) };
     case 'journalEnded':
-      return endJournal(state, fact.mount);
+      return deleteWriteJournal(state, fact.mount);
     default:
       return fact satisfies never;
   }

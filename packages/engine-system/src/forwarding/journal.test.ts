@@ -1,6 +1,12 @@
 import type { WritableState } from '@lockstep/contract/state';
 import { expect, test } from 'vitest';
-import { appendToJournal, endJournal, journalSlots, startJournal, listPathsWrittenAfter } from './journal.ts';
+import {
+  appendToWriteJournal,
+  deleteWriteJournal,
+  writeJournalCapacity,
+  startWriteJournal,
+  listPathsWrittenAfter,
+} from './journal.ts';
 
 test('returns no partial list after an overflow, and deletes all keys when the journal ends', () => {
   const values = new Map<string, Uint8Array>();
@@ -10,11 +16,11 @@ test('returns no partial list after an overflow, and deletes all keys when the j
     delete: (key) => void values.delete(key),
     wake: () => expect.unreachable(),
   };
-  startJournal(state, 'secret/', 'id');
-  const paths = Array.from({ length: journalSlots + 1 }, (_, at) => `data/${at}`);
-  for (const path of paths) appendToJournal(state, 'secret/', path);
+  startWriteJournal(state, 'secret/', 'id');
+  const paths = Array.from({ length: writeJournalCapacity + 1 }, (_, at) => `data/${at}`);
+  for (const path of paths) appendToWriteJournal(state, 'secret/', path);
   expect(listPathsWrittenAfter(state, 'secret/', 0)).toBeUndefined();
   expect(listPathsWrittenAfter(state, 'secret/', 1)).toEqual(paths.slice(1));
-  endJournal(state, 'secret/');
+  deleteWriteJournal(state, 'secret/');
   expect(values.size).toBe(0);
 });

@@ -8,7 +8,7 @@ import { type StoredJournal, storedJournalCodec } from './facts.generated.ts';
  * Number of paths in the write journal's ring buffer. Never change it: storage keys are derived from it, so nodes with
  * different values would diverge.
  */
-export const journalSlots = 4_096;
+export const writeJournalCapacity = 4_096;
 
 type Readable = Pick<ReadableState, 'get'>;
 
@@ -18,11 +18,11 @@ export function journalKey(mount: string): string {
 }
 
 function slotKey(mount: string, position: number): string {
-  return `written/${position % journalSlots}/${mount}`;
+  return `written/${position % writeJournalCapacity}/${mount}`;
 }
 
 /** Returns the ID and write count of a mount's journal of forwarded writes, or undefined if it has no journal. */
-export function readJournal(state: Readable, mount: string): StoredJournal | undefined {
+export function readWriteJournalHeader(state: Readable, mount: string): StoredJournal | undefined {
   const stored = state.get(journalKey(mount));
   return stored === undefined ? undefined : storedJournalCodec.decode(stored);
 }
@@ -32,27 +32,27 @@ export function readJournal(state: Readable, mount: string): StoredJournal | und
  * of them.
  */
 export function listPathsWrittenAfter(state: Readable, mount: string, count: number): readonly string[] | undefined {
-  const length = (readJournal(state, mount)?.count ?? -1) - count;
-  if (length < 0 || length > journalSlots) return undefined;
+  const length = (readWriteJournalHeader(state, mount)?.count ?? -1) - count;
+  if (length < 0 || length > writeJournalCapacity) return undefined;
   const decoder = new TextDecoder();
   return [...new Set(Array.from({ length }, (_, at) => decoder.decode(state.get(slotKey(mount, count + at)))))];
 }
 
-export function startJournal(state: WritableState, mount: string, id: string): undefined {
-  endJournal(state, mount);
+export function startWriteJournal(state: WritableState, mount: string, id: string): undefined {
+  deleteWriteJournal(state, mount);
   state.put(journalKey(mount), storedJournalCodec.encode({ id, count: 0 }));
 }
 
-export function appendToJournal(state: WritableState, mount: string, path: string): undefined {
-  const journal = readJournal(state, mount);
+export function appendToWriteJournal(state: WritableState, mount: string, path: string): undefined {
+  const journal = readWriteJournalHeader(state, mount);
   if (journal === undefined) return;
   state.put(slotKey(mount, journal.count), new TextEncoder().encode(path));
   state.put(journalKey(mount), storedJournalCodec.encode({ ...journal, count: journal.count + 1 }));
 }
 
-export function endJournal(state: WritableState, mount: string): undefined {
-  const journal = readJournal(state, mount);
+export function deleteWriteJournal(state: WritableState, mount: string): undefined {
+  const journal = readWriteJournalHeader(state, mount);
   if (journal === undefined) return;
-  for (let at = 0; at < Math.min(journal.count, journalSlots); at++) state.delete(slotKey(mount, at));
+  for (let at = 0; at < Math.min(journal.count, writeJournalCapacity); at++) state.delete(slotKey(mount, at));
   state.delete(journalKey(mount));
 }

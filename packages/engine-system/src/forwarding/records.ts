@@ -2,7 +2,7 @@ import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type ForwardedMount, type OldVault, oldVaultCodec, storedMountsCodec } from './facts.generated.ts';
 
 /** Storage key of the connection settings for the Vault server being migrated from. */
-export const oldVaultKey = 'old-vault';
+export const sourceVaultKey = 'old-vault';
 export const forwardedMountsKey = 'mounts';
 
 /**
@@ -27,8 +27,8 @@ const parseMounts = memoizeParser((bytes) => storedMountsCodec.decode(bytes).mou
 /**
  * Returns the connection settings for the Vault server being migrated from, or undefined if no migration is configured.
  */
-export function readOldVault(state: Readable): OldVault | undefined {
-  const stored = state.get(oldVaultKey);
+export function readSourceVault(state: Readable): OldVault | undefined {
+  const stored = state.get(sourceVaultKey);
   return stored === undefined ? undefined : parseVault(stored);
 }
 
@@ -41,6 +41,6 @@ export function readForwardedMounts(state: Readable): readonly ForwardedMount[] 
  * Reports whether a mount's requests are forwarded to the Vault server being migrated from. `mount` must end with a
  * slash.
  */
-export function isForwarded(state: Readable, mount: string): boolean {
+export function isMountForwarded(state: Readable, mount: string): boolean {
   return readForwardedMounts(state).some(({ path }) => path === mount);
 }

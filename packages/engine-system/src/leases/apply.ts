@@ -1,5 +1,5 @@
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
-import type { AppliedAt } from '@lockstep/contract/engine';
+import type { FactApplyContext } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { type Lease, leaseCodec, type LeaseFact } from './facts.generated.ts';
@@ -9,7 +9,7 @@ import { leaseCountKey, tokenLeasesPrefix, leaseKey, totalLeaseCountKey } from '
  * Applies a lease change to the state. Returns the ID of a new lease, so that a retry with the same idempotency key can
  * revoke the lease of the first attempt.
  */
-export function apply(state: WritableState, fact: LeaseFact, at: AppliedAt): JsonObject | undefined {
+export function apply(state: WritableState, fact: LeaseFact, at: FactApplyContext): JsonObject | undefined {
   switch (fact.type) {
     case 'leaseCreated':
       return createLease(state, fact);
@@ -42,7 +42,7 @@ function renew(state: WritableState, renewed: Pick<Lease, 'id' | 'expiresMs' | '
   state.wake(leaseKey(existing.id), expiresMs);
 }
 
-function startRevocation(state: WritableState, id: string, at: AppliedAt): void {
+function startRevocation(state: WritableState, id: string, at: FactApplyContext): void {
   const existing = read(state, id);
   if (existing === undefined || existing.isRevoking) return;
   store(state, { ...existing, isRevoking: true });

@@ -2,8 +2,8 @@ import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, listField } from '@lockstep/contract/fields';
 import type { SystemFact } from '../facts.generated.ts';
-import { exemptPathsMax } from '../limits.ts';
-import { readExemptPaths } from './read-quotas.ts';
+import { rateLimitExemptPathsMax } from '../limits.ts';
+import { readRateLimitExemptPaths } from './read-quotas.ts';
 
 const route = createRouteFactory<SystemFact>();
 
@@ -19,7 +19,7 @@ export const quotaConfigRoutes: readonly Route<SystemFact>[] = [
           // Rate-limited requests are always audited, regardless of this setting.
           enable_rate_limit_audit_logging: true,
           enable_rate_limit_response_headers: false,
-          rate_limit_exempt_paths: readExemptPaths(state),
+          rate_limit_exempt_paths: readRateLimitExemptPaths(state),
         },
       },
     }),
@@ -31,7 +31,7 @@ export const quotaConfigRoutes: readonly Route<SystemFact>[] = [
     fields: {
       rate_limit_exempt_paths: listField({
         description: 'Path prefixes that are exempt from rate limits',
-        max: exemptPathsMax,
+        max: rateLimitExemptPathsMax,
       }),
       enable_rate_limit_audit_logging: booleanField({
         description: 'Ignored: rate-limited requests are always audited',
@@ -42,7 +42,7 @@ export const quotaConfigRoutes: readonly Route<SystemFact>[] = [
     handle: ({ state }, fields) => {
       if (fields.enable_rate_limit_response_headers)
         throw fieldError('enable_rate_limit_response_headers', 'is not supported');
-      const exemptPaths = fields.rate_limit_exempt_paths ?? readExemptPaths(state);
+      const exemptPaths = fields.rate_limit_exempt_paths ?? readRateLimitExemptPaths(state);
       return { facts: [{ type: 'quotasConfigured', exemptPaths }], reply: {} };
     },
   }),

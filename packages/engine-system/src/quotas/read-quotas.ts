@@ -11,7 +11,7 @@ export function readQuotas(state: Pick<ReadableState, 'get'>): readonly Quota[] 
 }
 
 /** OpenBao's default exemptions, so that rate limits never block unsealing, recovery or health checks. */
-export const defaultExemptPaths: readonly string[] = [
+export const defaultRateLimitExemptPaths: readonly string[] = [
   'sys/generate-recovery-token/attempt',
   'sys/generate-recovery-token/update',
   'sys/generate-root/attempt',
@@ -23,9 +23,9 @@ export const defaultExemptPaths: readonly string[] = [
 
 const parseSettings = memoizeParser((bytes) => quotaSettingsCodec.decode(bytes));
 
-export function readExemptPaths(state: Pick<ReadableState, 'get'>): readonly string[] {
+export function readRateLimitExemptPaths(state: Pick<ReadableState, 'get'>): readonly string[] {
   const stored = state.get(quotaSettingsKey);
-  return stored === undefined ? defaultExemptPaths : parseSettings(stored).exemptPaths;
+  return stored === undefined ? defaultRateLimitExemptPaths : parseSettings(stored).exemptPaths;
 }
 
 /**

@@ -8,7 +8,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import type { PolicyFact } from '../facts.generated.ts';
 import { passwordPolicyKey, passwordPolicyPrefix } from '../keys.ts';
-import { policiesMax, policyBytesMax } from '../limits.ts';
+import { policiesPerNamespaceMax, policyBytesMax } from '../limits.ts';
 import { parsePasswordPolicy } from './password-policy.ts';
 
 const route = createRouteFactory<PolicyFact>();
@@ -52,9 +52,12 @@ function deletePasswordPolicy(call: Call, fields: { readonly name: string }): De
 }
 
 async function listPasswordPolicies(call: Call): Promise<Decision<PolicyFact>> {
-  const keys = await call.state.keys({ prefix: passwordPolicyPrefix, limit: policiesMax + 1 });
-  if (keys.length > policiesMax)
-    throw new LockstepError('failed-precondition', `cannot list more than ${policiesMax} password policies`);
+  const keys = await call.state.keys({ prefix: passwordPolicyPrefix, limit: policiesPerNamespaceMax + 1 });
+  if (keys.length > policiesPerNamespaceMax)
+    throw new LockstepError(
+      'failed-precondition',
+      `cannot list more than ${policiesPerNamespaceMax} password policies`,
+    );
   if (keys.length === 0) throw new LockstepError('not-found', '');
   return { reply: { data: { keys: keys.map((key) => key.slice(passwordPolicyPrefix.length)) } } };
 }

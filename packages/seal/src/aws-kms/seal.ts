@@ -1,8 +1,8 @@
 import { createEnvelopeSeal } from '../envelope-seal.ts';
-import { defineSeal, type SealKind, toOptionalSecret } from '../seal-kind.ts';
+import { defineSeal, type AutoSealDefinition, toOptionalSecret } from '../seal-kind.ts';
 import { createAwsKmsService, type AwsKmsSettings } from './aws-kms.ts';
 
-export const awskms: SealKind = defineSeal<AwsKmsSettings>({
+export const awskms: AutoSealDefinition = defineSeal<AwsKmsSettings>({
   type: 'awskms',
   keys: {
     region: 'AWS region of the key.',

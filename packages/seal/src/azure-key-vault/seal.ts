@@ -1,8 +1,8 @@
 import { createEnvelopeSeal } from '../envelope-seal.ts';
-import { defineSeal, type SealKind, toOptionalSecret } from '../seal-kind.ts';
+import { defineSeal, type AutoSealDefinition, toOptionalSecret } from '../seal-kind.ts';
 import { createAzureKeyVaultService, type AzureKeyVaultSettings } from './azure-key-vault.ts';
 
-export const azurekeyvault: SealKind = defineSeal<AzureKeyVaultSettings>({
+export const azurekeyvault: AutoSealDefinition = defineSeal<AzureKeyVaultSettings>({
   type: 'azurekeyvault',
   keys: {
     tenant_id: 'Microsoft Entra tenant ID.',

@@ -1,9 +1,9 @@
 import { createEnvelopeSeal } from '../envelope-seal.ts';
-import { defineSeal, type SealKind } from '../seal-kind.ts';
+import { defineSeal, type AutoSealDefinition } from '../seal-kind.ts';
 import { createGcpKmsService, type GcpKmsSettings } from './gcp-kms.ts';
 import { loadGoogleAuth, readGcpCredentials } from './gcp-tokens.ts';
 
-export const gcpckms: SealKind = defineSeal<GcpKmsSettings>({
+export const gcpckms: AutoSealDefinition = defineSeal<GcpKmsSettings>({
   type: 'gcpckms',
   keys: {
     credentials: 'Path of the Google credentials file.',

@@ -6,17 +6,17 @@ import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { combineShares } from './split-key.ts';
 import { parseShare, type Share } from './share.ts';
 
-export interface ShareProgress {
+export interface UnsealProgress {
   readonly given: number;
   readonly needed: number;
   /** Unique ID of this unseal attempt, like Vault's `nonce`. Empty until the first share is submitted. */
   readonly nonce: string;
 }
 
-export type ShareOutcome =
-  | ({ readonly kind: 'collecting' } & ShareProgress)
+export type ShareSubmissionResult =
+  | ({ readonly kind: 'collecting' } & UnsealProgress)
   /** The same share was already submitted in this attempt and is ignored. */
-  | ({ readonly kind: 'repeated' } & ShareProgress)
+  | ({ readonly kind: 'repeated' } & UnsealProgress)
   /** The threshold was reached and the shares were wiped. `key` is the reconstructed wrapping key, not yet verified. */
   | { readonly kind: 'complete'; readonly key: Secret };
 
@@ -32,7 +32,7 @@ export class ShareCollection {
     this.#random = random;
   }
 
-  get progress(): ShareProgress {
+  get progress(): UnsealProgress {
     return { given: this.#shares.size, needed: this.#shareSet.threshold, nonce: this.#nonce };
   }
 
@@ -40,7 +40,7 @@ export class ShareCollection {
    * Adds a share. Throws `invalid-input` if it is malformed, belongs to another set, or conflicts with a submitted
    * share.
    */
-  submit(text: string): ShareOutcome {
+  submit(text: string): ShareSubmissionResult {
     const share = parseShare(text, this.#shareSet.setId);
     const existing = this.#shares.get(share.coordinate);
     if (existing !== undefined) {

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { sharesMax } from '../limits.ts';
+import { shamirSharesMax } from '../limits.ts';
 
 /** Validates `secret_shares` and `secret_threshold` by Vault's rules. Throws `invalid-input` on a violation. */
 export function checkShareCounts({ shares, threshold }: { readonly shares: number; readonly threshold: number }): void {
@@ -7,8 +7,8 @@ export function checkShareCounts({ shares, threshold }: { readonly shares: numbe
     if (!condition) throw new LockstepError('invalid-input', message);
   };
   requireValid(
-    Number.isInteger(shares) && shares >= 1 && shares <= sharesMax,
-    `secret_shares must be between 1 and ${sharesMax}, not ${shares}`,
+    Number.isInteger(shares) && shares >= 1 && shares <= shamirSharesMax,
+    `secret_shares must be between 1 and ${shamirSharesMax}, not ${shares}`,
   );
   requireValid(
     Number.isInteger(threshold) && threshold >= 1 && threshold <= shares,

@@ -1,15 +1,15 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
-import { keyBytes } from '../keyring.ts';
-import { shareTextCharsMax } from '../limits.ts';
+import { symmetricKeyBytes } from '../keyring.ts';
+import { encodedShareLengthMax } from '../limits.ts';
 
 // A share consists of y (32 bytes), x (1 byte) and a checksum (4 bytes). The first 33 bytes match Vault's layout. The
 // checksum is their truncated HMAC-SHA256, keyed by the public set ID. It detects a mistyped or foreign share
 // immediately and reveals nothing about the key without the share.
 
 const checksumBytes = 4;
-export const shareBytes: number = keyBytes + 1 + checksumBytes;
+export const shareBytes: number = symmetricKeyBytes + 1 + checksumBytes;
 const hexPattern: RegExp = new RegExp(`^[0-9a-fA-F]{${shareBytes * 2}}$`);
 /** Base64 pattern for a 37-byte share: 50 characters and optional padding. */
 const base64Pattern: RegExp = new RegExp(`^[A-Za-z0-9+/]{${Math.ceil((shareBytes * 4) / 3)}}(==)?$`);
@@ -37,7 +37,7 @@ export function formatShare(share: Secret): { readonly hex: string; readonly bas
 
 /** Parses a share in hex or base64. Throws `invalid-input` if it is malformed or belongs to another set. */
 export function parseShare(text: string, setId: Uint8Array): Share {
-  const bytes = decodeText(text.length > shareTextCharsMax ? '' : text);
+  const bytes = decodeText(text.length > encodedShareLengthMax ? '' : text);
   const pointLength = shareBytes - checksumBytes;
   const point = Buffer.allocUnsafeSlow(pointLength);
   bytes.copy(point, 0, 0, pointLength);

@@ -1,6 +1,6 @@
 import { assert } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
-import { keyBytes } from '../keyring.ts';
+import { symmetricKeyBytes } from '../keyring.ts';
 import type { Random } from '../random.ts';
 import { multiply, evaluatePolynomial, computeLagrangeWeights } from './field.ts';
 import { checkShareCounts } from './share-counts.ts';
@@ -19,19 +19,19 @@ export function splitKey(options: {
 }): readonly Secret[] {
   const { key, shares, threshold, setId, random } = options;
   checkShareCounts({ shares, threshold });
-  assert(key.reveal().length === keyBytes, `a wrapping key has ${keyBytes} bytes`);
+  assert(key.reveal().length === symmetricKeyBytes, `a wrapping key has ${symmetricKeyBytes} bytes`);
   const points = Array.from({ length: shares }, (_, at) => {
-    const point = new Uint8Array(keyBytes + 1);
-    point[keyBytes] = at + 1;
+    const point = new Uint8Array(symmetricKeyBytes + 1);
+    point[symmetricKeyBytes] = at + 1;
     return point;
   });
   const coefficients = new Uint8Array(threshold);
   for (const [at, byte] of key.reveal().entries()) {
-    const drawn = random(threshold - 1);
+    const randomCoefficients = random(threshold - 1);
     coefficients[0] = byte;
-    coefficients.set(drawn, 1);
-    drawn.fill(0);
-    for (const point of points) point[at] = evaluatePolynomial(coefficients, point[keyBytes] ?? 0);
+    coefficients.set(randomCoefficients, 1);
+    randomCoefficients.fill(0);
+    for (const point of points) point[at] = evaluatePolynomial(coefficients, point[symmetricKeyBytes] ?? 0);
   }
   coefficients.fill(0);
   return points.map((point) => encodeShare(point, setId));
@@ -44,10 +44,11 @@ export function splitKey(options: {
 export function combineShares(shares: readonly Share[]): Secret {
   assert(shares.length > 0, 'at least one share is combined');
   const weights = computeLagrangeWeights(shares.map(({ coordinate }) => coordinate));
-  const key = Buffer.allocUnsafeSlow(keyBytes).fill(0);
+  const key = Buffer.allocUnsafeSlow(symmetricKeyBytes).fill(0);
   shares.forEach(({ point }, which) => {
     const values = point.reveal();
-    for (let at = 0; at < keyBytes; at++) key[at] = (key[at] ?? 0) ^ multiply(values[at] ?? 0, weights[which] ?? 0);
+    for (let at = 0; at < symmetricKeyBytes; at++)
+      key[at] = (key[at] ?? 0) ^ multiply(values[at] ?? 0, weights[which] ?? 0);
   });
   return new Secret(key);
 }

@@ -1,8 +1,8 @@
 import { relative, sep } from 'node:path';
-import { defineSeal, type SealKind } from '../seal-kind.ts';
+import { defineSeal, type AutoSealDefinition } from '../seal-kind.ts';
 import { readStaticKey, createStaticSeal } from './static-seal.ts';
 
-export const staticKey: SealKind = defineSeal<{ readonly keyFile: string }>({
+export const staticKey: AutoSealDefinition = defineSeal<{ readonly keyFile: string }>({
   type: 'static',
   keys: { key_file: 'File with a 32-byte key, outside the data directory.' },
   read: (entry) => {

@@ -8,20 +8,20 @@ import { toKeyObject } from '../key-object.ts';
 import { staticKeyBytes } from '../limits.ts';
 import type { Random } from '../random.ts';
 
-export const staticKind = 'static';
+export const staticSealType = 'static';
 
 /** Creates an auto seal from an externally provisioned key, such as a TPM-backed credential or a Kubernetes secret. */
 export function createStaticSeal({ key, random }: { readonly key: Secret; readonly random: Random }): AutoSeal {
   const useKey = { version: 0, key: toKeyObject(key) };
-  const context = { clusterId: staticKind, purpose: 'root-key' };
+  const context = { clusterId: staticSealType, purpose: 'root-key' };
   return {
-    name: staticKind,
-    kind: staticKind,
-    wrap: async (rootKey, place) =>
-      new BatchSealer({ purposeKey: useKey, context, salt: random(saltBytes) }).seal(place, rootKey.reveal()),
-    unwrap: async (wrapped, place) => {
+    name: staticSealType,
+    kind: staticSealType,
+    wrap: async (rootKey, associatedData) =>
+      new BatchSealer({ purposeKey: useKey, context, salt: random(saltBytes) }).seal(associatedData, rootKey.reveal()),
+    unwrap: async (wrapped, associatedData) => {
       try {
-        return new Secret(new RecordOpener({ context, getKey: () => useKey.key }).open(place, wrapped));
+        return new Secret(new RecordOpener({ context, getKey: () => useKey.key }).open(associatedData, wrapped));
       } catch (cause) {
         throw new SealError('forbidden', 'the static key does not open the root key', { cause });
       }

@@ -1,9 +1,9 @@
 import { Secret } from '@lockstep/contract/secret';
 import { createEnvelopeSeal } from '../envelope-seal.ts';
-import { defineSeal, type SealKind } from '../seal-kind.ts';
+import { defineSeal, type AutoSealDefinition } from '../seal-kind.ts';
 import { createTransitKeyService, type TransitSettings } from './transit.ts';
 
-export const transitSeal: SealKind = defineSeal<TransitSettings>({
+export const transitSeal: AutoSealDefinition = defineSeal<TransitSettings>({
   type: 'transit',
   keys: {
     address: 'URL of the server with the transit engine.',

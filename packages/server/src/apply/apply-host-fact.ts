@@ -2,10 +2,10 @@ import { MountId } from '@lockstep/contract/ids';
 import { findMountById } from '@lockstep/engine-system/mount-table';
 import { disabledMountKey } from '@lockstep/engine-system/keys';
 import { jobDeferredCodec, type HostFact } from './facts.generated.ts';
-import { externalCallsKey } from './external-calls.ts';
-import { deferredJobKey, setDueTime, getDueTime } from '@lockstep/storage/schedule-index';
+import { externalCallsAllowedKey } from './external-calls.ts';
+import { jobRetryKey, setJobRunTime, getJobRunTime } from '@lockstep/storage/schedule-index';
 import { deleteIdempotencyRecord } from './idempotency.ts';
-import { hostMount, rootMounts } from '@lockstep/storage/mounts';
+import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { EntryWriter } from '@lockstep/storage/state-db';
 
 /**
@@ -19,34 +19,36 @@ export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
       return undefined;
     case 'keysDropped': {
       // Mount ids are never reused, so a mount that still exists was never disabled.
-      if (findMountById(writer.mount(rootMounts.system), fact.mount) !== undefined) return undefined;
+      if (findMountById(writer.mount(rootNamespaceMounts.system), fact.mount) !== undefined) return undefined;
       const mount = writer.mount(MountId(fact.mount));
       for (const key of fact.keys) mount.delete(key);
       return undefined;
     }
     case 'mountPurged':
-      writer.mount(rootMounts.system).delete(disabledMountKey(fact.mount));
+      writer.mount(rootNamespaceMounts.system).delete(disabledMountKey(fact.mount));
       return undefined;
     case 'jobCompleted': {
-      const host = writer.mount(hostMount);
+      const host = writer.mount(internalMountId);
       // Unschedule the completed job, unless it was rescheduled to another time while it ran.
-      if (getDueTime(host, fact) === fact.atMs) setDueTime(host, fact, undefined);
-      host.delete(deferredJobKey(fact));
+      if (getJobRunTime(host, fact) === fact.atMs) setJobRunTime(host, fact, undefined);
+      host.delete(jobRetryKey(fact));
       return undefined;
     }
     case 'jobDeferred': {
-      const host = writer.mount(hostMount);
+      const host = writer.mount(internalMountId);
       // The job was completed or canceled in the meantime.
-      if (getDueTime(host, fact) === undefined) return undefined;
-      setDueTime(host, fact, fact.atMs);
-      host.put(deferredJobKey(fact), jobDeferredCodec.encode(fact));
+      if (getJobRunTime(host, fact) === undefined) return undefined;
+      setJobRunTime(host, fact, fact.atMs);
+      host.put(jobRetryKey(fact), jobDeferredCodec.encode(fact));
       return undefined;
     }
     case 'eventsPublished':
       // `NodeStateMachine` stores all events of an entry together.
       return undefined;
     case 'externalCallsAllowed':
-      writer.mount(hostMount).put(externalCallsKey, Buffer.from(`${fact.clusterId}/${fact.restoredIndex}`));
+      writer
+        .mount(internalMountId)
+        .put(externalCallsAllowedKey, Buffer.from(`${fact.clusterId}/${fact.restoredIndex}`));
       return undefined;
     default:
       return fact satisfies never;

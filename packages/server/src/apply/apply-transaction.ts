@@ -1,4 +1,4 @@
-import type { AppliedAt, Engine } from '@lockstep/contract/engine';
+import type { FactApplyContext, Engine } from '@lockstep/contract/engine';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { MountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -9,7 +9,7 @@ import { isExpectationMet } from './expectations.ts';
 import { type EventRecord, hostFacts } from './facts.generated.ts';
 import { writeIdempotencyRecord } from './idempotency.ts';
 import { resolveEventMetadata } from './event-history.ts';
-import { hostMount, rootMounts } from '@lockstep/storage/mounts';
+import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { OutdatedBuild } from './outdated-build.ts';
 import type { EntryWriter } from '@lockstep/storage/state-db';
 import type { HostExpectation, Transaction } from './transaction.ts';
@@ -34,7 +34,7 @@ export type TransactionResult =
 export type EngineResolver = (writer: EntryWriter, mount: MountId) => Pick<Engine, 'apply'> | undefined;
 
 /** The log index and time at which a transaction is applied. */
-export interface ApplyContext extends Omit<AppliedAt, 'factVersion'> {
+export interface ApplyContext extends Omit<FactApplyContext, 'factVersion'> {
   /** Log index of the last snapshot restore, or 0 if there was none. */
   readonly restoredIndex: number;
 }
@@ -67,9 +67,11 @@ export function applyTransaction(
   const results: FactResult[] = [];
   const events: EventRecord[] = [];
   for (const record of transaction.facts) {
-    requireKnownVersion(record.factVersion, record.mount);
+    requireSupportedFactVersion(record.factVersion, record.mount);
     const engine =
-      record.mount === hostMount ? createHostEngine(writer, { results, events }) : resolveEngine(writer, record.mount);
+      record.mount === internalMountId
+        ? createHostEngine(writer, { results, events })
+        : resolveEngine(writer, record.mount);
     if (engine === undefined) {
       writer.rollback();
       return { kind: 'conflict', expect: { kind: 'mount-gone', mount: record.mount } };
@@ -77,8 +79,11 @@ export function applyTransaction(
     try {
       results.push(engine.apply(writer.mount(record.mount), record.fact, { ...at, factVersion: record.factVersion }));
       // A fact of the system mount may raise the cluster's log format version. Check that this build still supports it.
-      if (record.mount === rootMounts.system)
-        requireKnownVersion(readFactVersion(writer.mount(rootMounts.system)), rootMounts.system);
+      if (record.mount === rootNamespaceMounts.system)
+        requireSupportedFactVersion(
+          readFactVersion(writer.mount(rootNamespaceMounts.system)),
+          rootNamespaceMounts.system,
+        );
     } catch (cause) {
       if (cause instanceof OutdatedBuild) throw cause;
       if (cause instanceof UnknownFactError)
@@ -92,7 +97,7 @@ export function applyTransaction(
     const isFirst = writeIdempotencyRecord(writer, transaction.idempotency, results, at.timeMs);
     if (!isFirst) {
       writer.rollback();
-      return { kind: 'conflict', expect: { kind: 'absent', mount: hostMount, key: transaction.idempotency.key } };
+      return { kind: 'conflict', expect: { kind: 'absent', mount: internalMountId, key: transaction.idempotency.key } };
     }
   }
   writer.commit();
@@ -100,7 +105,7 @@ export function applyTransaction(
 }
 
 /** Throws `OutdatedBuild` if this build does not support `factVersion`. */
-export function requireKnownVersion(factVersion: number, mount: MountId): void {
+export function requireSupportedFactVersion(factVersion: number, mount: MountId): void {
   if (factVersion > newestFactVersion)
     throw new OutdatedBuild(`mount ${mount} uses fact version ${factVersion}, not ${newestFactVersion}`);
 }
@@ -124,8 +129,8 @@ function createHostEngine(
  * Writes the obsolete `faulted/` storage key. Nothing reads it, but older builds write it, and the state must be
  * identical on all nodes.
  */
-function writeLegacyFaultMarker(writer: EntryWriter, mount: MountId, at: Omit<AppliedAt, 'factVersion'>): void {
+function writeLegacyFaultMarker(writer: EntryWriter, mount: MountId, at: Omit<FactApplyContext, 'factVersion'>): void {
   writer.begin();
-  writer.mount(hostMount).put(`faulted/${mount}`, Buffer.from(String(at.index)));
+  writer.mount(internalMountId).put(`faulted/${mount}`, Buffer.from(String(at.index)));
   writer.commit();
 }

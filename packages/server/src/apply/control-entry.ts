@@ -24,7 +24,7 @@ export interface ControlEntry {
 }
 
 /** Log position reserved for the bootstrap transactions, which are encrypted before their real position is known. */
-export const bootstrapPosition: { readonly index: LogIndex; readonly term: Term } = {
+export const bootstrapLogPosition: { readonly index: LogIndex; readonly term: Term } = {
   index: LogIndex(0),
   term: Term(0),
 };
@@ -48,7 +48,7 @@ export function decodeControlEntry(input: Uint8Array): ControlEntry {
 }
 
 /** Decodes the seal configuration from the copy of the latest control entry that the state database stores. */
-export function decodeActiveSeal(record: Uint8Array): SealConfiguration {
+export function decodeActiveSealConfiguration(record: Uint8Array): SealConfiguration {
   const { seal } = decodeControlEntry(record);
   if (seal === undefined) throw new LockstepError('failed-precondition', 'state: its control record names no seal');
   return seal;

@@ -2,7 +2,7 @@ import type { MountView } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import { hostFacts, type NamedText } from './facts.generated.ts';
 import type { FactRecord } from './transaction.ts';
-import { hostMount } from '@lockstep/storage/mounts';
+import { internalMountId } from '@lockstep/storage/mounts';
 
 /**
  * Encodes the events that a request publishes as facts. In the transaction, they must directly follow the request's
@@ -23,7 +23,9 @@ export function buildEventFacts(
     metadata: toNamedTexts(metadata),
     fromResult: toNamedTexts(fromResult),
   }));
-  return [{ mount: hostMount, factVersion, fact: hostFacts.encode({ type: 'eventsPublished', events: records }) }];
+  return [
+    { mount: internalMountId, factVersion, fact: hostFacts.encode({ type: 'eventsPublished', events: records }) },
+  ];
 }
 
 function toNamedTexts(texts: EngineEvent['metadata']): readonly NamedText[] {

@@ -8,7 +8,7 @@ import {
   eventBlocksCodec,
   type EventRecord,
 } from './facts.generated.ts';
-import { keptBytesMax } from '../limits.ts';
+import { eventHistoryBytesMax } from '../limits.ts';
 
 /** Log index and time of the last snapshot restore. Both are 0 if there was none. */
 export interface LastRestore {
@@ -45,7 +45,7 @@ export function appendEvents(
   state: Pick<WritableState, 'get' | 'put' | 'delete'>,
   entry: EventBlock,
   restore: LastRestore,
-  bytesMax: number = keptBytesMax,
+  bytesMax: number = eventHistoryBytesMax,
 ): void {
   if (entry.events.length === 0) return;
   const before = readEventHistoryBounds(state, restore);
@@ -90,12 +90,12 @@ export function readEventHistoryBounds(state: PointState, { restoredIndex, resto
 }
 
 /** Returns the earliest position after which all events are still stored. */
-export function getOldestPosition(state: PointState, restore: LastRestore): EventPosition {
+export function getOldestEventPosition(state: PointState, restore: LastRestore): EventPosition {
   const { droppedIndex, droppedCount } = readEventHistoryBounds(state, restore);
   return { index: droppedIndex, count: droppedCount };
 }
 
-export function isPositionBefore(one: EventPosition, other: EventPosition): boolean {
+export function isEventPositionBefore(one: EventPosition, other: EventPosition): boolean {
   return one.index < other.index || (one.index === other.index && one.count < other.count);
 }
 
@@ -133,7 +133,7 @@ function isBehind({ index, events }: EventBlock, position: EventPosition): boole
 }
 
 function requireRetained({ droppedIndex, droppedCount }: EventBlocks, { index, count }: EventPosition): void {
-  if (!isPositionBefore({ index, count }, { index: droppedIndex, count: droppedCount })) return;
+  if (!isEventPositionBefore({ index, count }, { index: droppedIndex, count: droppedCount })) return;
   throw new LockstepError(
     'failed-precondition',
     `events after ${index}-${count} are no longer stored: resume after ${droppedIndex}-${droppedCount}`,

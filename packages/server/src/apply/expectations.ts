@@ -1,7 +1,7 @@
 import { isTokenAlive } from '@lockstep/auth/token/lookup';
 import { readCounter } from '@lockstep/contract/counter';
 import type { MountId } from '@lockstep/contract/ids';
-import { rootMounts } from '@lockstep/storage/mounts';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { HostExpectation } from './transaction.ts';
 
 /** Read access to single keys in any mount. */
@@ -20,7 +20,7 @@ export function isExpectationMet(state: MountKeyReader, expect: HostExpectation,
     case 'below':
       return readCounter(state.get(expect.mount, expect.key)) < expect.limit;
     case 'token-alive':
-      return isTokenAlive({ get: (key) => state.get(rootMounts.token, key) }, expect.tokenId, timeMs);
+      return isTokenAlive({ get: (key) => state.get(rootNamespaceMounts.token, key) }, expect.tokenId, timeMs);
     case 'before':
       return timeMs < expect.timeMs;
     default:

@@ -4,7 +4,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 /**
  * Storage key of the operator's permission to resume changes to external systems after a restore or forced recovery.
  */
-export const externalCallsKey = 'outside-calls';
+export const externalCallsAllowedKey = 'outside-calls';
 
 /**
  * Returns whether this cluster may change external systems such as databases. A restore or forced recovery can lose
@@ -16,11 +16,11 @@ export function areExternalCallsAllowed(
   options: { readonly rollbackIndex: number; readonly clusterId: string },
 ): boolean {
   if (options.rollbackIndex === 0) return true;
-  const allowed = host.get(externalCallsKey);
+  const allowed = host.get(externalCallsAllowedKey);
   return allowed !== undefined && Buffer.from(allowed).toString() === `${options.clusterId}/${options.rollbackIndex}`;
 }
 
-export function externalCallsPausedError(): LockstepError {
+export function createExternalCallsPausedError(): LockstepError {
   return new LockstepError(
     'failed-precondition',
     'this state was restored from a snapshot or recovered by force: nothing is changed on other systems before an operator allows it with `lockstep lease resume`',

@@ -4,7 +4,7 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { FactResult } from './apply-transaction.ts';
 import { idempotencyKeyLengthMax, idempotencyTtlMs } from '../limits.ts';
-import { hostMount } from '@lockstep/storage/mounts';
+import { internalMountId } from '@lockstep/storage/mounts';
 import type { EntryWriter } from '@lockstep/storage/state-db';
 import { type IdempotencyRequest, idempotencyRecordCodec } from '@lockstep/contract/log.generated';
 
@@ -68,14 +68,14 @@ export function writeIdempotencyRecord(
   results: readonly FactResult[],
   timeMs: TimeMs,
 ): boolean {
-  if (writer.version(hostMount, record.key) !== record.supersedesVersion) return false;
+  if (writer.version(internalMountId, record.key) !== record.supersedesVersion) return false;
   const value = idempotencyRecordCodec.encode({
     atMs: timeMs,
     results: JSON.stringify(results.map((result) => result ?? null)),
     reply: record.reply,
     isFromResult: record.isFromResult,
   });
-  const host = writer.mount(hostMount);
+  const host = writer.mount(internalMountId);
   host.put(record.key, value);
   host.put(expiryIndexKey(timeMs + idempotencyTtlMs, record.key), new Uint8Array(0));
   return true;
@@ -101,7 +101,7 @@ export async function listExpiredIdempotencyKeys(
 
 /** Deletes an expiry index key during apply, and also its record unless a later request has replaced it. */
 export function deleteIdempotencyRecord(writer: EntryWriter, key: string): void {
-  const host = writer.mount(hostMount);
+  const host = writer.mount(internalMountId);
   host.delete(key);
   const recordKey = key.slice(expiryHeadLength);
   const stored = host.get(recordKey);

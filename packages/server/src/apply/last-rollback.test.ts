@@ -1,6 +1,6 @@
 import { noRollback } from '@lockstep/contract/rollback';
 import { expect, test } from 'vitest';
-import { readRollback, writeLastRecovery } from './last-rollback.ts';
+import { readLastRollback, writeLastRecovery } from './last-rollback.ts';
 
 test('the later of a restore and a recovery counts, even if the snapshot came from a longer log', () => {
   const values = new Map<string, Uint8Array>();
@@ -8,13 +8,13 @@ test('the later of a restore and a recovery counts, even if the snapshot came fr
     get: (key: string) => values.get(key),
     put: (key: string, value: Uint8Array) => void values.set(key, value),
   };
-  expect(readRollback(host)).toEqual(noRollback);
+  expect(readLastRollback(host)).toEqual(noRollback);
   writeLastRecovery(host, { index: 900, timeMs: 10 });
-  expect(readRollback(host)).toEqual({ index: 900, timeMs: 10, version: 900 });
+  expect(readLastRollback(host)).toEqual({ index: 900, timeMs: 10, version: 900 });
   const restored = { index: 5, timeMs: 20, versionOffset: 1_000 };
-  expect(readRollback(host, restored)).toEqual({ index: 5, timeMs: 20, version: 1_005 });
+  expect(readLastRollback(host, restored)).toEqual({ index: 5, timeMs: 20, version: 1_005 });
   writeLastRecovery(host, { index: 8, timeMs: 30 }, restored);
-  expect(readRollback(host, restored)).toEqual({ index: 8, timeMs: 30, version: 1_008 });
+  expect(readLastRollback(host, restored)).toEqual({ index: 8, timeMs: 30, version: 1_008 });
   const elsewhere = { index: 5, timeMs: 40, versionOffset: 2_000 };
-  expect(readRollback(host, elsewhere)).toEqual({ index: 5, timeMs: 40, version: 2_005 });
+  expect(readLastRollback(host, elsewhere)).toEqual({ index: 5, timeMs: 40, version: 2_005 });
 });

@@ -1,4 +1,4 @@
-import { noRollback, type Rollback } from '@lockstep/contract/rollback';
+import { noRollback, type StateRollback } from '@lockstep/contract/rollback';
 import { memoizeParser, type ReadableState, type WritableState } from '@lockstep/contract/state';
 import { lastRecoveryCodec } from '@lockstep/contract/log.generated';
 
@@ -17,7 +17,7 @@ const parseLastRecovery = memoizeParser((bytes) => lastRecoveryCodec.decode(byte
  * Returns the most recent rollback of the state: the last snapshot restore or the last forced recovery, whichever is
  * later.
  */
-export function readRollback(host: Pick<ReadableState, 'get'>, restored: LastRestore = noRestore): Rollback {
+export function readLastRollback(host: Pick<ReadableState, 'get'>, restored: LastRestore = noRestore): StateRollback {
   const stored = host.get(lastRecoveryKey);
   const recovery = stored === undefined ? undefined : parseLastRecovery(stored);
   // Ignore a recovery record that was part of the restored snapshot, because its index may refer to another cluster's
@@ -30,7 +30,7 @@ export function readRollback(host: Pick<ReadableState, 'get'>, restored: LastRes
 /** Stores the log index and time of a forced recovery, which `readLastRollback` then returns. */
 export function writeLastRecovery(
   host: Pick<WritableState, 'put'>,
-  { index, timeMs }: Pick<Rollback, 'index' | 'timeMs'>,
+  { index, timeMs }: Pick<StateRollback, 'index' | 'timeMs'>,
   { index: restoredIndex, timeMs: restoredMs }: LastRestore = noRestore,
 ): void {
   host.put(lastRecoveryKey, lastRecoveryCodec.encode({ index, timeMs, restoredIndex, restoredMs }));

@@ -6,9 +6,9 @@ import { cubbyhole } from '@lockstep/engine-system/cubbyhole/engine';
 import { forwardingEngine } from '@lockstep/engine-system/forwarding/engine';
 import { leaseEngine } from '@lockstep/engine-system/leases/engine';
 import { policyEngine } from '@lockstep/policy/engine';
-import { applyToken } from '@lockstep/auth/token/engine';
+import { tokenFactApplier } from '@lockstep/auth/token/engine';
 import { identity } from '@lockstep/auth/identity/engine';
-import { rootMounts } from '@lockstep/storage/mounts';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ReadableState } from '@lockstep/contract/state';
 import { findDetachedMount, findMountById } from '@lockstep/engine-system/mount-table';
 import { webhookEngine } from './webhooks/engine.ts';
@@ -21,15 +21,15 @@ const systemEngine = createSystemEngine(registeredEngines);
 
 /** Engines that apply the facts of the built-in mounts, keyed by mount ID. */
 const builtInEngines: ReadonlyMap<MountId, Pick<Engine, 'apply'>> = new Map<MountId, Pick<Engine, 'apply'>>([
-  [rootMounts.token, applyToken],
-  [rootMounts.policy, policyEngine],
-  [rootMounts.lease, leaseEngine],
-  [rootMounts.system, systemEngine],
-  [rootMounts.cubbyhole, cubbyhole],
-  [rootMounts.identity, identity],
-  [rootMounts.audit, auditEngine],
-  [rootMounts.forwarding, forwardingEngine],
-  [rootMounts.event, webhookEngine],
+  [rootNamespaceMounts.token, tokenFactApplier],
+  [rootNamespaceMounts.policy, policyEngine],
+  [rootNamespaceMounts.lease, leaseEngine],
+  [rootNamespaceMounts.system, systemEngine],
+  [rootNamespaceMounts.cubbyhole, cubbyhole],
+  [rootNamespaceMounts.identity, identity],
+  [rootNamespaceMounts.audit, auditEngine],
+  [rootNamespaceMounts.forwarding, forwardingEngine],
+  [rootNamespaceMounts.event, webhookEngine],
 ]);
 
 const enginesByKind: ReadonlyMap<string, Engine> = new Map(
@@ -47,7 +47,10 @@ export function findEngine(mount: { readonly class: EngineClass; readonly kind: 
  *
  * @throws {OutdatedBuild} if this build lacks the engine, since skipping its facts would diverge from newer nodes.
  */
-export function findApplyEngine(id: MountId, system: Pick<ReadableState, 'get'>): Pick<Engine, 'apply'> | undefined {
+export function findEngineForMountId(
+  id: MountId,
+  system: Pick<ReadableState, 'get'>,
+): Pick<Engine, 'apply'> | undefined {
   const fixed = builtInEngines.get(id);
   const mount = fixed === undefined ? (findMountById(system, id) ?? findDetachedMount(system, id)) : undefined;
   if (mount === undefined) return fixed;

@@ -1,18 +1,18 @@
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { LogIndex, MountId, TimeMs } from '@lockstep/contract/ids';
-import { raiseFactVersion } from '@lockstep/engine-system/fact-version';
+import { encodeFactVersionRaised } from '@lockstep/engine-system/fact-version';
 import { mountDefaults } from '@lockstep/engine-system/facts';
 import { policyFacts } from '@lockstep/policy/facts.generated';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { expect, test } from 'vitest';
 import { describeStartFailure } from '../node/start-failure.ts';
-import { exitCodeOutdated } from '../node/exit-codes.ts';
-import { hostMount, rootMounts } from '@lockstep/storage/mounts';
+import { exitCodeOutdatedBuild } from '../node/exit-codes.ts';
+import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { EntryWriter } from '@lockstep/storage/entry-writer';
 import { applyTransaction, type TransactionResult } from './apply-transaction.ts';
 import { OutdatedBuild } from './outdated-build.ts';
 import type { FactRecord } from './transaction.ts';
-import { findApplyEngine } from './mount-engines.ts';
+import { findEngineForMountId } from './mount-engines.ts';
 
 // An old build must not treat an unknown fact as a conflict or an engine failure, or its state would diverge from newer
 // nodes.
@@ -47,23 +47,23 @@ function apply(writer: EntryWriter, facts: readonly FactRecord[]): TransactionRe
     writer,
     { expects: [], facts, idempotency: undefined, restoredIndex: 0 },
     { index: LogIndex(7), timeMs: TimeMs(1), restoredIndex: 0 },
-    (at, mount) => findApplyEngine(mount, at.mount(rootMounts.system)),
+    (at, mount) => findEngineForMountId(mount, at.mount(rootNamespaceMounts.system)),
   );
 }
 
 const unknownFact = Buffer.from([0xfa, 0x0f, 0x00]);
 
 test.each<readonly [string, readonly FactRecord[], RegExp]>([
-  ['with a newer version', [record(rootMounts.policy, policy, newestFactVersion + 1)], /uses fact version/],
-  ['with an unknown number', [record(rootMounts.policy, unknownFact)], /unknown fact number 255/],
+  ['with a newer version', [record(rootNamespaceMounts.policy, policy, newestFactVersion + 1)], /uses fact version/],
+  ['with an unknown number', [record(rootNamespaceMounts.policy, unknownFact)], /unknown fact number 255/],
   [
     'for an unknown mount kind',
-    [record(rootMounts.system, mounted), record(newMount, policy)],
+    [record(rootNamespaceMounts.system, mounted), record(newMount, policy)],
     /mount "quantum\/" is of the unknown kind "quantum"/,
   ],
   [
     'that raises the version beyond this build’s',
-    [record(rootMounts.system, raiseFactVersion(newestFactVersion + 1))],
+    [record(rootNamespaceMounts.system, encodeFactVersionRaised(newestFactVersion + 1))],
     /uses fact version/,
   ],
 ])('a fact %s stops the node', (_, facts, reason) => {
@@ -81,7 +81,7 @@ test('a fact for a removed mount is a conflict', () => {
 
 test('an outdated node exits with a dedicated code and upgrade instructions', () => {
   const { message, exitCode } = describeStartFailure(new OutdatedBuild('mount "a/" is of the unknown kind "b"'));
-  expect(exitCode).toBe(exitCodeOutdated);
+  expect(exitCode).toBe(exitCodeOutdatedBuild);
   expect(message).toMatch(/^mount "a\/" is .*nothing is lost: install the build that the other nodes run/);
 });
 
@@ -92,8 +92,8 @@ test.each([
   'a failed apply at fact version %i writes the legacy marker: %s, and the mount stays usable',
   (version, isMarked) => {
     const writer = new EntryWriter(7, () => undefined);
-    expect(apply(writer, [record(rootMounts.policy, policy.subarray(0, -1), version)]).kind).toBe('failed');
-    expect(writer.mount(hostMount).get(`faulted/${rootMounts.policy}`) !== undefined).toBe(isMarked);
-    expect(apply(writer, [record(rootMounts.policy, policy, version)]).kind).toBe('applied');
+    expect(apply(writer, [record(rootNamespaceMounts.policy, policy.subarray(0, -1), version)]).kind).toBe('failed');
+    expect(writer.mount(internalMountId).get(`faulted/${rootNamespaceMounts.policy}`) !== undefined).toBe(isMarked);
+    expect(apply(writer, [record(rootNamespaceMounts.policy, policy, version)]).kind).toBe('applied');
   },
 );

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { decodeControlEntry, encodeControlEntry } from './control-entry.ts';
 import type { Recovery } from '@lockstep/contract/log.generated';
 import { recordRecovery, buildRecoveryHistoryReply } from './recoveries.ts';
-import { recoveriesKept } from '../limits.ts';
+import { recoveryHistoryEntriesMax } from '../limits.ts';
 
 const recovery = (epoch: number): Recovery => ({
   epoch,
@@ -34,9 +34,9 @@ test('retains the latest recoveries up to the limit', () => {
   recordRecovery(state, undefined);
   expect([stored.size, buildRecoveryHistoryReply(state)]).toEqual([0, []]);
   const epochs = (): unknown => buildRecoveryHistoryReply(state).map((reply) => Object.entries(reply ?? {})[0]?.[1]);
-  for (let epoch = 1; epoch <= recoveriesKept; epoch++) recordRecovery(state, recovery(epoch));
-  expect(epochs()).toEqual(Array.from({ length: recoveriesKept }, (_, at) => at + 1));
-  recordRecovery(state, recovery(recoveriesKept + 1));
-  expect(epochs()).toEqual(Array.from({ length: recoveriesKept }, (_, at) => at + 2));
+  for (let epoch = 1; epoch <= recoveryHistoryEntriesMax; epoch++) recordRecovery(state, recovery(epoch));
+  expect(epochs()).toEqual(Array.from({ length: recoveryHistoryEntriesMax }, (_, at) => at + 1));
+  recordRecovery(state, recovery(recoveryHistoryEntriesMax + 1));
+  expect(epochs()).toEqual(Array.from({ length: recoveryHistoryEntriesMax }, (_, at) => at + 2));
   expect(buildRecoveryHistoryReply(state)[0]).toMatchObject({ node: '7', last_index: 92, removed_nodes: ['8', '9'] });
 });

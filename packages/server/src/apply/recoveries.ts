@@ -1,8 +1,8 @@
 import type { Json } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import { recoveriesKey } from '@lockstep/engine-system/keys';
+import { forcedRecoveriesKey } from '@lockstep/engine-system/keys';
 import { recoveriesCodec, type Recovery } from '@lockstep/contract/log.generated';
-import { recoveriesKept } from '../limits.ts';
+import { recoveryHistoryEntriesMax } from '../limits.ts';
 
 /**
  * Appends a forced recovery to the recovery history in the replicated state, so that it is still known after log
@@ -10,8 +10,8 @@ import { recoveriesKept } from '../limits.ts';
  */
 export function recordRecovery(state: WritableState, recovery: Recovery | undefined): void {
   if (recovery === undefined) return;
-  const recoveries = [...readRecoveries(state), recovery].slice(-recoveriesKept);
-  state.put(recoveriesKey, recoveriesCodec.encode({ recoveries }));
+  const recoveries = [...readRecoveries(state), recovery].slice(-recoveryHistoryEntriesMax);
+  state.put(forcedRecoveriesKey, recoveriesCodec.encode({ recoveries }));
 }
 
 /** Formats the recovery history for `sys/cluster/members`, oldest first. */
@@ -31,6 +31,6 @@ export function buildRecoveryHistoryReply(state: Pick<WritableState, 'get'>): Js
 }
 
 function readRecoveries(state: Pick<WritableState, 'get'>): readonly Recovery[] {
-  const stored = state.get(recoveriesKey);
+  const stored = state.get(forcedRecoveriesKey);
   return stored === undefined ? [] : recoveriesCodec.decode(stored).recoveries;
 }

@@ -5,7 +5,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { Barrier } from '@lockstep/seal/barrier';
 import { openRootKey, findMatchingSeals } from '@lockstep/seal/open-root-key';
 import type { Random } from '@lockstep/seal/random';
-import { unwrapWithKey } from '@lockstep/seal/root-key';
+import { unwrapRootKeyWithShamirKey } from '@lockstep/seal/root-key';
 import { encodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { ShareCollection } from '@lockstep/seal/shamir/share-collection';
 
@@ -143,7 +143,10 @@ export class SealController {
     const outcome = this.#collection.submit(share);
     if (outcome.kind !== 'complete') return;
     try {
-      this.#unseal(configuration, unwrapWithKey({ clusterId: configuration.clusterId, guarded: shares }, outcome.key));
+      this.#unseal(
+        configuration,
+        unwrapRootKeyWithShamirKey({ clusterId: configuration.clusterId, guarded: shares }, outcome.key),
+      );
     } finally {
       outcome.key.wipe();
     }

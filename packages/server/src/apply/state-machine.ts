@@ -5,19 +5,24 @@ import type { CommittedEntry, StateMachine } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { Barrier } from '@lockstep/seal/barrier';
-import { applyTransaction, requireKnownVersion, type TransactionResult } from './apply-transaction.ts';
-import { decodeControlEntry, bootstrapPosition, decodeActiveSeal, type PendingRestore } from './control-entry.ts';
+import { applyTransaction, requireSupportedFactVersion, type TransactionResult } from './apply-transaction.ts';
+import {
+  decodeControlEntry,
+  bootstrapLogPosition,
+  decodeActiveSealConfiguration,
+  type PendingRestore,
+} from './control-entry.ts';
 import { appendEvents } from './event-history.ts';
-import { oldKeyEntriesMax } from '../limits.ts';
+import { undecryptableEntriesAfterRestoreMax } from '../limits.ts';
 import type { EventRecord } from './facts.generated.ts';
 import { writeLastRecovery } from './last-rollback.ts';
-import { hostMount, rootMounts } from '@lockstep/storage/mounts';
+import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { PendingWrites } from './pending-writes.ts';
 import { recordRecovery } from './recoveries.ts';
 import type { SealController } from './seal-controller.ts';
 import type { EntryWriter, StateDb } from '@lockstep/storage/state-db';
 import { decodeTransaction } from './transaction.ts';
-import { findApplyEngine } from './mount-engines.ts';
+import { findEngineForMountId } from './mount-engines.ts';
 
 /**
  * Installs snapshot restores once they are committed. Later log entries are not applied until the restore completes.
@@ -124,7 +129,11 @@ export class NodeStateMachine implements StateMachine {
     if (bootstrap.length > 0 && this.#state.controlRecord !== undefined) return;
     // If two seal changes are based on the same version, the first in the log wins.
     const { controlRecord } = this.#state;
-    if (seal !== undefined && controlRecord !== undefined && seal.version <= decodeActiveSeal(controlRecord).version)
+    if (
+      seal !== undefined &&
+      controlRecord !== undefined &&
+      seal.version <= decodeActiveSealConfiguration(controlRecord).version
+    )
       return;
     this.#state.writeControl(entry.index, entry.data);
     if (seal !== undefined) this.#sealController.adopt(seal);
@@ -211,7 +220,10 @@ export class NodeStateMachine implements StateMachine {
   /** Stops the node if a newer build wrote the state with an unsupported fact version. */
   #requireKnownFacts(): void {
     try {
-      requireKnownVersion(readFactVersion(this.#state.mountState(rootNamespace, rootMounts.system)), rootMounts.system);
+      requireSupportedFactVersion(
+        readFactVersion(this.#state.mountState(rootNamespace, rootNamespaceMounts.system)),
+        rootNamespaceMounts.system,
+      );
     } catch (error) {
       if (!this.isCorrupt()) this.#onFatal(error);
     }
@@ -219,7 +231,7 @@ export class NodeStateMachine implements StateMachine {
 
   #readStoredTime(): Uint8Array | undefined {
     try {
-      return this.#state.mountState(rootNamespace, hostMount).get(timeKey);
+      return this.#state.mountState(rootNamespace, internalMountId).get(timeKey);
     } catch (error) {
       // The read found the state corrupt. The timestamp is loaded again once a peer's snapshot has replaced the state.
       if (this.isCorrupt()) return undefined;
@@ -251,7 +263,7 @@ export class NodeStateMachine implements StateMachine {
       }
       events = results.flatMap((result) => (result.kind === 'applied' ? (result.events ?? []) : []));
       appendEvents(
-        writer.mount(rootMounts.event),
+        writer.mount(rootNamespaceMounts.event),
         { index: entry.index, timeMs, events },
         { restoredIndex, restoredMs },
       );
@@ -262,18 +274,18 @@ export class NodeStateMachine implements StateMachine {
 
   #applyRecovery(writer: EntryWriter, { index, data }: CommittedEntry): void {
     const { recovery } = decodeControlEntry(data);
-    const system = writer.mount(rootMounts.system);
+    const system = writer.mount(rootNamespaceMounts.system);
     recordRecovery(system, recovery);
     if (recovery === undefined || readFactVersion(system) < 4) return;
     // Give the recovery a later timestamp than every earlier log entry, even if the recovering machine's clock is
     // behind.
     const timeMs = this.#advanceTime(writer, Math.max(recovery.atMs, this.#lastTimeMs + 1));
-    writeLastRecovery(writer.mount(hostMount), { index, timeMs }, this.#state.restored);
+    writeLastRecovery(writer.mount(internalMountId), { index, timeMs }, this.#state.restored);
   }
 
   #advanceTime(writer: EntryWriter, toMs: number): TimeMs {
     this.#lastTimeMs = Math.max(toMs, this.#lastTimeMs);
-    writer.mount(hostMount).put(timeKey, Buffer.from(String(this.#lastTimeMs)));
+    writer.mount(internalMountId).put(timeKey, Buffer.from(String(this.#lastTimeMs)));
     return TimeMs(this.#lastTimeMs);
   }
 
@@ -284,7 +296,7 @@ export class NodeStateMachine implements StateMachine {
       case 'control': {
         const { bootstrap } = decodeControlEntry(entry.data);
         if (bootstrap.length === 0 || this.#isBootstrapped()) return undefined;
-        return this.#barrier.openEntry({ ...bootstrapPosition, sealed: bootstrap });
+        return this.#barrier.openEntry({ ...bootstrapLogPosition, sealed: bootstrap });
       }
       case 'noop':
       case 'membership':
@@ -305,7 +317,7 @@ export class NodeStateMachine implements StateMachine {
     } catch (error) {
       const restoredIndex = this.#state.restored?.index ?? Number.NEGATIVE_INFINITY;
       const hasOtherKeys = (this.#sealController.configuration?.restoredInto ?? '') !== '';
-      const mayPredateRestore = hasOtherKeys && index - restoredIndex <= oldKeyEntriesMax;
+      const mayPredateRestore = hasOtherKeys && index - restoredIndex <= undecryptableEntriesAfterRestoreMax;
       if (error instanceof LockstepError && error.code !== 'sealed' && mayPredateRestore) return undefined;
       throw error;
     }
@@ -316,7 +328,7 @@ export class NodeStateMachine implements StateMachine {
    * replay.
    */
   #isBootstrapped(): boolean {
-    const hasLogTime = this.#state.mountState(rootNamespace, hostMount).get(timeKey) !== undefined;
+    const hasLogTime = this.#state.mountState(rootNamespace, internalMountId).get(timeKey) !== undefined;
     return hasLogTime || this.#state.restored !== undefined;
   }
 
@@ -324,7 +336,7 @@ export class NodeStateMachine implements StateMachine {
   readonly neededVersion = (): number => {
     const isReadable =
       !this.#sealController.isSealed && !this.isCorrupt() && this.#restores.pending?.seal === undefined;
-    return isReadable ? readFactVersion(this.#state.mountState(rootNamespace, rootMounts.system)) : 0;
+    return isReadable ? readFactVersion(this.#state.mountState(rootNamespace, rootNamespaceMounts.system)) : 0;
   };
 
   readonly installedSnapshot = (): ReturnType<NonNullable<StateMachine['installedSnapshot']>> =>
@@ -339,7 +351,7 @@ export class NodeStateMachine implements StateMachine {
     this.#state.installSnapshot(meta, (installed) => {
       if (installed) {
         const control = this.#state.controlRecord;
-        if (control !== undefined) this.#sealController.adopt(decodeActiveSeal(control));
+        if (control !== undefined) this.#sealController.adopt(decodeActiveSealConfiguration(control));
         this.#restores.onSnapshotInstalled(toLogIndex(meta.index));
         this.#applyDeferredControl();
         this.#onSealConfiguration();
@@ -351,6 +363,6 @@ export class NodeStateMachine implements StateMachine {
   };
 }
 
-function resolveEngine(writer: EntryWriter, mount: MountId): ReturnType<typeof findApplyEngine> {
-  return findApplyEngine(mount, writer.mount(rootMounts.system));
+function resolveEngine(writer: EntryWriter, mount: MountId): ReturnType<typeof findEngineForMountId> {
+  return findEngineForMountId(mount, writer.mount(rootNamespaceMounts.system));
 }

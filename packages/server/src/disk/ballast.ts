@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import { syncDirectory } from '@lockstep/core/log/sync-directory';
 import type { Logger } from '../telemetry/log.ts';
-import { ballastChunkBytes, ballastHeadroomFactor } from './limits.ts';
+import { ballastFileChunkBytes, ballastHeadroomFactor } from './limits.ts';
 
 export const ballastFileName = 'ballast';
 
@@ -50,7 +50,7 @@ export class Ballast {
     const file = await open(tempPath, 'w', 0o600);
     try {
       for (let written = 0; written < this.#bytes && !this.#isClosed; ) {
-        const length = Math.min(ballastChunkBytes, this.#bytes - written);
+        const length = Math.min(ballastFileChunkBytes, this.#bytes - written);
         // Write random bytes, because a file system may compress zeros or store them sparsely.
         written += (await file.write(randomBytes(length))).bytesWritten;
         await file.datasync();

@@ -14,7 +14,7 @@ import { syncDirectory } from '@lockstep/core/log/sync-directory';
 // - `NODE`: identifies the node that owns the directory. Once it exists, both state and log must exist.
 // - `identity/NODE`: a copy of `NODE`, so that a node's private key cannot be restored from a backup without its log.
 
-const stampName = 'NODE';
+const identityFileName = 'NODE';
 /** Pointer files whose presence shows that the log (LevelDB) or the state has been created. */
 const [logPointer, statePointer] = ['CURRENT', 'current'];
 
@@ -46,7 +46,7 @@ export class DataDirectory {
     const identity = join(path, 'identity');
     this.#stampDirectories = existsSync(identity) ? [path, identity] : [path];
     this.#stamp = this.#stampDirectories
-      .map((folder) => readStamp(join(folder, stampName)))
+      .map((folder) => readIdentityFile(join(folder, identityFileName)))
       .find((stamp) => stamp !== undefined);
     this.hasLog = existsSync(join(this.logDirectory, logPointer));
     const hasState = existsSync(join(this.stateDirectory, statePointer));
@@ -62,13 +62,13 @@ export class DataDirectory {
 
   /** Returns the identity of the node that owns the directory, or undefined if it has no `NODE` file yet. */
   static readIdentity(path: string): LogIdentity | undefined {
-    const stamp = readStamp(join(path, stampName));
-    return stamp === undefined ? undefined : parseStamp(stamp, path);
+    const stamp = readIdentityFile(join(path, identityFileName));
+    return stamp === undefined ? undefined : parseIdentityFile(stamp, path);
   }
 
   /** Returns the id of the user that the node ran as on its first start. */
   static getOwnerUid(path: string): number {
-    return statSync(join(path, stampName)).uid;
+    return statSync(join(path, identityFileName)).uid;
   }
 
   /** Throws if the state is missing. Used by a single node, which has no peer to fetch it from. */
@@ -93,7 +93,7 @@ export class DataDirectory {
     if (this.#stamp !== undefined && this.#stamp !== expected)
       throw this.#incompleteError('its log belongs to another disk');
     for (const folder of this.#stampDirectories)
-      if (!existsSync(join(folder, stampName))) await writeStamp(folder, expected);
+      if (!existsSync(join(folder, identityFileName))) await writeIdentityFile(folder, expected);
   }
 
   #incompleteError(reason: string): LockstepError {
@@ -104,23 +104,23 @@ export class DataDirectory {
   }
 }
 
-function readStamp(file: string): string | undefined {
+function readIdentityFile(file: string): string | undefined {
   return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
 }
 
-function parseStamp(stamp: string, path: string): LogIdentity {
+function parseIdentityFile(stamp: string, path: string): LogIdentity {
   const found: unknown = JSON.parse(stamp);
   if (isObject(found)) {
     const { cluster_id: clusterId, node, incarnation } = found;
     if (typeof clusterId === 'string' && typeof node === 'number' && typeof incarnation === 'number')
       return { clusterId, node: NodeId(node), incarnation };
   }
-  throw new LockstepError('corrupt', `${join(path, stampName)} does not identify the node that owns this disk`);
+  throw new LockstepError('corrupt', `${join(path, identityFileName)} does not identify the node that owns this disk`);
 }
 
 /** Writes the `NODE` identity file atomically and durably. */
-async function writeStamp(path: string, text: string): Promise<void> {
-  const temporaryPath = join(path, `${stampName}.new`);
+async function writeIdentityFile(path: string, text: string): Promise<void> {
+  const temporaryPath = join(path, `${identityFileName}.new`);
   const file = await open(temporaryPath, 'w', 0o600);
   try {
     await file.writeFile(text);
@@ -128,6 +128,6 @@ async function writeStamp(path: string, text: string): Promise<void> {
   } finally {
     await file.close();
   }
-  await rename(temporaryPath, join(path, stampName));
+  await rename(temporaryPath, join(path, identityFileName));
   await syncDirectory(path);
 }

@@ -3,7 +3,7 @@ import type { NodeStatus } from '@lockstep/core/port';
 import { ballastFileName } from './ballast.ts';
 
 /** Builds the `disk-full` error, with each affected node's free and required space and the remedy. */
-export function diskFullError({ reports, raft }: Pick<NodeStatus, 'reports' | 'raft'>): LockstepError {
+export function createDiskFullError({ reports, raft }: Pick<NodeStatus, 'reports' | 'raft'>): LockstepError {
   const full = [...reports].filter(([, report]) => report.disk === 'full' || report.disk === 'exhausted');
   // Writes are rejected if the disk is full on the leader or on a majority of voters.
   const fullLeaders = full.filter(([node]) => node === raft.leader);
@@ -25,7 +25,7 @@ export function diskFullError({ reports, raft }: Pick<NodeStatus, 'reports' | 'r
  * Builds the `unavailable` error of a node that has stopped serving because its disk was rolled back to an earlier
  * state.
  */
-export function quarantinedError(reason: string): LockstepError {
+export function createNodeQuarantinedError(reason: string): LockstepError {
   return new LockstepError(
     'unavailable',
     `this node is quarantined: its disk was rolled back to an earlier state (${reason}). use another node and restart this one; if that does not help, remove it from the cluster and let it join again with an empty data directory`,

@@ -8,7 +8,7 @@ import { createLogger } from '../telemetry/log.ts';
 import { Ballast, ballastFileName } from './ballast.ts';
 import { HighWaterMarkFile, highWaterMarkFileName } from './high-water-mark-file.ts';
 import { ballastHeadroomFactor, highWaterMarkFileBytesMax } from './limits.ts';
-import { readQuarantine, writeQuarantine } from './quarantine-file.ts';
+import { readQuarantineReason, writeQuarantineReason } from './quarantine-file.ts';
 
 let directory: string;
 let logged: string[];
@@ -56,9 +56,9 @@ describe('high-water mark file', () => {
 
 describe('quarantine file', () => {
   test('round-trips the reason and leaves no temporary file', () => {
-    expect(readQuarantine(directory)).toBeUndefined();
-    writeQuarantine(directory, 'its log ends at entry 3');
-    expect(readQuarantine(directory)).toBe('its log ends at entry 3');
+    expect(readQuarantineReason(directory)).toBeUndefined();
+    writeQuarantineReason(directory, 'its log ends at entry 3');
+    expect(readQuarantineReason(directory)).toBe('its log ends at entry 3');
     expect(readdirSync(directory)).toEqual(['QUARANTINED']);
   });
 });

@@ -3,7 +3,7 @@ import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
-import type { HighWaterMark, HighWaterMarkStore } from '@lockstep/core/members/member-reports';
+import type { PeerHighWaterMark, PeerHighWaterMarkStore } from '@lockstep/core/members/member-reports';
 import { toErrorLogFields, type Logger } from '../telemetry/log.ts';
 import { highWaterMarkFileBytesMax, highWaterMarkFlushIntervalMs } from './limits.ts';
 
@@ -13,11 +13,11 @@ export const highWaterMarkFileName = 'FOOTPRINTS';
  * Persists the durable log position that each peer has reported, so that this node can detect a peer's rolled-back disk
  * even after a restart. A missing or unreadable file is treated as empty.
  */
-export class HighWaterMarkFile implements HighWaterMarkStore {
-  readonly highWaterMarks: ReadonlyMap<NodeId, HighWaterMark>;
+export class HighWaterMarkFile implements PeerHighWaterMarkStore {
+  readonly highWaterMarks: ReadonlyMap<NodeId, PeerHighWaterMark>;
   readonly #path: string;
   readonly #log: Logger;
-  readonly #newest: Map<NodeId, HighWaterMark>;
+  readonly #newest: Map<NodeId, PeerHighWaterMark>;
   #timer: NodeJS.Timeout | undefined;
   #writing: Promise<void> | undefined;
 
@@ -28,7 +28,7 @@ export class HighWaterMarkFile implements HighWaterMarkStore {
     this.#newest = new Map(this.highWaterMarks);
   }
 
-  save(node: NodeId, mark: HighWaterMark): void {
+  save(node: NodeId, mark: PeerHighWaterMark): void {
     this.#newest.set(node, mark);
     this.#timer ??= setTimeout(() => this.#write(), highWaterMarkFlushIntervalMs).unref();
   }
@@ -50,8 +50,8 @@ export class HighWaterMarkFile implements HighWaterMarkStore {
   }
 }
 
-function readHighWaterMarks(path: string, log: Logger): ReadonlyMap<NodeId, HighWaterMark> {
-  const marks = new Map<NodeId, HighWaterMark>();
+function readHighWaterMarks(path: string, log: Logger): ReadonlyMap<NodeId, PeerHighWaterMark> {
+  const marks = new Map<NodeId, PeerHighWaterMark>();
   try {
     const stats = statSync(path, { throwIfNoEntry: false });
     if (stats === undefined) return marks;
@@ -66,7 +66,7 @@ function readHighWaterMarks(path: string, log: Logger): ReadonlyMap<NodeId, High
   }
 }
 
-function parseHighWaterMark(row: unknown, path: string): HighWaterMark {
+function parseHighWaterMark(row: unknown, path: string): PeerHighWaterMark {
   const isCount = (value: unknown): value is number =>
     typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
   if (!isObject(row) || !isCount(row['term']) || !isCount(row['floor'])) throw new Error(`${path} has a malformed row`);

@@ -4,7 +4,7 @@ import type { NodeOptions } from '@lockstep/core/node-options';
 import type { Logger } from '../telemetry/log.ts';
 import { Ballast } from './ballast.ts';
 import { HighWaterMarkFile } from './high-water-mark-file.ts';
-import { readQuarantine, writeQuarantine } from './quarantine-file.ts';
+import { readQuarantineReason, writeQuarantineReason } from './quarantine-file.ts';
 
 /** Free disk space thresholds; see docs/operations/disk.md. */
 export interface DiskConfig {
@@ -52,8 +52,8 @@ export async function openNodeDisk(options: NodeDiskOptions, opened: AsyncDispos
   return {
     diskSpace: () => space.space,
     memory,
-    quarantine: readQuarantine(directory),
-    onQuarantine: (reason) => writeQuarantine(directory, reason),
+    quarantine: readQuarantineReason(directory),
+    onQuarantine: (reason) => writeQuarantineReason(directory, reason),
   };
 }
 

@@ -7,13 +7,13 @@ export const quarantineFileName = 'QUARANTINED';
  * Returns the reason that the node is quarantined (excluded from Raft after losing acknowledged data), or undefined if
  * it is not.
  */
-export function readQuarantine(directory: string): string | undefined {
+export function readQuarantineReason(directory: string): string | undefined {
   const path = join(directory, quarantineFileName);
   return existsSync(path) ? readFileSync(path, 'utf8').trim() : undefined;
 }
 
 /** Durably records that this node has lost acknowledged data, so that it stays out of Raft after a restart too. */
-export function writeQuarantine(directory: string, reason: string): void {
+export function writeQuarantineReason(directory: string, reason: string): void {
   const path = join(directory, quarantineFileName);
   const file = openSync(`${path}.new`, 'w', 0o600);
   try {

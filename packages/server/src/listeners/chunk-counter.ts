@@ -1,4 +1,4 @@
-import { bodyChunksMax, bytesPerExtraChunk } from './limits.ts';
+import { bodyChunksMax, bodyBytesPerExtraChunk } from './limits.ts';
 
 /**
  * Counts the chunks of a request body. Each has a fixed CPU cost, so millions of one-byte chunks would block a node for
@@ -12,6 +12,6 @@ export class ChunkCounter {
   exceedsLimit(next: Uint8Array): boolean {
     this.#count += 1;
     this.#bytes += next.length;
-    return this.#count > bodyChunksMax + this.#bytes / bytesPerExtraChunk;
+    return this.#count > bodyChunksMax + this.#bytes / bodyBytesPerExtraChunk;
   }
 }

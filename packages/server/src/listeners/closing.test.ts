@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { expect, test } from 'vitest';
-import { drainingWaitMs, stoppingWaitMs, stopMsMax } from '../limits.ts';
+import { shutdownRequestWaitMs, shutdownBackgroundWaitMs, shutdownTimeoutMs } from '../limits.ts';
 import { startGrpcListener } from './grpc/grpc-server.ts';
 import { type HttpListenerOptions, startHttpListener } from './http/http-server.ts';
-import { closeGraceMs } from './limits.ts';
+import { listenerShutdownGraceMs } from './limits.ts';
 import { testCertificate } from './test-certificate.fixture.ts';
 
 const host = '127.0.0.1';
@@ -43,6 +43,6 @@ test('the gRPC listener drops a client that does not finish its TLS handshake', 
 });
 
 test('the close grace period fits in the shutdown timeout and exceeds the drain timeout', () => {
-  expect(closeGraceMs + 3 * stoppingWaitMs).toBeLessThan(stopMsMax);
-  expect(closeGraceMs).toBeGreaterThan(drainingWaitMs);
+  expect(listenerShutdownGraceMs + 3 * shutdownBackgroundWaitMs).toBeLessThan(shutdownTimeoutMs);
+  expect(listenerShutdownGraceMs).toBeGreaterThan(shutdownRequestWaitMs);
 });

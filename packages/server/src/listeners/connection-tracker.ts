@@ -4,7 +4,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import { BoundedConnections, getNetworkPrefix, formatRemoteAddress } from '@lockstep/net/bounded-connections';
 import { filterConnections } from '@lockstep/core/peers/filter-connections';
 import { HandshakeLimiter } from '@lockstep/core/peers/handshake-limiter';
-import { inFlightBytesMax, unauthenticatedInFlightBytesMax } from './limits.ts';
+import { inFlightRequestBytesMax, unauthenticatedInFlightBytesMax } from './limits.ts';
 
 /** The token lookups that a listener needs to classify its connections. */
 export interface TokenChecker {
@@ -124,8 +124,8 @@ export class ConnectionTracker {
     };
     return {
       grow: (bytes) => {
-        if (connection?.kind === 'authenticated' && this.#heldBytes.authenticated + bytes > inFlightBytesMax)
-          throw new LockstepError('rate-limited', `requests in flight use more than ${inFlightBytesMax} bytes`);
+        if (connection?.kind === 'authenticated' && this.#heldBytes.authenticated + bytes > inFlightRequestBytesMax)
+          throw new LockstepError('rate-limited', `requests in flight use more than ${inFlightRequestBytesMax} bytes`);
         change(bytes);
         while (this.#heldBytes.unauthenticated > unauthenticatedInFlightBytesMax) this.#closeLargestConsumer();
         // Do not process the buffered requests of a closed connection.

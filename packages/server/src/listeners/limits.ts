@@ -4,14 +4,14 @@ const KiB = 1024;
 const MiB = 1024 * KiB;
 
 /** Maximum HTTP or gRPC request body size: a 1 MiB KV value plus 50% for escapes and whitespace. */
-export const bodyBytesMax: number = 1.5 * MiB;
+export const requestBodyBytesMax: number = 1.5 * MiB;
 /** Maximum body size without a valid token: twice what a login, unseal or join request needs. */
 export const unauthenticatedBodyBytesMax: number = 64 * KiB;
 /**
  * Maximum memory for authenticated requests in flight per listener, sized for a few hundred busy clients with large
  * bodies.
  */
-export const inFlightBytesMax: number = 256 * MiB;
+export const inFlightRequestBytesMax: number = 256 * MiB;
 /** Estimated memory of a request in flight besides its body: headers and objects in Node and grpc-js. */
 export const requestOverheadBytes: number = 16 * KiB;
 /**
@@ -30,15 +30,15 @@ export const bodyDrainBytesMax: number = 16 * MiB;
  */
 export const bodyChunksMax: number = 2 * KiB;
 /** Body bytes required for each chunk beyond `bodyChunksMax`. */
-export const bytesPerExtraChunk = 64;
+export const bodyBytesPerExtraChunk = 64;
 /** Maximum total header size. Service meshes send 20 KiB or more, which exceeds Node's default of 16 KiB. */
 export const headerBytesMax: number = 64 * KiB;
 /** Maximum size of the request target (path and query), as in most servers and proxies. */
-export const targetBytesMax: number = 8 * KiB;
+export const requestTargetBytesMax: number = 8 * KiB;
 /** Maximum size of a path segment: twice the longest name that any engine allows. */
-export const segmentBytesMax = 512;
+export const pathSegmentBytesMax = 512;
 /** Maximum number of query parameters or form fields. No route has this many. */
-export const parametersMax = 128;
+export const queryParametersMax = 128;
 
 /** Maximum token size. Matches `batchTokenLengthMax`, since a batch token contains its policies and metadata. */
 export const tokenBytesMax = 8_192;
@@ -59,7 +59,7 @@ export const jsonReadsPerByteMax = 3;
  * Longest timeout that a client may request. It is below the socket's idle timeout, so that the response can still be
  * sent.
  */
-export const deadlineMsMax = 90_000;
+export const clientTimeoutMsMax = 90_000;
 
 /** Timeout for receiving a request's headers, which clients send in one packet. */
 export const headersTimeoutMs = 10_000;
@@ -71,7 +71,7 @@ export const requestTimeoutMs = 30_000;
  */
 export const keepAliveTimeoutMs = 120_000;
 /** Timeout for a socket without traffic, whether or not a request is in flight. */
-export const socketIdleMs = 120_000;
+export const socketIdleTimeoutMs = 120_000;
 /**
  * Timeout for responding to an upload. A snapshot of tens of gigabytes must first be verified, replicated and
  * installed.
@@ -79,7 +79,7 @@ export const socketIdleMs = 120_000;
 export const uploadResponseTimeoutMs: number = 30 * 60_000;
 export const tlsHandshakeTimeoutMs = 5_000;
 /** Interval between Node's checks for timed-out requests. */
-export const connectionsCheckMs = 1_000;
+export const connectionTimeoutCheckIntervalMs = 1_000;
 /** Maximum authenticated connections per listener, at 40 KiB each with TLS. Further ones count as unauthenticated. */
 export const connectionsMax = 4_096;
 /**
@@ -90,7 +90,7 @@ export const unauthenticatedConnectionsMax = 1_024;
 /** Maximum requests per connection, so that clients rebalance after nodes join or leave. */
 export const requestsPerConnectionMax = 100_000;
 /** Time that a listener waits for requests in flight during shutdown before it closes their connections. */
-export const closeGraceMs = 4_000;
+export const listenerShutdownGraceMs = 4_000;
 
 /**
  * Maximum concurrent calls per gRPC connection, since each may buffer a whole body. Clients can open more connections.
@@ -112,24 +112,24 @@ export const grpcConnectionIdleMs: number = 10 * 60_000;
 /** Maximum concurrent health watches. Each load balancer holds one. */
 export const healthWatchesMax = 256;
 /** Interval between status checks for health watches. */
-export const healthWatchMs = 500;
+export const healthWatchIntervalMs = 500;
 /** Maximum size of a gRPC status message. Trailers must fit in the 16 KiB of headers that clients accept. */
-export const statusMessageBytesMax: number = 1 * KiB;
+export const grpcStatusMessageBytesMax: number = 1 * KiB;
 /** Maximum number of CA certificates read from a client's chain. Real chains are shorter. */
-export const clientIntermediatesMax = 8;
+export const clientIntermediateCertificatesMax = 8;
 
 /** Maximum WebSocket message size from an event subscriber, which only needs to respond to pings. */
 export const subscriberMessageBytesMax = 1_024;
 /** Maximum bytes of events buffered for one client. Further events are read from the state as the client catches up. */
 export const eventBufferBytesMax: number = 64 * KiB;
 /** Time after which a subscriber that does not read is disconnected. It can resume from its last position. */
-export const slowSubscriberMs = 30_000;
+export const slowSubscriberTimeoutMs = 30_000;
 /** Interval between pings to subscribers. A WebSocket that has not responded by the next ping is closed. */
-export const eventsPingMs = 30_000;
+export const subscriberPingIntervalMs = 30_000;
 /**
  * Maximum bytes from a subscriber between two pings. Frames bypass quotas and cost CPU. This allows several client
  * pings per second.
  */
-export const subscriberBytesMax: number = 16 * KiB;
+export const subscriberBytesPerPingIntervalMax: number = 16 * KiB;
 /** Maximum size of a WebSocket close reason: 125 bytes minus the status code (RFC 6455, section 5.5). */
-export const closeReasonBytesMax = 123;
+export const webSocketCloseReasonBytesMax = 123;

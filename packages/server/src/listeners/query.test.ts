@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { parametersMax } from './limits.ts';
+import { queryParametersMax } from './limits.ts';
 import { parseQuery } from './query.ts';
 
 test.each([
   ['a=%zz', 'query has an invalid percent-encoding'],
   ['a=%ff', 'query has an invalid percent-encoding'],
   ['__proto__=1', 'query has the forbidden parameter'],
-  ['a&'.repeat(parametersMax) + 'b', `query has more than ${parametersMax} parameters`],
+  ['a&'.repeat(queryParametersMax) + 'b', `query has more than ${queryParametersMax} parameters`],
 ])('%s: %s', (query, message) => {
   expect(() => parseQuery(query)).toThrow(message);
 });
@@ -20,6 +20,9 @@ test('decodes a form and collects repeated names into a list', () => {
   });
 });
 
-test(`${parametersMax} parameters are allowed`, () => {
-  expect(parseQuery(Array.from({ length: parametersMax }, (_, at) => `k${at}=1`).join('&'))).toHaveProperty('k0', '1');
+test(`${queryParametersMax} parameters are allowed`, () => {
+  expect(parseQuery(Array.from({ length: queryParametersMax }, (_, at) => `k${at}=1`).join('&'))).toHaveProperty(
+    'k0',
+    '1',
+  );
 });

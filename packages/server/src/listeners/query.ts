@@ -1,13 +1,13 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { parametersMax } from './limits.ts';
+import { queryParametersMax } from './limits.ts';
 
 /** Parses a query or form in `application/x-www-form-urlencoded` format. A repeated name becomes a list. */
 export function parseQuery(query: string): { readonly [name: string]: string | readonly string[] } {
   const parameters: { [name: string]: string | string[] } = {};
   if (query === '') return parameters;
   const pairs = query.split('&');
-  if (pairs.length > parametersMax)
-    throw new LockstepError('invalid-input', `query has more than ${parametersMax} parameters`);
+  if (pairs.length > queryParametersMax)
+    throw new LockstepError('invalid-input', `query has more than ${queryParametersMax} parameters`);
   for (const pair of pairs) {
     if (pair === '') continue;
     const at = pair.indexOf('=');

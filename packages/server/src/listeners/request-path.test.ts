@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { segmentBytesMax } from './limits.ts';
+import { pathSegmentBytesMax } from './limits.ts';
 import { normalizeRequestPath, parseRequestPath } from './request-path.ts';
-import { pathBytesMax, segmentsMax } from '../limits.ts';
+import { requestPathBytesMax, requestPathSegmentsMax } from '../limits.ts';
 
 describe('rejects ambiguous paths', () => {
   test.each([
@@ -56,23 +56,23 @@ test.each(['/', '/v1', '/v2/x', '/ui/', '//v1/x'])('%s is outside /v1/', (target
 
 describe('accepts each length at its limit and rejects one more', () => {
   test('segments', () => {
-    expect(normalizeRequestPath('a/'.repeat(segmentsMax))).toHaveLength(segmentsMax * 2 - 1);
-    expect(() => normalizeRequestPath('a/'.repeat(segmentsMax + 1))).toThrow(
-      `path has more than ${segmentsMax} segments`,
+    expect(normalizeRequestPath('a/'.repeat(requestPathSegmentsMax))).toHaveLength(requestPathSegmentsMax * 2 - 1);
+    expect(() => normalizeRequestPath('a/'.repeat(requestPathSegmentsMax + 1))).toThrow(
+      `path has more than ${requestPathSegmentsMax} segments`,
     );
   });
   test('segment size', () => {
-    expect(normalizeRequestPath('é'.repeat(segmentBytesMax / 2))).toHaveLength(segmentBytesMax / 2);
-    expect(() => normalizeRequestPath(`${'é'.repeat(segmentBytesMax / 2)}a`)).toThrow(
-      `longer than ${segmentBytesMax} bytes`,
+    expect(normalizeRequestPath('é'.repeat(pathSegmentBytesMax / 2))).toHaveLength(pathSegmentBytesMax / 2);
+    expect(() => normalizeRequestPath(`${'é'.repeat(pathSegmentBytesMax / 2)}a`)).toThrow(
+      `longer than ${pathSegmentBytesMax} bytes`,
     );
   });
   test('path size', () => {
     const long = `${`${'a'.repeat(500)}/`.repeat(8)}`;
-    const rest = pathBytesMax - long.length;
-    expect(normalizeRequestPath(long + 'b'.repeat(rest))).toHaveLength(pathBytesMax);
+    const rest = requestPathBytesMax - long.length;
+    expect(normalizeRequestPath(long + 'b'.repeat(rest))).toHaveLength(requestPathBytesMax);
     expect(() => normalizeRequestPath(long + 'b'.repeat(rest + 1))).toThrow(
-      `path is longer than ${pathBytesMax} bytes`,
+      `path is longer than ${requestPathBytesMax} bytes`,
     );
   });
 });

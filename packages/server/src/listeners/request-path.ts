@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { segmentBytesMax } from './limits.ts';
-import { pathBytesMax, segmentsMax } from '../limits.ts';
+import { pathSegmentBytesMax } from './limits.ts';
+import { requestPathBytesMax, requestPathSegmentsMax } from '../limits.ts';
 
 /**
  * Returns the validated path after `/v1/`, or undefined for other targets. As in Go, it is decoded once, so `%2F` is a
@@ -33,13 +33,13 @@ export function normalizeRequestPath(path: string): string {
   if (path.includes('\\')) throwInvalidPath('contains a backslash');
   // Fast path: nearly all paths are printable ASCII.
   if (!/^[ -~]*$/.test(path)) checkCharacters(path);
-  if (Buffer.byteLength(path) > pathBytesMax) throwInvalidPath(`is longer than ${pathBytesMax} bytes`);
+  if (Buffer.byteLength(path) > requestPathBytesMax) throwInvalidPath(`is longer than ${requestPathBytesMax} bytes`);
   const segments = path.split('/').filter((segment) => segment !== '');
-  if (segments.length > segmentsMax) throwInvalidPath(`has more than ${segmentsMax} segments`);
+  if (segments.length > requestPathSegmentsMax) throwInvalidPath(`has more than ${requestPathSegmentsMax} segments`);
   for (const segment of segments) {
     if (isDotSegment(segment)) throwInvalidPath('contains relative segments');
-    if (segment.length * 3 > segmentBytesMax && Buffer.byteLength(segment) > segmentBytesMax)
-      throwInvalidPath(`has a segment longer than ${segmentBytesMax} bytes`);
+    if (segment.length * 3 > pathSegmentBytesMax && Buffer.byteLength(segment) > pathSegmentBytesMax)
+      throwInvalidPath(`has a segment longer than ${pathSegmentBytesMax} bytes`);
   }
   return segments.join('/');
 }

@@ -1,31 +1,37 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { z } from 'zod';
-import { auditBoundsSchema, auditDevicesSchema } from '../features/audit/audit-config.ts';
-import { ballastBytes, ballastBytesMax, stopFreeBytes, stopFreeBytesMin, warnFreeBytes } from '../disk/limits.ts';
-import { autoJoinSchema } from '../features/cluster/auto-join/read-config.ts';
-import { type ConfigContext, type Environment, sealsSchema } from '../features/seals/seal-config.ts';
-import { tracesSchema } from '../telemetry/tracing/traces-config.ts';
+import { createAuditApiRestrictionsSchema, createAuditDevicesSchema } from '../features/audit/audit-config.ts';
+import {
+  defaultBallastFileBytes,
+  ballastFileBytesMax,
+  defaultWriteStopFreeBytes,
+  writeStopFreeBytesMin,
+  defaultDiskWarnFreeBytes,
+} from '../disk/limits.ts';
+import { createAutoJoinSchema } from '../features/cluster/auto-join/read-config.ts';
+import { type ConfigContext, type EnvironmentVariables, createSealsSchema } from '../features/seals/seal-config.ts';
+import { createTracesSchema } from '../telemetry/tracing/traces-config.ts';
 import type { DynamicNodeConfig, MemberConfig, NodeConfig } from './config.ts';
 import {
   areUnique,
-  checked,
-  fileContent,
-  filePath,
-  flag,
-  identifier,
-  list,
-  matching,
-  nonEmptyString,
-  reject,
-  section,
-  sha256Hex,
+  withConfigErrors,
+  createFileContentSchema,
+  createFilePathSchema,
+  booleanSchema,
+  identifierSchema,
+  createListSchema,
+  createPatternSchema,
+  nonEmptyStringSchema,
+  rejectConfigValue,
+  createSectionSchema,
+  sha256HexSchema,
 } from '../config-reader.ts';
 import {
   addressSchema,
-  dynamicListenerSchema,
+  createDynamicListenerSchema,
   dynamicPeerSchema,
   formatAddress,
-  staticListenerSchema,
+  createStaticListenerSchema,
 } from './listener-config.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';
 
@@ -33,36 +39,39 @@ import type { DiskConfig } from '../disk/node-disk.ts';
 const podVariables: readonly string[] = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_SERVICE_PORT', 'LOCKSTEP_POD_FILES'];
 
 /** Returns a schema that reads only `dev` and `data_dir`, which are needed to validate the other settings. */
-export function contextSchema(file: string, env: Environment): z.ZodType<ConfigContext> {
+export function createConfigContextSchema(file: string, env: EnvironmentVariables): z.ZodType<ConfigContext> {
   return z
-    .object({ data_dir: filePath(file), dev: flag.nullish() }, 'must be an object')
+    .object({ data_dir: createFilePathSchema(file), dev: booleanSchema.nullish() }, 'must be an object')
     .transform(({ data_dir, dev }) => ({ file, env, isDev: dev === true, dataDirectory: data_dir }));
 }
 
 /** Schema of a configuration without `members`. The node bootstraps or joins a cluster and stores its own identity. */
-export function dynamicNodeSchema(context: ConfigContext): z.ZodType<DynamicNodeConfig> {
-  const autoJoin = autoJoinSchema(context.file).optional();
-  const name = matching(
+export function createDynamicNodeSchema(context: ConfigContext): z.ZodType<DynamicNodeConfig> {
+  const autoJoin = createAutoJoinSchema(context.file).optional();
+  const name = createPatternSchema(
     /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
     'at most 63 letters, digits, dots, dashes and underscores',
   );
-  return section({
+  return createSectionSchema({
     ...commonKeys(context),
-    node: section({ name: name.describe('Name of this node.') }).describe('Identity of this node.'),
-    http: dynamicListenerSchema('http', context).describe('Listener for the HTTP API.'),
-    grpc: dynamicListenerSchema('grpc', context).describe('Listener for the gRPC API.'),
+    node: createSectionSchema({ name: name.describe('Name of this node.') }).describe('Identity of this node.'),
+    http: createDynamicListenerSchema('http', context).describe('Listener for the HTTP API.'),
+    grpc: createDynamicListenerSchema('grpc', context).describe('Listener for the gRPC API.'),
     peer: dynamicPeerSchema.describe('Listener for traffic between nodes.'),
-    join_token_file: filePath(context.file).optional().describe('File with a token for joining an existing cluster.'),
+    join_token_file: createFilePathSchema(context.file)
+      .optional()
+      .describe('File with a token for joining an existing cluster.'),
     auto_join: autoJoin.describe('Bootstrap or join a cluster automatically, using a shared secret.'),
     gather: autoJoin.meta({ description: 'Former name of `auto_join`.', deprecated: true }),
   }).transform(
-    checked((given) => {
+    withConfigErrors((given) => {
       const { http, grpc, peer } = given;
       const api = `${http.listener.tls === undefined ? 'http' : 'https'}://${http.advertised}`;
       const key = given.gather === undefined ? 'auto_join' : 'gather';
       if (key === 'gather' && given.auto_join !== undefined)
-        reject([key], 'is the former name of auto_join; set only auto_join');
-      if (given[key]?.nodes.includes(api) === false) reject([key, 'nodes'], `must include this node, ${api}`);
+        rejectConfigValue([key], 'is the former name of auto_join; set only auto_join');
+      if (given[key]?.nodes.includes(api) === false)
+        rejectConfigValue([key, 'nodes'], `must include this node, ${api}`);
       return {
         ...toCommonConfig(given, context),
         autoJoin: given[key],
@@ -79,16 +88,18 @@ export function dynamicNodeSchema(context: ConfigContext): z.ZodType<DynamicNode
 
 const identityKeys = {
   id: z.int('must be a whole number from 1 to 2^53-1').min(1).transform(NodeId).describe('Raft ID of the node.'),
-  name: nonEmptyString.describe('Name of the node.'),
+  name: nonEmptyStringSchema.describe('Name of the node.'),
 };
 
-const memberSchema = section({
+const memberSchema = createSectionSchema({
   ...identityKeys,
   peer_address: addressSchema.describe('The `host:port` of the peer listener.'),
-  pin: matching(/^[0-9a-f]{64}$/, '64 hexadecimal digits (the SHA-256 of its public key)').describe(
+  pin: createPatternSchema(/^[0-9a-f]{64}$/, '64 hexadecimal digits (the SHA-256 of its public key)').describe(
     'SHA-256 of the SubjectPublicKeyInfo of the peer certificate.',
   ),
-  api_address: matching(/^https?:\/\/\S+$/, 'a URL such as https://host:8200').describe('URL of the HTTP API.'),
+  api_address: createPatternSchema(/^https?:\/\/\S+$/, 'a URL such as https://host:8200').describe(
+    'URL of the HTTP API.',
+  ),
   grpc_address: addressSchema.transform(formatAddress).optional().describe('The `host:port` of the gRPC API.'),
 }).transform(
   ({ peer_address, api_address, grpc_address, ...member }): MemberConfig => ({
@@ -100,25 +111,29 @@ const memberSchema = section({
 );
 
 /** Schema of a configuration that lists the cluster's initial `members`. */
-export function staticNodeSchema(context: ConfigContext): z.ZodType<NodeConfig> {
-  return section({
+export function createStaticNodeSchema(context: ConfigContext): z.ZodType<NodeConfig> {
+  return createSectionSchema({
     ...commonKeys(context),
-    cluster_id: matching(/^[0-9a-f]{32}$/, '32 hexadecimal digits').describe('Cluster ID, the same on every node.'),
-    node: section(identityKeys).describe('Identity of this node.'),
-    http: staticListenerSchema('http', context).describe('Listener for the HTTP API.'),
-    grpc: staticListenerSchema('grpc', context).describe('Listener for the gRPC API.'),
-    peer: section({
+    cluster_id: createPatternSchema(/^[0-9a-f]{32}$/, '32 hexadecimal digits').describe(
+      'Cluster ID, the same on every node.',
+    ),
+    node: createSectionSchema(identityKeys).describe('Identity of this node.'),
+    http: createStaticListenerSchema('http', context).describe('Listener for the HTTP API.'),
+    grpc: createStaticListenerSchema('grpc', context).describe('Listener for the gRPC API.'),
+    peer: createSectionSchema({
       address: addressSchema.describe('The `host:port` to listen on.'),
-      cert_file: fileContent(context.file).describe('PEM file with the peer certificate of this node.'),
-      key_file: fileContent(context.file).describe('PEM file with the private key of the peer certificate.'),
+      cert_file: createFileContentSchema(context.file).describe('PEM file with the peer certificate of this node.'),
+      key_file: createFileContentSchema(context.file).describe(
+        'PEM file with the private key of the peer certificate.',
+      ),
     }).describe('Listener for traffic between nodes.'),
-    members: list(memberSchema).describe('Initial members of the cluster, including this node.'),
+    members: createListSchema(memberSchema).describe('Initial members of the cluster, including this node.'),
   }).transform(
-    checked((given) => {
+    withConfigErrors((given) => {
       const { node, http, grpc, peer, members } = given;
       const ids = members.map(({ id }) => id);
-      if (!ids.includes(node.id)) reject(['members'], 'must include this node');
-      if (!areUnique(ids)) reject(['members'], 'must have different ids');
+      if (!ids.includes(node.id)) rejectConfigValue(['members'], 'must include this node');
+      if (!areUnique(ids)) rejectConfigValue(['members'], 'must have different ids');
       return {
         ...toCommonConfig(given, context),
         clusterId: given.cluster_id,
@@ -136,35 +151,37 @@ export function staticNodeSchema(context: ConfigContext): z.ZodType<NodeConfig> 
 
 function commonKeys(context: ConfigContext) {
   const { file, env, isDev } = context;
-  const plugin = section({
-    name: identifier.describe('The `plugin_name` that database connections use.'),
-    path: filePath(file).describe('Path of the plugin.'),
-    sha256: sha256Hex.describe('Expected SHA-256 of the plugin file.'),
+  const plugin = createSectionSchema({
+    name: identifierSchema.describe('The `plugin_name` that database connections use.'),
+    path: createFilePathSchema(file).describe('Path of the plugin.'),
+    sha256: sha256HexSchema.describe('Expected SHA-256 of the plugin file.'),
   });
   return {
-    data_dir: filePath(file).describe('Directory for the Raft log and the state.'),
+    data_dir: createFilePathSchema(file).describe('Directory for the Raft log and the state.'),
     disk: diskSchema(isDev).describe('Free space thresholds for the data directory.'),
-    seal: sealsSchema(context).describe(
+    seal: createSealsSchema(context).describe(
       'One seal or a list. Default: the type in `LOCKSTEP_SEAL_TYPE` or `VAULT_SEAL_TYPE`, or else `shamir`.',
     ),
-    audit: auditDevicesSchema(file).describe('Audit devices of this node.'),
-    audit_by_api: auditBoundsSchema(file)
+    audit: createAuditDevicesSchema(file).describe('Audit devices of this node.'),
+    audit_by_api: createAuditApiRestrictionsSchema(file)
       .optional()
       .describe('Destinations allowed for audit devices enabled through `sys/audit`. Default: none.'),
-    metrics_token_sha256: sha256Hex
+    metrics_token_sha256: sha256HexSchema
       .optional()
       .describe('SHA-256 of a bearer token that can read `sys/metrics`, even while the node is sealed.'),
-    database_plugins: list(plugin)
+    database_plugins: createListSchema(plugin)
       .refine((plugins) => areUnique(plugins.map(({ name }) => name)), 'must have different names')
       .nullish()
       .describe('External database plugins.'),
-    ui: flag.default(true).describe('Serve the web console at `/ui/`.'),
-    plugin_directory: filePath(file).optional().describe('Directory with the files of the plugin catalog.'),
-    pod_token_hosts: list(matching(/^https:\/\/[^\s,]+$/, 'an HTTPS URL'))
+    ui: booleanSchema.default(true).describe('Serve the web console at `/ui/`.'),
+    plugin_directory: createFilePathSchema(file).optional().describe('Directory with the files of the plugin catalog.'),
+    pod_token_hosts: createListSchema(createPatternSchema(/^https:\/\/[^\s,]+$/, 'an HTTPS URL'))
       .nullish()
       .describe("Additional Kubernetes API servers that may receive the pod's service account token."),
-    traces: tracesSchema(file, env).describe('OpenTelemetry tracing. Overrides the `OTEL_*` environment variables.'),
-    dev: flag.nullish().describe('Allow settings that are unsafe in production. Default: false.'),
+    traces: createTracesSchema(file, env).describe(
+      'OpenTelemetry tracing. Overrides the `OTEL_*` environment variables.',
+    ),
+    dev: booleanSchema.nullish().describe('Allow settings that are unsafe in production. Default: false.'),
   };
 }
 
@@ -191,25 +208,29 @@ function toCommonConfig(given: z.output<z.ZodObject<ReturnType<typeof commonKeys
 function diskSchema(isDev: boolean): z.ZodType<DiskConfig> {
   const rule = (min: number, max = Number.MAX_SAFE_INTEGER): string =>
     `must be a whole number of bytes from ${min} to ${max}`;
-  const threshold = z.int(rule(stopFreeBytesMin)).min(stopFreeBytesMin).nullish();
-  return section({
-    warn_free_bytes: threshold.describe(`Free space below which the node warns. Default: ${warnFreeBytes}.`),
-    stop_free_bytes: threshold.describe(`Free space below which the disk counts as full. Default: ${stopFreeBytes}.`),
+  const threshold = z.int(rule(writeStopFreeBytesMin)).min(writeStopFreeBytesMin).nullish();
+  return createSectionSchema({
+    warn_free_bytes: threshold.describe(`Free space below which the node warns. Default: ${defaultDiskWarnFreeBytes}.`),
+    stop_free_bytes: threshold.describe(
+      `Free space below which the disk counts as full. Default: ${defaultWriteStopFreeBytes}.`,
+    ),
     ballast_bytes: z
-      .int(rule(0, ballastBytesMax))
+      .int(rule(0, ballastFileBytesMax))
       .min(0)
-      .max(ballastBytesMax)
+      .max(ballastFileBytesMax)
       .nullish()
-      .describe(`Space reserved for recovering from a full disk. Default: ${ballastBytes}, or 0 in dev mode.`),
+      .describe(
+        `Space reserved for recovering from a full disk. Default: ${defaultBallastFileBytes}, or 0 in dev mode.`,
+      ),
   })
     .nullish()
     .transform(
-      checked((given) => {
-        const stop = given?.stop_free_bytes ?? stopFreeBytes;
-        const warn = given?.warn_free_bytes ?? Math.max(warnFreeBytes, stop);
-        if (warn < stop) reject(['warn_free_bytes'], rule(stop));
+      withConfigErrors((given) => {
+        const stop = given?.stop_free_bytes ?? defaultWriteStopFreeBytes;
+        const warn = given?.warn_free_bytes ?? Math.max(defaultDiskWarnFreeBytes, stop);
+        if (warn < stop) rejectConfigValue(['warn_free_bytes'], rule(stop));
         // The nodes of a development cluster share the developer's disk, so they reserve no space.
-        const ballast = given?.ballast_bytes ?? (isDev ? 0 : ballastBytes);
+        const ballast = given?.ballast_bytes ?? (isDev ? 0 : defaultBallastFileBytes);
         return { warnFreeBytes: warn, stopFreeBytes: stop, ballastBytes: ballast };
       }),
     );

@@ -6,7 +6,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 import type { AuditApiRestrictions, AuditDeviceConfig } from '../features/audit/audit-config.ts';
 import { parseConfig, readJsonFile } from '../config-reader.ts';
-import { contextSchema, dynamicNodeSchema, staticNodeSchema } from './config-schema.ts';
+import { createConfigContextSchema, createDynamicNodeSchema, createStaticNodeSchema } from './config-schema.ts';
 import type { AutoJoinConfig } from '../features/cluster/auto-join/protocol.ts';
 import type { TracesConfig } from '../telemetry/tracing/traces.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';
@@ -135,12 +135,12 @@ export function readStartConfig(
   overrides: { readonly joinTokenFile?: string | undefined } = {},
 ): StartConfig {
   const { file, content } = typeof source === 'string' ? { file: source, content: readJsonFile(source) } : source;
-  const context = parseConfig(contextSchema(file, process.env), content, file);
+  const context = parseConfig(createConfigContextSchema(file, process.env), content, file);
   if (!isObject(content) || content['members'] === undefined) {
-    const config = parseConfig(dynamicNodeSchema(context), content, file);
+    const config = parseConfig(createDynamicNodeSchema(context), content, file);
     return { kind: 'dynamic', config: { ...config, joinTokenFile: overrides.joinTokenFile ?? config.joinTokenFile } };
   }
   if (overrides.joinTokenFile !== undefined)
     throw new LockstepError('invalid-input', `${file}: members must not be given where the node is to join by a token`);
-  return { kind: 'configured', config: parseConfig(staticNodeSchema(context), content, file) };
+  return { kind: 'configured', config: parseConfig(createStaticNodeSchema(context), content, file) };
 }

@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises';
 import { cpus, freemem, hostname, machine, platform, release, totalmem, uptime } from 'node:os';
 import type { JsonObject } from '@lockstep/contract/json';
-import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
+import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
 import type { ApiResponse, ApiRequest } from '../request/api-request.ts';
 import type { ListenerConfig } from './config.ts';
 import { getClusterName, type NodeContext } from './node-context.ts';
@@ -57,8 +57,8 @@ export async function handleSanitizedConfig(node: NodeContext, request: ApiReque
     api_addr: apiAddress,
     cluster_addr: clusterAddress,
     cluster_name: getClusterName(node),
-    default_lease_ttl: defaultTtlSeconds,
-    max_lease_ttl: defaultTtlSeconds,
+    default_lease_ttl: systemLeaseTtlSeconds,
+    max_lease_ttl: systemLeaseTtlSeconds,
     enable_ui: config.hasConsole,
     listeners: [formatListener('tcp', config.http), formatListener('grpc', config.grpc)],
     log_format: 'json',

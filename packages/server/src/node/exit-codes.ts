@@ -7,4 +7,4 @@ export const exitCodeCorrupt = 65;
  */
 export const exitCodeDiskFailure = 74;
 /** EX_CONFIG from sysexits: the build is too old for its cluster. Restarting does not help. */
-export const exitCodeOutdated = 78;
+export const exitCodeOutdatedBuild = 78;

@@ -3,16 +3,16 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
-import { raiseFactVersion } from '@lockstep/engine-system/fact-version';
+import { encodeFactVersionRaised } from '@lockstep/engine-system/fact-version';
 import { Barrier } from '@lockstep/seal/barrier';
 import { initialiseSeals } from '@lockstep/seal/initialise';
 import { encryptWithPgp, type PgpKey, formatShares } from '@lockstep/seal/pgp-keys';
 import type { Random } from '@lockstep/seal/random';
 import type { SealMethod } from '@lockstep/seal/root-key';
-import { type SealConfiguration, shamirKind } from '@lockstep/seal/seal-configuration';
-import { encodeControlEntry, bootstrapPosition } from '../apply/control-entry.ts';
+import { type SealConfiguration, shamirSealType } from '@lockstep/seal/seal-configuration';
+import { encodeControlEntry, bootstrapLogPosition } from '../apply/control-entry.ts';
 import { buildLeaderVersionFacts } from '../apply/leader-version.ts';
-import { rootMounts } from '@lockstep/storage/mounts';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../apply/transaction.ts';
 
 export interface ClusterInitialization {
@@ -47,9 +47,13 @@ export async function prepareClusterInitialization(options: {
   const bootstrapTransaction = encodeTransaction({
     expects: [],
     facts: [
-      { mount: rootMounts.system, factVersion: newestFactVersion, fact: raiseFactVersion(newestFactVersion) },
+      {
+        mount: rootNamespaceMounts.system,
+        factVersion: newestFactVersion,
+        fact: encodeFactVersionRaised(newestFactVersion),
+      },
       ...buildLeaderVersionFacts({ get: () => undefined }, newestFactVersion),
-      ...facts.map((fact) => ({ mount: rootMounts.token, factVersion: newestFactVersion, fact })),
+      ...facts.map((fact) => ({ mount: rootNamespaceMounts.token, factVersion: newestFactVersion, fact })),
     ],
     idempotency: undefined,
     restoredIndex: 0,
@@ -59,7 +63,7 @@ export async function prepareClusterInitialization(options: {
   barrier.unseal(configuration, rootKey.copy());
   const encoder = barrier.entryEncoder();
   if (encoder === undefined) throw new LockstepError('internal', 'the new barrier failed to unseal');
-  const sealed = encoder.encode(bootstrapPosition, nowMs, [bootstrapTransaction]);
+  const sealed = encoder.encode(bootstrapLogPosition, nowMs, [bootstrapTransaction]);
   barrier.seal();
   return {
     controlEntry: encodeControlEntry({ seal: configuration, bootstrap: sealed, restore: undefined }),
@@ -87,7 +91,7 @@ export async function buildInitReply(
   { shareKeys, tokenKey }: InitPgpKeys,
 ): Promise<JsonObject> {
   const { hex: keys, base64 } = await formatShares(initialized.shares, shareKeys);
-  const hasAutoSeal = initialized.configuration.seals.some(({ kind }) => kind !== shamirKind);
+  const hasAutoSeal = initialized.configuration.seals.some(({ kind }) => kind !== shamirSealType);
   const keyFields = hasAutoSeal
     ? { keys: [], keys_base64: [], recovery_keys: keys, recovery_keys_base64: base64 }
     : { keys, keys_base64: base64 };

@@ -9,7 +9,7 @@ import {
   buildInitReply,
 } from './initialize-cluster.ts';
 import type { Secret } from '@lockstep/contract/secret';
-import { initializeRetryMs, requestDeadlineMs } from '../limits.ts';
+import { clusterInitRetryMs, requestDeadlineMs } from '../limits.ts';
 import { pause } from '../features/cluster/pause.ts';
 import type { NodeContext } from './node-context.ts';
 import { commitControlEntry } from '../features/seals/commit-control.ts';
@@ -31,7 +31,7 @@ export async function autoInitialize(node: NodeContext, rootToken: Secret): Prom
     } catch (error) {
       if (!(error instanceof LockstepError)) throw error;
       node.log.info('initialization-retrying', { reason: error.message });
-      await pause(initializeRetryMs);
+      await pause(clusterInitRetryMs);
     }
   }
 }

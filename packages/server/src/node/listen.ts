@@ -2,7 +2,7 @@ import { consoleAssetsDirectory } from '@lockstep/console/built';
 import { type GrpcListener, startGrpcListener } from '../listeners/grpc/grpc-server.ts';
 import { createConsoleHandler } from '../listeners/http/console-pages.ts';
 import { type HttpListener, startHttpListener } from '../listeners/http/http-server.ts';
-import { drainingWaitMs, stoppingWaitMs } from '../limits.ts';
+import { shutdownRequestWaitMs, shutdownBackgroundWaitMs } from '../limits.ts';
 import { createJoinSniResolver } from './open-members.ts';
 import type { ListenerConfig } from './config.ts';
 import { logCertificateValidityErrors } from './listener-certificate.ts';
@@ -30,7 +30,7 @@ export async function startListeners(
   const pages = config.hasConsole ? createConsoleHandler(consoleAssetsDirectory) : undefined;
   const { pendingWrites } = node;
   // On shutdown, once the listeners have drained, limit how long background work may wait for Raft.
-  opened.defer(() => pendingWrites.waits.shorten(stoppingWaitMs));
+  opened.defer(() => pendingWrites.waits.shorten(shutdownBackgroundWaitMs));
   const stateIndex = { clusterId: config.clusterId, applied: () => pendingWrites.appliedIndex };
   const contextFor = createJoinSniResolver(node);
   const { requiresTls13 } = config.http;
@@ -53,7 +53,7 @@ export async function startListeners(
   const grpc = await startGrpcListener({ ...common, ...toListenerOptions(config.grpc), isServing, nowMs });
   closing.push(grpc.close);
   // On shutdown, before the listeners drain, limit how long requests may wait for Raft.
-  opened.defer(() => pendingWrites.waits.shorten(drainingWaitMs));
+  opened.defer(() => pendingWrites.waits.shorten(shutdownRequestWaitMs));
   return { http, grpc };
 }
 

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { expect, test } from 'vitest';
 import { testCertificate } from '../listeners/test-certificate.fixture.ts';
 import { generateNodeKey, createSelfSignedCertificate } from '../features/cluster/cluster-ca.ts';
@@ -9,9 +9,9 @@ import { createLogger } from '../telemetry/log.ts';
 const nowMs = Date.UTC(2026, 11, 1);
 const random = (size: number): Buffer => randomBytes(size);
 const key = await generateNodeKey(random);
-const keyPem = pem('PRIVATE KEY', key.pkcs8);
+const keyPem = encodePem('PRIVATE KEY', key.pkcs8);
 const createCertificate = (hosts: readonly string[]): string =>
-  pem('CERTIFICATE', createSelfSignedCertificate(key, { name: 'node-1', hosts, nowMs, random }));
+  encodePem('CERTIFICATE', createSelfSignedCertificate(key, { name: 'node-1', hosts, nowMs, random }));
 const certPem = createCertificate(['node-1.example.com']);
 
 test.each([

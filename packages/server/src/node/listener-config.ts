@@ -1,6 +1,13 @@
 import { z } from 'zod';
 import type { DynamicListenerConfig, ListenerConfig } from './config.ts';
-import { checked, flag, nonEmptyString, readReferencedFile, reject, section } from '../config-reader.ts';
+import {
+  withConfigErrors,
+  booleanSchema,
+  nonEmptyStringSchema,
+  readReferencedFile,
+  rejectConfigValue,
+  createSectionSchema,
+} from '../config-reader.ts';
 import { findCertificateProblem } from './listener-certificate.ts';
 
 type Address = Pick<ListenerConfig, 'host' | 'port'>;
@@ -18,10 +25,10 @@ interface Advertised<T> {
 }
 
 /** Schema of `host:port`, with an IPv6 address in brackets. */
-export const addressSchema: z.ZodType<Address, string> = nonEmptyString.transform(
-  checked((text) => {
+export const addressSchema: z.ZodType<Address, string> = nonEmptyStringSchema.transform(
+  withConfigErrors((text) => {
     const [, host, port] = /^(\[[0-9a-fA-F:]+\]|[^:\s]+):(\d{1,5})$/.exec(text) ?? [];
-    if (host === undefined || Number(port) > 65_535) return reject([], 'must be host:port');
+    if (host === undefined || Number(port) > 65_535) return rejectConfigValue([], 'must be host:port');
     return { host: host.replace(/^\[|\]$/g, ''), port: Number(port) };
   }),
 );
@@ -33,14 +40,14 @@ const advertise = addressSchema
 
 const httpKeys = {
   address,
-  tls_cert_file: nonEmptyString.nullish().describe('PEM file with the certificate chain of the listener.'),
-  tls_key_file: nonEmptyString.nullish().describe('PEM file with the private key, without a passphrase.'),
+  tls_cert_file: nonEmptyStringSchema.nullish().describe('PEM file with the certificate chain of the listener.'),
+  tls_key_file: nonEmptyStringSchema.nullish().describe('PEM file with the private key, without a passphrase.'),
   tls_min_version: z
     .enum(['tls12', 'tls13'], 'must be tls12 or tls13')
     .optional()
     .describe('Minimum TLS version. Default: `tls12`.'),
-  tls_disable: flag.nullish().describe('Serve without TLS. Requires `dev` and a loopback address.'),
-  disable_unauthed_generate_root_endpoints: flag
+  tls_disable: booleanSchema.nullish().describe('Serve without TLS. Requires `dev` and a loopback address.'),
+  disable_unauthed_generate_root_endpoints: booleanSchema
     .optional()
     .describe('Require a token for `sys/generate-root`. Default: true.'),
 };
@@ -58,9 +65,9 @@ const listenerKeys = {
 type Settings = z.output<z.ZodObject<typeof httpKeys>>;
 
 /** Returns the schema of the `http` or `grpc` setting for a node with a static member list. */
-export function staticListenerSchema(protocol: Protocol, context: ListenerContext): z.ZodType<ListenerConfig> {
-  return section(listenerKeys[protocol]).transform(
-    checked((given) => ({ ...toListener(given), tls: loadTls(given, context) })),
+export function createStaticListenerSchema(protocol: Protocol, context: ListenerContext): z.ZodType<ListenerConfig> {
+  return createSectionSchema(listenerKeys[protocol]).transform(
+    withConfigErrors((given) => ({ ...toListener(given), tls: loadTls(given, context) })),
   );
 }
 
@@ -68,12 +75,12 @@ export function staticListenerSchema(protocol: Protocol, context: ListenerContex
  * Returns the schema of the `http` or `grpc` setting for a node without a static member list. TLS defaults to the
  * node's own certificate.
  */
-export function dynamicListenerSchema(
+export function createDynamicListenerSchema(
   protocol: Protocol,
   context: ListenerContext,
 ): z.ZodType<Advertised<DynamicListenerConfig>> {
-  return section({ ...listenerKeys[protocol], advertise }).transform(
-    checked((given): Advertised<DynamicListenerConfig> => {
+  return createSectionSchema({ ...listenerKeys[protocol], advertise }).transform(
+    withConfigErrors((given): Advertised<DynamicListenerConfig> => {
       const hasTls = [given.tls_cert_file, given.tls_key_file, given.tls_disable].some((value) => value !== undefined);
       const tls = hasTls ? loadTls(given, context) : 'node-certificate';
       return { listener: { ...toListener(given), tls }, advertised: resolveAdvertised(given) };
@@ -82,8 +89,8 @@ export function dynamicListenerSchema(
 }
 
 /** Schema of the `peer` listener setting for a node without a static member list. */
-export const dynamicPeerSchema: z.ZodType<Advertised<Address>> = section({ address, advertise }).transform(
-  checked((given) => ({ listener: given.address, advertised: resolveAdvertised(given) })),
+export const dynamicPeerSchema: z.ZodType<Advertised<Address>> = createSectionSchema({ address, advertise }).transform(
+  withConfigErrors((given) => ({ listener: given.address, advertised: resolveAdvertised(given) })),
 );
 
 function toListener(given: Settings): Omit<ListenerConfig, 'tls'> {
@@ -98,18 +105,20 @@ function loadTls(given: Settings, { file, isDev }: ListenerContext): ListenerCon
   if (given.tls_disable === true) {
     const { host } = given.address;
     const isLoopback = host === 'localhost' || host === '::1' || host.startsWith('127.');
-    return isDev && isLoopback ? undefined : reject(['tls_disable'], 'is only for dev on a loopback address');
+    return isDev && isLoopback
+      ? undefined
+      : rejectConfigValue(['tls_disable'], 'is only for dev on a loopback address');
   }
   const read = (key: 'tls_cert_file' | 'tls_key_file'): string =>
-    readReferencedFile(file, given[key] ?? reject([key], 'must be a string, not empty'), [key]);
+    readReferencedFile(file, given[key] ?? rejectConfigValue([key], 'must be a string, not empty'), [key]);
   const tls = { certPem: read('tls_cert_file'), keyPem: read('tls_key_file') };
   const problem = findCertificateProblem(tls);
-  return problem === undefined ? tls : reject(['tls_cert_file'], problem);
+  return problem === undefined ? tls : rejectConfigValue(['tls_cert_file'], problem);
 }
 
 function resolveAdvertised(given: { readonly address: Address; readonly advertise?: Address | undefined }): string {
   if (given.advertise === undefined && ['0.0.0.0', '::'].includes(given.address.host))
-    reject(['advertise'], 'must be the host:port at which other nodes and clients reach this node');
+    rejectConfigValue(['advertise'], 'must be the host:port at which other nodes and clients reach this node');
   return formatAddress(given.advertise ?? given.address);
 }
 

@@ -1,10 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
-import { quarantinedError } from '../disk/disk-errors.ts';
+import { createNodeQuarantinedError } from '../disk/disk-errors.ts';
 import type { Subscriptions } from '../features/events/subscriptions.ts';
-import { isExcludedFromCluster, excludedNodeError } from '../features/cluster/excluded-node.ts';
-import { corruptStateError } from '@lockstep/storage/corruption-marker';
+import { isExcludedFromCluster, createExcludedNodeError } from '../features/cluster/excluded-node.ts';
+import { createCorruptStateError } from '@lockstep/storage/corruption-marker';
 import type { NodeConfig } from './config.ts';
 import type { Host } from '../request/host.ts';
 import type { Logger } from '../telemetry/log.ts';
@@ -46,11 +46,11 @@ export function requireReadableState(
   node: Pick<NodeContext, 'consensus' | 'stateCorruption' | 'sealController'>,
 ): void {
   const quarantine = node.consensus.quarantine();
-  if (quarantine !== undefined) throw quarantinedError(quarantine);
+  if (quarantine !== undefined) throw createNodeQuarantinedError(quarantine);
   const membershipStatus = node.consensus.membershipStatus();
-  if (isExcludedFromCluster(membershipStatus)) throw excludedNodeError(membershipStatus);
+  if (isExcludedFromCluster(membershipStatus)) throw createExcludedNodeError(membershipStatus);
   const corruption = node.stateCorruption();
-  if (corruption !== undefined) throw corruptStateError(corruption);
+  if (corruption !== undefined) throw createCorruptStateError(corruption);
   if (!node.sealController.isInitialized)
     throw new LockstepError('not-initialized', 'the cluster is not initialized yet: run lockstep init first');
   // Clients match this exact Vault message.

@@ -2,17 +2,17 @@ import { randomUUID } from 'node:crypto';
 import type { Engine } from '@lockstep/contract/engine';
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
-import { readDevices, readAuditedHeaders } from '@lockstep/engine-system/audit/records';
+import { readAuditDevices, readAuditedHeaders } from '@lockstep/engine-system/audit/records';
 import type { NodeConfig } from './config.ts';
 import { toErrorLogFields, type Logger } from '../telemetry/log.ts';
 import { setTimer } from './open-consensus.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import { RequestAuditor } from '../request/request-auditor.ts';
 import type { Host } from '../request/host.ts';
-import { rootMounts } from '@lockstep/storage/mounts';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { createAuditDeviceRoutes } from '../features/audit/device-routes.ts';
-import { AuditHeadPublisher } from '../features/audit/head-publisher.ts';
+import { AuditChainHeadPublisher } from '../features/audit/head-publisher.ts';
 import { openNodeAuditDevices } from '../features/audit/node-devices.ts';
 
 export interface AuditSubsystem {
@@ -36,10 +36,10 @@ export async function openAudit(options: {
 }): Promise<AuditSubsystem> {
   const { config, sealController, state, consensus, opened, log, wallMs } = options;
   const isReadable = (): boolean => !sealController.isSealed && state.integrity.corruption === undefined;
-  const auditState = state.mountState(rootNamespace, rootMounts.audit);
+  const auditState = state.mountState(rootNamespace, rootNamespaceMounts.audit);
   const devices = await openNodeAuditDevices(config.audit, {
     bounds: config.auditBounds,
-    enabled: () => (isReadable() ? readDevices(auditState) : undefined),
+    enabled: () => (isReadable() ? readAuditDevices(auditState) : undefined),
     log,
     wallMs,
   });
@@ -52,7 +52,7 @@ export async function openAudit(options: {
     audit,
     auditRoutes: createAuditDeviceRoutes({ configured: config.audit, devices, fingerprint, newId: randomUUID }),
     startHeadPublisher: (host) => {
-      const publisher = new AuditHeadPublisher({
+      const publisher = new AuditChainHeadPublisher({
         devices,
         host,
         node: consensus.status().id,

@@ -5,7 +5,7 @@ import { type OpenedLog, openLevelLog } from '@lockstep/core/log/level-log';
 import { type ConsensusNode, type NodeOptions, startNode } from '@lockstep/core/node';
 import { openGrpcPeers } from '@lockstep/core/peers/grpc-peers';
 import type { PeerEvents } from '@lockstep/core/peers/peers';
-import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
+import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import type { NodeConfig } from './config.ts';
 import type { DataDirectory } from '../disk/data-directory.ts';
@@ -38,7 +38,7 @@ type RaftLogDependencies = Pick<ConsensusDependencies, 'config' | 'onFatal' | 'm
 
 export interface RunningConsensus {
   readonly consensus: ConsensusNode;
-  readonly pull: PullSnapshot;
+  readonly pull: SnapshotDownloader;
 }
 
 /** Opens the Raft log. Creates it if it does not exist and `canCreate` is true. */

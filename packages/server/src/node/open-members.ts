@@ -5,7 +5,7 @@ import { readClusterCa } from '@lockstep/engine-system/cluster-state';
 import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
 import type { NodeConfig } from './config.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
-import { rootMounts } from '@lockstep/storage/mounts';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { NodeContext } from './node-context.ts';
 import { JoinTlsContext, joinServerName } from '../features/cluster/join-context.ts';
 import { NodeIdentityStore } from './bootstrap/node-identity.ts';
@@ -31,7 +31,7 @@ export function createJoinSniResolver(node: NodeContext): (serverName: string) =
   const { config, sealController, host, wallMs, log } = node;
   const folder = new NodeIdentityStore(config.dataDirectory);
   const authority = (): ClusterCa | undefined =>
-    sealController.isSealed ? undefined : readClusterCa(host.state(rootMounts.system));
+    sealController.isSealed ? undefined : readClusterCa(host.state(rootNamespaceMounts.system));
   const context = new JoinTlsContext({ authority, name: config.node.name, random: createPooledRandom(), wallMs });
   return async (serverName) => {
     if (serverName !== joinServerName) return undefined;

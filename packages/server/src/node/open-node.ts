@@ -2,17 +2,17 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ConsensusNode } from '@lockstep/core/node';
-import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
+import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import { Barrier } from '@lockstep/seal/barrier';
 import { createPooledRandom } from '@lockstep/seal/random';
 import { openAudit } from './open-audit.ts';
 import type { NodeConfig } from './config.ts';
-import { decodeActiveSeal, type PendingRestore } from '../apply/control-entry.ts';
+import { decodeActiveSealConfiguration, type PendingRestore } from '../apply/control-entry.ts';
 import { DataDirectory } from '../disk/data-directory.ts';
 import { getFreeDiskBytes, openNodeDisk } from '../disk/node-disk.ts';
 import { startEventDelivery } from './open-events.ts';
 import { Host } from '../request/host.ts';
-import { stateSyncMs } from '../limits.ts';
+import { stateFsyncIntervalMs } from '../limits.ts';
 import { toErrorLogFields, type Logger } from '../telemetry/log.ts';
 import { NodeStateMachine } from '../apply/state-machine.ts';
 import { AuditedAutopilotHost, createSystemStateGetter } from '../features/cluster/audited-autopilot-host.ts';
@@ -35,7 +35,7 @@ import { MountResourceCache } from '../request/mount-resource-cache.ts';
 import { WorkerPool } from '../request/offload.ts';
 import { PendingWrites } from '../apply/pending-writes.ts';
 import { CeremonyRequestHandler } from '../features/seals/ceremony-rpc.ts';
-import { openSeals } from '../features/seals/open-seals.ts';
+import { createAutoSeals } from '../features/seals/open-seals.ts';
 import { SealController } from '../apply/seal-controller.ts';
 import { ScheduledJobWorker } from '../features/scheduler/scheduled-job-worker.ts';
 import { AutoUnsealer } from '../features/seals/auto-unsealer.ts';
@@ -74,7 +74,7 @@ export async function openNode(
   config: NodeConfig,
   log: Logger,
   onFatal: (error: unknown) => void,
-  system: Partial<SystemEnvironment> = {},
+  system: Partial<ClockAndDiskProbes> = {},
 ): Promise<RunningNode> {
   const opened = new AsyncDisposableStack();
   const { wallMs = () => Date.now(), freeBytes = getFreeDiskBytes } = system;
@@ -86,14 +86,14 @@ export async function openNode(
   }
 }
 
-export interface SystemEnvironment {
+export interface ClockAndDiskProbes {
   /** Returns the wall-clock time in milliseconds. */
   readonly wallMs: () => number;
   /** Returns the disk space available to this process in a directory. */
   readonly freeBytes: (directory: string) => Promise<number>;
 }
 
-interface NodeDependencies extends SystemEnvironment {
+interface NodeDependencies extends ClockAndDiskProbes {
   readonly config: NodeConfig;
   readonly log: Logger;
   readonly onFatal: (error: unknown) => void;
@@ -112,13 +112,13 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const isMultiNode = hasPeers(config, existingLog);
   if (!isMultiNode) directory.requireState();
   // These callbacks do nothing until consensus has started.
-  const wake = {
+  const callbacks = {
     unsealed: (): void => {},
     resumeApply: (): void => {},
     corrupt: (): void => {},
     differs: (): void => {},
   };
-  const components = await openMachine(dependencies, { directory, canResetState: isMultiNode }, wake);
+  const components = await openMachine(dependencies, { directory, canResetState: isMultiNode }, callbacks);
   const { state, sealController, unsealer, machine, snapshots } = components;
   const { dataDirectory, disk: diskConfig } = config;
   const diskParts = [directory.stateDirectory];
@@ -143,20 +143,20 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
     consensus.transferLeader();
     await consensus.close();
   });
-  wake.resumeApply = () => consensus.resumeApply();
-  wake.corrupt = () => consensus.refetchState();
-  wake.unsealed = () => {
+  callbacks.resumeApply = () => consensus.resumeApply();
+  callbacks.corrupt = () => consensus.refetchState();
+  callbacks.unsealed = () => {
     machine.restoreTime();
     log.info('unsealed');
     snapshots.restores.wake();
     consensus.resumeApply();
   };
   const record = state.controlRecord;
-  if (record !== undefined) sealController.adopt(decodeActiveSeal(record));
+  if (record !== undefined) sealController.adopt(decodeActiveSealConfiguration(record));
   unsealer.wake();
   const scrubber = createScrubber(components, log);
   opened.defer(() => scrubber.close());
-  wake.differs = () => scrubber.requestUrgentScrub();
+  callbacks.differs = () => scrubber.requestUrgentScrub();
   return await startServices({ ...dependencies, ...components, ceremonyHandler, pull, consensus, scrubber, autopilot });
 }
 
@@ -211,22 +211,22 @@ interface StateCallbacks {
 async function openMachine(
   dependencies: NodeDependencies,
   storage: StateStorage,
-  wake: StateCallbacks,
+  callbacks: StateCallbacks,
 ): Promise<StateComponents> {
   const { config, log, onFatal, freeBytes, metrics, opened, wallMs } = dependencies;
   const barrier = new Barrier({ clusterId: config.clusterId, random: createPooledRandom() });
-  const state = await openStateDatabase(dependencies, storage, barrier, wake);
+  const state = await openStateDatabase(dependencies, storage, barrier, callbacks);
   const pendingWrites = new PendingWrites(state.appliedIndex);
   const sealController = new SealController({
     barrier,
-    autoSeals: await openSeals(config.seals, { wallMs, onCall: (call) => metrics.recordSealCall(call) }),
+    autoSeals: await createAutoSeals(config.seals, { wallMs, onCall: (call) => metrics.recordSealCall(call) }),
     random: randomBytes,
-    onUnsealed: () => wake.unsealed(),
+    onUnsealed: () => callbacks.unsealed(),
     onSealed: () => state.clearPlaintext(),
   });
   const onRestored = (restored: PendingRestore): void => {
     machine.restored(restored);
-    wake.resumeApply();
+    callbacks.resumeApply();
   };
   const snapshots = await openRestoreServices({
     directory: storage.directory.restoresDirectory,
@@ -242,7 +242,7 @@ async function openMachine(
   const unsealer = new AutoUnsealer({ sealController, log, setTimer });
   opened.defer(() => unsealer.close());
   const onSealConfiguration = (): void => unsealer.wake();
-  const onDiffers = (): void => wake.differs();
+  const onDiffers = (): void => callbacks.differs();
   const machine = new NodeStateMachine({
     state,
     sealController,
@@ -259,7 +259,7 @@ async function openStateDatabase(
   { config, log, onFatal, opened }: NodeDependencies,
   { directory, canResetState }: StateStorage,
   barrier: Barrier,
-  wake: StateCallbacks,
+  callbacks: StateCallbacks,
 ): Promise<StateDb> {
   if (directory.isStateMissing) await markStateMissing(directory.stateDirectory);
   const state = await openState({
@@ -268,12 +268,12 @@ async function openStateDatabase(
     values: () => barrier.values(),
     hashKey: () => barrier.stateHashKey(),
     onFatal,
-    onCaughtUp: () => wake.resumeApply(),
+    onCaughtUp: () => callbacks.resumeApply(),
     // A node with peers can discard a corrupt state and fetch a new one. A single node must keep it for repair.
     resetIfCorrupt: canResetState,
     onCorruption: (reason) => {
       log.error('state-corrupt', { reason });
-      wake.corrupt();
+      callbacks.corrupt();
     },
     onSnapshotFailure: (error) => log.error('snapshot-failed', toErrorLogFields(error)),
   });
@@ -286,7 +286,7 @@ interface ServiceDependencies {
   readonly config: NodeConfig;
   readonly state: StateDb;
   readonly snapshots: RestoreServices;
-  readonly pull: PullSnapshot;
+  readonly pull: SnapshotDownloader;
   readonly machine: NodeStateMachine;
   readonly pendingWrites: PendingWrites;
   readonly sealController: SealController;
@@ -394,7 +394,10 @@ function startStateSync({
   consensus,
   opened,
 }: Pick<ServiceDependencies, 'state' | 'consensus' | 'opened'>): void {
-  const syncing = setInterval(() => void state.sync().then((index) => consensus.stateSynced(index)), stateSyncMs);
+  const syncing = setInterval(
+    () => void state.sync().then((index) => consensus.stateSynced(index)),
+    stateFsyncIntervalMs,
+  );
   opened.defer(() => clearInterval(syncing));
 }
 

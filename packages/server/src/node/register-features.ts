@@ -7,7 +7,7 @@ import { createSystemEngine } from '@lockstep/engine-system/engine';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { toolsEngine } from '@lockstep/engine-transit/tools-engine';
 import { policyEngine } from '@lockstep/policy/engine';
-import { hostMount } from '@lockstep/storage/mounts';
+import { internalMountId } from '@lockstep/storage/mounts';
 import { registeredEngines } from '../apply/mount-engines.ts';
 import { type MemberRouteDependencies, memberRoutes } from '../features/cluster/member-routes.ts';
 import { createWebhookRoutes } from '../features/events/webhooks/routes.ts';
@@ -19,8 +19,8 @@ import { leaseRoutes } from '../features/leases/lease-routes.ts';
 import { waitForUnmount } from '../features/leases/wait-for-unmount.ts';
 import { PluginCatalog, type PluginSettings } from '../features/plugins/plugin-catalog.ts';
 import { pluginRoutes } from '../features/plugins/plugin-routes.ts';
-import { withCubbyholeResponse } from '../features/wrapping/cubbyhole-response.ts';
-import { wrapIfRequested } from '../features/wrapping/wrap-reply.ts';
+import { formatLegacyUnwrapReply } from '../features/wrapping/cubbyhole-response.ts';
+import { wrapReplyIfRequested } from '../features/wrapping/wrap-reply.ts';
 import { wrappingRoutes } from '../features/wrapping/wrapping-routes.ts';
 import { requestDeadlineMs } from '../limits.ts';
 import { capabilityRoutes } from '../request/capability-routes.ts';
@@ -44,7 +44,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
   const system = createSystemEngine(registeredEngines, (call, mount) => waitForUnmount(host, call, mount));
   return {
     mounts: [
-      { path: 'sys/', id: hostMount, engine: capabilityRoutes(host) },
+      { path: 'sys/', id: internalMountId, engine: capabilityRoutes(host) },
       { path: 'sys/', id: mounts.lease, engine: leases },
       { path: 'sys/', id: mounts.system, engine: clusterRoutes(host, options) },
       { path: 'sys/', id: mounts.system, engine: pluginRoutes(plugins) },
@@ -52,7 +52,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
       { path: 'auth/token/', id: mounts.token, engine: host.tokenEngine },
       { path: 'cubbyhole/', id: mounts.cubbyhole, engine: cubbyhole },
       { path: 'identity/', id: mounts.identity, engine: identity },
-      { path: 'sys/', id: hostMount, engine: toolsEngine },
+      { path: 'sys/', id: internalMountId, engine: toolsEngine },
       { path: 'sys/', id: mounts.forwarding, engine: forwardingRoutes(host) },
       { path: 'sys/', id: mounts.event, engine: createWebhookRoutes(host) },
       { path: 'sys/', id: mounts.audit, engine: options.auditRoutes },
@@ -67,7 +67,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
       wasValid: (token) => forwarding.tokens.wasRecentlyValid(token),
     },
     wrap: (context, reply) =>
-      wrapIfRequested(host, context, withCubbyholeResponse(context.request, context.admitted.token, reply)),
+      wrapReplyIfRequested(host, context, formatLegacyUnwrapReply(context.request, context.admitted.token, reply)),
     databasePlugins: () => plugins.list(),
   };
 }

@@ -3,7 +3,7 @@ import { parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { readPgpKeys, requirePgpKeyPerShare } from '@lockstep/seal/pgp-keys';
 import type { SealMethod } from '@lockstep/seal/root-key';
-import { shamirKind } from '@lockstep/seal/seal-configuration';
+import { shamirSealType } from '@lockstep/seal/seal-configuration';
 import type { ApiResponse, ApiRequest } from '../request/api-request.ts';
 import { requestLeadershipTransfer } from '../features/cluster/leader-requests.ts';
 import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
@@ -21,9 +21,9 @@ export function buildSealStatus(node: NodeContext): JsonObject {
   // Before initialization, report the configured seals, so that clients know whether to request unseal or recovery
   // keys.
   const kinds = sealController.configuration?.seals.map(({ kind }) => kind) ?? config.seals.map(({ type }) => type);
-  const autoKind = kinds.find((kind) => kind !== shamirKind);
+  const autoKind = kinds.find((kind) => kind !== shamirSealType);
   return {
-    type: autoKind ?? shamirKind,
+    type: autoKind ?? shamirSealType,
     initialized: sealController.isInitialized,
     sealed: sealController.isSealed,
     t: threshold,
@@ -35,7 +35,7 @@ export function buildSealStatus(node: NodeContext): JsonObject {
     build_date: '',
     migration: false,
     recovery_seal: autoKind !== undefined,
-    ...(autoKind === undefined ? {} : { recovery_seal_type: shamirKind }),
+    ...(autoKind === undefined ? {} : { recovery_seal_type: shamirSealType }),
     storage_type: 'raft',
     removed_from_cluster: isExcludedFromCluster(node.consensus.membershipStatus()),
     ...(sealController.isSealed ? {} : { cluster_name: getClusterName(node), cluster_id: config.clusterId }),

@@ -4,14 +4,14 @@ import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/
 import { leaseKey } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { HostExpectation } from '../apply/transaction.ts';
-import { abandonRetryMs, requestDeadlineMs } from '../limits.ts';
+import { undeliveredLeaseRevokeRetryMs, requestDeadlineMs } from '../limits.ts';
 import type { Host } from './host.ts';
 
 /**
  * Ends a lease whose credential was never delivered, so that the leader revokes it immediately. If this cannot be
  * recorded, the lease still expires normally.
  */
-export async function abandonLease(host: Host, lease: Lease): Promise<void> {
+export async function revokeUndeliveredLease(host: Host, lease: Lease): Promise<void> {
   const deadline = performance.now() + requestDeadlineMs;
   for (;;) {
     try {
@@ -19,7 +19,7 @@ export async function abandonLease(host: Host, lease: Lease): Promise<void> {
     } catch (error) {
       // A node that was paused may not know the leader yet.
       if (!(error instanceof LockstepError) || performance.now() > deadline) throw error;
-      await setTimeout(abandonRetryMs, undefined, { ref: false });
+      await setTimeout(undeliveredLeaseRevokeRetryMs, undefined, { ref: false });
     }
   }
 }

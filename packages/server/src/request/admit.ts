@@ -7,17 +7,17 @@ import { emptyIdentity } from '@lockstep/contract/identity-template';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { RouteLookup } from '@lockstep/contract/route-table';
 import { mountsKey } from '@lockstep/engine-system/keys';
-import { listPathChecks, type PolicyPath } from '@lockstep/policy/policy-path';
+import { listAclPathChecks, type PolicyPath } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from './api-request.ts';
 import { toTemplateIdentity } from './caller-acl.ts';
-import { isNodePath } from './describe/node-paths.ts';
+import { isNodeLocalPath } from './describe/node-paths.ts';
 import { type Principal, authenticateRequest } from './authenticate.ts';
 import type { Host } from './host.ts';
-import { requireAllowed } from './require-allowed.ts';
+import { requireAllowedByPolicy } from './require-allowed.ts';
 import { type ResolvedMount, resolveMount } from './resolve-mount.ts';
 import type { HostExpectation } from '../apply/transaction.ts';
-import { invalidWrappingTokenError } from './no-wrapping-token.ts';
-import { canonicalize } from './canonicalize.ts';
+import { createInvalidWrappingTokenError } from './no-wrapping-token.ts';
+import { canonicalizeRequestTarget } from './canonicalize.ts';
 
 /** An authorized request with its caller, route, validated fields and the expectations that authorization relied on. */
 export interface AdmittedRequest {
@@ -54,11 +54,11 @@ export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadl
   if (!isPublic && token === undefined) throw unauthenticatedError(request);
   if (found?.kind !== 'found' || mount === undefined) {
     const anyOf = request.operation === 'write' ? (['create', 'update'] as const) : [request.operation];
-    if (acl !== undefined) requireAllowed(host, request, { acl, now, anyOf, needsSudo: false });
+    if (acl !== undefined) requireAllowedByPolicy(host, request, { acl, now, anyOf, needsSudo: false });
     throw noRouteError(request, found?.kind);
   }
   const { route } = found.match;
-  const target = canonicalize(request, mount.view.path, found.match);
+  const target = canonicalizeRequestTarget(request, mount.view.path, found.match);
   const parsed = tryParseFields(route, request.data, target.pathParameters);
   const caller = principal === undefined ? undefined : buildCaller(principal, target);
   const call = host.createCall({
@@ -73,7 +73,7 @@ export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadl
     unauthenticatedAddress: caller === undefined ? request.remoteAddress : undefined,
   });
   if (!isPublic && acl !== undefined)
-    requireAllowed(host, request, {
+    requireAllowedByPolicy(host, request, {
       acl,
       now,
       anyOf: getRequiredCapabilities(route, call, parsed.kind === 'ok' ? parsed.values : undefined),
@@ -108,7 +108,7 @@ function noRouteError(
 ): LockstepError {
   if (lookup === undefined)
     return new LockstepError('not-found', `no handler for route "${path}". route entry not found.`);
-  return lookup === 'other-operations' || isNodePath(path)
+  return lookup === 'other-operations' || isNodeLocalPath(path)
     ? new LockstepError('unsupported-operation', `unsupported operation: ${operation} ${path}`)
     : new LockstepError('not-found', `unsupported path: ${path}`);
 }
@@ -117,7 +117,7 @@ function unauthenticatedError({ token, operation, path, data }: ApiRequest): Loc
   if (token === undefined) return new LockstepError('denied', 'missing client token');
   // For an unwrap, the caller's token is the wrapping token unless the body supplies one.
   const isUnwrap = operation === 'write' && path === 'sys/wrapping/unwrap' && (data['token'] ?? '') === '';
-  return isUnwrap ? invalidWrappingTokenError() : new LockstepError('denied', 'permission denied');
+  return isUnwrap ? createInvalidWrappingTokenError() : new LockstepError('denied', 'permission denied');
 }
 
 /** Describes the request's origin. Client certificates are read lazily. */
@@ -177,7 +177,7 @@ function buildCaller({ token, acl, identity }: Principal, target: PolicyPath): C
     policies: token.policies,
     isRoot: token.policies.includes('root'),
     get hasSudo() {
-      return listPathChecks(acl, target).every((check) => check.acl.allowsSudo(check.path));
+      return listAclPathChecks(acl, target).every((check) => check.acl.allowsSudo(check.path));
     },
     entityId: token.entityId,
     // Computed lazily, because few roles use identity templates.

@@ -1,6 +1,6 @@
 import { isBatchToken, openBatchToken } from '@lockstep/auth/token/batch-token';
-import { authenticate, getTokenLineage, mayBeUsedUp, type Token } from '@lockstep/auth/token/lookup';
-import { effectiveGroupsMax } from '@lockstep/auth/identity/limits';
+import { authenticate, getTokenLineage, mayHaveRolledBackUseCount, type Token } from '@lockstep/auth/token/lookup';
+import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
 import { type Identity, resolveIdentity } from '@lockstep/auth/identity/read-identity';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -11,7 +11,7 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';
 import type { HostExpectation } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
-import { buildOldVaultIdentity, type OldVaultToken } from './old-identity.ts';
+import { buildSourceVaultIdentity, type SourceVaultToken } from './old-identity.ts';
 import { type VersionedIdentity, listPolicyKeys } from './caller-acl.ts';
 import type { Host } from './host.ts';
 
@@ -52,7 +52,8 @@ export function findValidToken(host: Host, presented: Secret, nowMs: number): To
   const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticate(state, presented, nowMs);
   if (token === undefined) return undefined;
   const rollbackMs = host.rollback.timeMs;
-  const isInvalid = (item: Token): boolean => isAuthMethodDisabled(host, item) || mayBeUsedUp(item, rollbackMs);
+  const isInvalid = (item: Token): boolean =>
+    isAuthMethodDisabled(host, item) || mayHaveRolledBackUseCount(item, rollbackMs);
   return getTokenLineage(state, token).some(isInvalid) ? undefined : token;
 }
 
@@ -90,7 +91,7 @@ export function resolveTokenPermissions(host: Host, token: Token): Permissions |
 /** Resolves permissions from policies and an entity alone, without requiring that the token still exists. */
 export function resolvePermissions(
   host: Host,
-  token: Pick<OldVaultToken, 'policies' | 'entityId' | 'oldEntity'>,
+  token: Pick<SourceVaultToken, 'policies' | 'entityId' | 'oldEntity'>,
 ): Permissions | undefined {
   const owner = readTokenIdentity(host, token);
   if (owner === 'invalid-entity') return undefined;
@@ -113,10 +114,10 @@ export function resolvePermissions(
   };
 }
 
-function withOldEntity(host: Host, baseAcl: Acl, entity: OldVaultToken['oldEntity']): Acl {
+function withOldEntity(host: Host, baseAcl: Acl, entity: SourceVaultToken['oldEntity']): Acl {
   if (entity === undefined) return baseAcl;
   const { byPath } = readMountTable(host.state(host.mounts.system));
-  return baseAcl.forIdentity(buildOldVaultIdentity(entity, (path) => byPath.get(path)?.accessor));
+  return baseAcl.forIdentity(buildSourceVaultIdentity(entity, (path) => byPath.get(path)?.accessor));
 }
 
 /** Returns the token's identity, undefined if it has no entity, or `invalid-entity` if the entity is deleted or disabled. */
@@ -129,8 +130,11 @@ function readTokenIdentity(
   const identity = readIdentity(host, entityId);
   if (identity === undefined || identity.entity.isDisabled) return 'invalid-entity';
   // Deny the request instead of ignoring the excess groups, because one of them could have a deny rule.
-  if (identity.groups.length > effectiveGroupsMax)
-    throw new LockstepError('denied', `permission denied: the entity is in more than ${effectiveGroupsMax} groups`);
+  if (identity.groups.length > effectiveGroupsPerEntityMax)
+    throw new LockstepError(
+      'denied',
+      `permission denied: the entity is in more than ${effectiveGroupsPerEntityMax} groups`,
+    );
   const getVersion = (key: string): number => state.version(key);
   return { identity, versions: identity.keys.map(getVersion), aliasVersions: identity.aliasKeys.map(getVersion) };
 }

@@ -6,10 +6,10 @@ import type { PolicyPath } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from './api-request.ts';
 import type { Host } from './host.ts';
 import { resolveMount } from './resolve-mount.ts';
-import { pathBytesMax, segmentsMax } from '../limits.ts';
+import { requestPathBytesMax, requestPathSegmentsMax } from '../limits.ts';
 
 /** The target of a request, as both the ACL and the handler see it. */
-export interface CanonicalTarget extends PolicyPath {
+export interface CanonicalRequestTarget extends PolicyPath {
   readonly fields: Fields;
   readonly pathParameters: { readonly [name: string]: string };
 }
@@ -20,11 +20,11 @@ type Requested = Pick<ApiRequest, 'operation' | 'path'>;
  * Normalizes a request's path parameters as its route declares, for example by lowercasing a user name. `mountPath`
  * ends in a slash.
  */
-export function canonicalize(
+export function canonicalizeRequestTarget(
   request: Requested,
   mountPath: string,
   { route, parameters }: RouteMatch<Uint8Array>,
-): CanonicalTarget {
+): CanonicalRequestTarget {
   const { fields } = route;
   if (Object.keys(parameters).every((name) => fields[name]?.canonical === undefined))
     return { path: policyPath(request), fields, pathParameters: parameters };
@@ -42,21 +42,22 @@ export function canonicalize(
 }
 
 /** Returns the request's path without normalization, for the ACL check of a request that matches no engine route. */
-export function literalTarget(request: Requested): CanonicalTarget {
+export function getLiteralRequestTarget(request: Requested): CanonicalRequestTarget {
   return { path: policyPath(request), fields: {}, pathParameters: {} };
 }
 
 /** Canonicalizes a path without an operation, for capability queries and explanations. A trailing slash means a list. */
 export function canonicalizePath(host: Host, path: string): PolicyPath {
   // Skip the expensive route lookup for a path that is too long to be requested.
-  if (path.length > pathBytesMax + 1 || path.split('/').length > segmentsMax + 1) return { path };
+  if (path.length > requestPathBytesMax + 1 || path.split('/').length > requestPathSegmentsMax + 1) return { path };
   const operations: readonly [Operation, ...Operation[]] = path.endsWith('/') ? ['list'] : ['write', 'read', 'delete'];
   const bare = path.replace(/\/$/, '');
   const mount = resolveMount(host, operations[0], bare);
   if (mount === undefined) return { path };
   for (const operation of operations) {
     const found = mount.routes.find(operation, mount.relativePath);
-    if (found.kind === 'found') return canonicalize({ operation, path: bare }, mount.view.path, found.match);
+    if (found.kind === 'found')
+      return canonicalizeRequestTarget({ operation, path: bare }, mount.view.path, found.match);
   }
   return { path };
 }

@@ -1,5 +1,5 @@
-import { findByRoleId } from '@lockstep/auth/approle/find-role';
-import { saltKey } from '@lockstep/auth/approle/keys';
+import { findRoleByRoleId } from '@lockstep/auth/approle/find-role';
+import { saltStorageKey } from '@lockstep/auth/approle/keys';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { readDefaultRole } from '@lockstep/auth/jwt/config';
 import type { ApiRequest } from './api-request.ts';
@@ -25,6 +25,6 @@ function getLoginRole(host: Host, { path, data }: Pick<ApiRequest, 'path' | 'dat
   const state = host.state(mount.view.id);
   if (mount.kind === 'jwt' || mount.kind === 'oidc') return text('role') || readDefaultRole(state);
   if (mount.kind !== 'approle') return text('role');
-  const salt = state.get(saltKey);
-  return salt === undefined ? '' : (findByRoleId(state, { salt, roleId: text('role_id') })?.role.name ?? '');
+  const salt = state.get(saltStorageKey);
+  return salt === undefined ? '' : (findRoleByRoleId(state, { salt, roleId: text('role_id') })?.role.name ?? '');
 }

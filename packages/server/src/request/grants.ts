@@ -1,7 +1,7 @@
 import { hasDependentsKey, usesKey } from '@lockstep/auth/token/keys';
 import { isTokenAlive } from '@lockstep/auth/token/lookup';
 import { resolveLoginEntity } from '@lockstep/auth/identity/log-in-entity';
-import { previewFacts } from '@lockstep/auth/identity/preview-facts';
+import { previewStateAfterFacts } from '@lockstep/auth/identity/preview-facts';
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import { withIdentityPolicies } from '@lockstep/auth/token/replies';
 import { issueLoginToken, type LoginToken } from '@lockstep/auth/token/issue-login';
@@ -18,7 +18,7 @@ import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.gen
 import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import type { FactRecord, HostExpectation } from '../apply/transaction.ts';
-import { externalCallsPausedError } from '../apply/external-calls.ts';
+import { createExternalCallsPausedError } from '../apply/external-calls.ts';
 import type { ApiRequest } from './api-request.ts';
 import type { AdmittedRequest } from './admit.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
@@ -35,7 +35,7 @@ export interface CredentialGrants {
 const noGrants: CredentialGrants = { facts: [], expects: [], lease: undefined, login: undefined };
 
 /** Creates the token or lease that an engine's handler asked for, with the facts and preconditions that store it. */
-export function buildGrants(
+export function buildCredentialGrants(
   host: Host,
   options: {
     readonly request: ApiRequest;
@@ -53,7 +53,7 @@ export function buildGrants(
       'failed-precondition',
       'this needs every member of the cluster to be upgraded: run `lockstep upgrade finish` once they are',
     );
-  if (hasExternalEffect && !host.areExternalCallsAllowed()) throw externalCallsPausedError();
+  if (hasExternalEffect && !host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
   const newLease = lease === undefined ? undefined : buildLease(options, lease);
   const quotaExpects = newLease === undefined ? [] : checkLeaseQuotas(host, options.admitted.mount.view);
   const entity = login === undefined ? undefined : bindLoginEntity(host, options.admitted, login);
@@ -106,7 +106,7 @@ export function bindLoginEntity(
     random: call.random,
   });
   const { factVersion } = host;
-  const preview = previewFacts(host.state(host.mounts.identity), facts, factVersion);
+  const preview = previewStateAfterFacts(host.state(host.mounts.identity), facts, factVersion);
   return {
     entityId,
     policies: listIdentityPolicies(readIdentity(host, entityId, preview)),
@@ -224,7 +224,10 @@ function markCubbyholeOwner(host: Host, { route, caller }: AdmittedRequest): rea
 }
 
 /** Adds the issued token or lease to a reply. */
-export function withGrants(reply: Reply, { lease, login }: Pick<CredentialGrants, 'lease' | 'login'>): Reply {
+export function addCredentialsToReply(
+  reply: Reply,
+  { lease, login }: Pick<CredentialGrants, 'lease' | 'login'>,
+): Reply {
   if (lease === undefined && login === undefined) return reply;
   const warnings = [...(reply.warnings ?? []), ...(login?.warnings ?? [])];
   return {
@@ -238,7 +241,7 @@ export function withGrants(reply: Reply, { lease, login }: Pick<CredentialGrants
 }
 
 /** Builds the facts that revoke the tokens and leases of an earlier request with the same idempotency key. */
-export function buildSupersededRevocations(
+export function buildReplacedCredentialRevocations(
   host: Host,
   results: readonly (JsonObject | undefined)[] | undefined,
 ): readonly FactRecord[] {
@@ -261,7 +264,7 @@ export function buildSupersededRevocations(
  *
  * @returns Preconditions that repeat this check when the transaction is applied.
  */
-export function requireReplaceable(
+export function requireTokensReplaceableOnRetry(
   host: Host,
   results: readonly (JsonObject | undefined)[],
   nowMs: number,

@@ -1,12 +1,12 @@
 import type { TokenHost } from '@lockstep/auth/token/token-host';
 import { createTokenEngine } from '@lockstep/auth/token/engine';
-import { type Token, buildTokenUse } from '@lockstep/auth/token/lookup';
+import { type Token, buildTokenUsedFact } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, CallOrigin, Engine, MountView } from '@lockstep/contract/engine';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { type MountId, type NamespaceId, rootNamespace, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import { type ReadableState, trackReadVersions } from '@lockstep/contract/state';
-import type { Rollback } from '@lockstep/contract/rollback';
+import type { StateRollback } from '@lockstep/contract/rollback';
 import { loadPasswordPolicy } from '@lockstep/policy/passwords/routes';
 import type { RefusedReason } from '@lockstep/core/peers/peers';
 import type { Consensus } from '@lockstep/core/port';
@@ -14,16 +14,16 @@ import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { isExpectationMet } from '../apply/expectations.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
-import { readRollback } from '../apply/last-rollback.ts';
+import { readLastRollback } from '../apply/last-rollback.ts';
 import { areExternalCallsAllowed } from '../apply/external-calls.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import { createTokenHost } from './token-host.ts';
-import { abandonLease } from './abandon-lease.ts';
+import { revokeUndeliveredLease } from './abandon-lease.ts';
 import type { RequestAuditor } from './request-auditor.ts';
 import { AclCache } from './caller-acl.ts';
-import { diskFullError } from '../disk/disk-errors.ts';
+import { createDiskFullError } from '../disk/disk-errors.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
-import { hostMount, rootMounts, type BuiltInMounts } from '@lockstep/storage/mounts';
+import { internalMountId, rootNamespaceMounts, type BuiltInMounts } from '@lockstep/storage/mounts';
 import { jobDeadlineMs } from '../limits.ts';
 import type { MountResourceCache } from './mount-resource-cache.ts';
 import { RateLimiter } from './rate-limits.ts';
@@ -62,7 +62,7 @@ export class Host {
   readonly rateLimits: RateLimiter = new RateLimiter(() => performance.now());
   /** The namespace that this host serves. */
   readonly namespace: NamespaceId = rootNamespace;
-  readonly mounts: BuiltInMounts = rootMounts;
+  readonly mounts: BuiltInMounts = rootNamespaceMounts;
   readonly unauthenticatedQueue: UnauthenticatedQueue = new UnauthenticatedQueue();
   readonly features: HostFeatures;
   readonly tokens: TokenHost;
@@ -85,8 +85,8 @@ export class Host {
    * The most recent snapshot restore or forced recovery. Both can lose writes, whereas `restoredMs` and `restoredIndex`
    * cover only restores.
    */
-  get rollback(): Rollback {
-    return readRollback(this.state(hostMount), this.#options.state.restored);
+  get rollback(): StateRollback {
+    return readLastRollback(this.state(internalMountId), this.#options.state.restored);
   }
 
   /** The log time of the last restore from a snapshot, or 0. */
@@ -182,7 +182,7 @@ export class Host {
 
   /** Asks the leader to revoke a lease immediately, without waiting for the result. */
   revokeInBackground(lease: Lease): void {
-    abandonLease(this, lease).catch((error: unknown) =>
+    revokeUndeliveredLease(this, lease).catch((error: unknown) =>
       this.#options.logFault(error, { requestId: `lease ${lease.id}` }),
     );
   }
@@ -190,7 +190,7 @@ export class Host {
   /** Returns true if engines may change external systems. See `apply/external-calls.ts`. */
   areExternalCallsAllowed(): boolean {
     const { clusterId } = this.#options;
-    return areExternalCallsAllowed(this.state(hostMount), { rollbackIndex: this.rollback.index, clusterId });
+    return areExternalCallsAllowed(this.state(internalMountId), { rollbackIndex: this.rollback.index, clusterId });
   }
 
   /** Source of random bytes for handlers. */
@@ -287,7 +287,7 @@ export class Host {
     readonly facts: readonly FactRecord[];
     readonly expects: readonly HostExpectation[];
   } {
-    const use = token === undefined ? undefined : buildTokenUse(token);
+    const use = token === undefined ? undefined : buildTokenUsedFact(token);
     if (use === undefined) return { facts: [], expects: [] };
     return {
       facts: [{ mount: this.mounts.token, factVersion: this.factVersion, fact: use.fact }],
@@ -341,7 +341,7 @@ function toConsensusError(reason: RefusedReason, consensus: Pick<Consensus, 'sta
     case 'too-large':
       return new LockstepError('too-large', 'the change exceeds the maximum size of a log entry');
     case 'disk-full':
-      return diskFullError(consensus.status());
+      return createDiskFullError(consensus.status());
     default:
       return reason satisfies never;
   }

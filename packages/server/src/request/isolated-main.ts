@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import type { IsolatedResponse } from './isolated-process.ts';
-import { type ExportCall, runExport } from './run-export.ts';
+import { type ModuleFunctionCall, callModuleFunction } from './run-export.ts';
 
 // V8's heap limit does not cover array buffers, so a second thread polls resident memory while a job runs. Its source is
 // inline because loading TypeScript in another thread would use a large part of the limit.
@@ -20,10 +20,10 @@ await once(watchdog, 'message');
 // The process exits when the node closes the channel.
 watchdog.unref();
 
-process.on('message', (call: ExportCall) => {
+process.on('message', (call: ModuleFunctionCall) => {
   Atomics.store(busy, 0, 1);
   Atomics.notify(busy, 0);
-  void runExport(call).then((response) => {
+  void callModuleFunction(call).then((response) => {
     Atomics.store(busy, 0, 0);
     process.send?.({ ...response, residentBytes: process.memoryUsage.rss() } satisfies IsolatedResponse);
   });

@@ -1,9 +1,14 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { LockstepError } from '@lockstep/contract/errors';
-import { isolatedHeapMebibytesMax, isolatedMebibytesMax, isolatedMsMax, offloadQueueMax } from '../limits.ts';
+import {
+  isolatedProcessHeapMebibytesMax,
+  isolatedProcessMebibytesMax,
+  isolatedProcessTimeoutMs,
+  workerTaskQueueMax,
+} from '../limits.ts';
 import { RoundRobinQueue } from './round-robin-queue.ts';
 import type { OffloadResult, OffloadTask } from './offload.ts';
-import { clientDisconnectedError } from './unauthenticated-queue.ts';
+import { createClientDisconnectedError } from './unauthenticated-queue.ts';
 
 interface Job {
   readonly work: OffloadTask;
@@ -19,7 +24,7 @@ export type IsolatedResponse = OffloadResult & { readonly residentBytes: number 
  * Maximum memory retained after a job. A larger process is replaced, so that one job's garbage does not count against
  * the next.
  */
-const retainedBytesMax = 0.75 * isolatedMebibytesMax * 2 ** 20;
+const retainedBytesMax = 0.75 * isolatedProcessMebibytesMax * 2 ** 20;
 
 /**
  * Runs interpreters of user-supplied programs in a child process, one job at a time, with memory and time limits. A
@@ -33,7 +38,7 @@ export class IsolatedProcess {
   #running: { readonly job: Job; readonly timer: NodeJS.Timeout } | undefined;
   #isClosed = false;
 
-  constructor(timeoutMs: number = isolatedMsMax) {
+  constructor(timeoutMs: number = isolatedProcessTimeoutMs) {
     this.#timeoutMs = timeoutMs;
   }
 
@@ -45,7 +50,7 @@ export class IsolatedProcess {
   run<R>(work: OffloadTask, client: string, signal: AbortSignal): Promise<R> {
     return new Promise<R>((resolve, reject) => {
       this.#queue.add(client, { work, signal, resolve: resolve as (result: unknown) => void, reject });
-      if (this.#queue.size > offloadQueueMax)
+      if (this.#queue.size > workerTaskQueueMax)
         this.#queue
           .evict()
           ?.reject(new LockstepError('rate-limited', 'too many programs are waiting; try again shortly'));
@@ -63,7 +68,7 @@ export class IsolatedProcess {
       const job = this.#queue.next();
       if (job === undefined) return;
       if (this.#isClosed) job.reject(stoppingError());
-      else if (job.signal.aborted) job.reject(clientDisconnectedError());
+      else if (job.signal.aborted) job.reject(createClientDisconnectedError());
       else this.#send(job);
     }
   }
@@ -81,12 +86,16 @@ export class IsolatedProcess {
   }
 
   #start(): ChildProcess {
-    const child = fork(new URL('./isolated-main.ts', import.meta.url), [String(isolatedMebibytesMax * 2 ** 20)], {
-      execArgv: [`--max-old-space-size=${isolatedHeapMebibytesMax}`, '--max-semi-space-size=4'],
-      env: {},
-      stdio: 'ignore',
-      serialization: 'advanced',
-    });
+    const child = fork(
+      new URL('./isolated-main.ts', import.meta.url),
+      [String(isolatedProcessMebibytesMax * 2 ** 20)],
+      {
+        execArgv: [`--max-old-space-size=${isolatedProcessHeapMebibytesMax}`, '--max-semi-space-size=4'],
+        env: {},
+        stdio: 'ignore',
+        serialization: 'advanced',
+      },
+    );
     child.on('message', (response: IsolatedResponse) => {
       if (this.#child !== child) return;
       if (response.residentBytes > retainedBytesMax) this.#kill();

@@ -1,9 +1,14 @@
 import { Worker } from 'node:worker_threads';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
-import { offloadQueueMax, offloadWorkersMax, slowOffloadQueueMax, unauthenticatedOffloadQueueMax } from '../limits.ts';
+import {
+  workerTaskQueueMax,
+  workerThreadsMax,
+  slowWorkerTaskQueueMax,
+  unauthenticatedWorkerTaskQueueMax,
+} from '../limits.ts';
 import { RoundRobinQueue } from './round-robin-queue.ts';
-import { clientDisconnectedError, type UnauthenticatedClient } from './unauthenticated-queue.ts';
+import { createClientDisconnectedError, type UnauthenticatedClient } from './unauthenticated-queue.ts';
 import { IsolatedProcess } from './isolated-process.ts';
 
 export interface OffloadTask {
@@ -44,15 +49,15 @@ export class WorkerPool {
 
   /** Runs a task in a worker thread. Pass `client` only for an unauthenticated request. */
   run<R>(work: OffloadTask, client?: UnauthenticatedClient): Promise<R> {
-    if (client === undefined && this.#queue.length >= offloadQueueMax)
-      return Promise.reject(queueFullError(offloadQueueMax));
+    if (client === undefined && this.#queue.length >= workerTaskQueueMax)
+      return Promise.reject(queueFullError(workerTaskQueueMax));
     return new Promise<R>((resolve, reject) => {
       const settle = resolve as (result: unknown) => void;
       const job = { work, isAborted: () => client?.signal.aborted === true, resolve: settle, reject };
       if (client === undefined) this.#queue.push(job);
       else this.#unauthenticated.add(getNetworkPrefix({ remoteAddress: client.address }), job);
-      if (this.#unauthenticated.size > unauthenticatedOffloadQueueMax)
-        this.#unauthenticated.evict()?.reject(queueFullError(unauthenticatedOffloadQueueMax));
+      if (this.#unauthenticated.size > unauthenticatedWorkerTaskQueueMax)
+        this.#unauthenticated.evict()?.reject(queueFullError(unauthenticatedWorkerTaskQueueMax));
       this.#next();
     });
   }
@@ -66,13 +71,13 @@ export class WorkerPool {
     return new Promise<R>((resolve, reject) => {
       const settle = resolve as (result: unknown) => void;
       this.#slow.add(client, { work, isSlow: true, isAborted: () => signal.aborted, resolve: settle, reject });
-      if (this.#slow.size > slowOffloadQueueMax) this.#slow.evict()?.reject(queueFullError(slowOffloadQueueMax));
+      if (this.#slow.size > slowWorkerTaskQueueMax) this.#slow.evict()?.reject(queueFullError(slowWorkerTaskQueueMax));
       this.#next();
     });
   }
 
   #next(): void {
-    if (this.#idle.length === 0 && this.#busy.size >= offloadWorkersMax) return;
+    if (this.#idle.length === 0 && this.#busy.size >= workerThreadsMax) return;
     const job = this.#takeSlow() ?? this.#take();
     if (job === undefined) return;
     const worker = this.#idle.pop() ?? this.#start();
@@ -86,7 +91,7 @@ export class WorkerPool {
     if (this.#slow.size === 0 || [...this.#busy.values()].some(({ isSlow }) => isSlow === true)) return undefined;
     for (let job = this.#slow.next(); job !== undefined; job = this.#slow.next()) {
       if (!job.isAborted()) return job;
-      job.reject(clientDisconnectedError());
+      job.reject(createClientDisconnectedError());
     }
     return undefined;
   }
@@ -96,7 +101,7 @@ export class WorkerPool {
       this.#isUnauthenticatedTurn = !this.#isUnauthenticatedTurn;
       const job = this.#isUnauthenticatedTurn ? this.#unauthenticated.next() : this.#queue.shift();
       if (job?.isAborted() === false) return job;
-      job?.reject(clientDisconnectedError());
+      job?.reject(createClientDisconnectedError());
     }
     return undefined;
   }

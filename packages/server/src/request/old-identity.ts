@@ -2,19 +2,19 @@ import type { Token } from '@lockstep/auth/token/lookup';
 import { isObject } from '@lockstep/contract/fields';
 import type { TemplateAlias, TemplateEntity, TemplateIdentity } from '@lockstep/contract/identity-template';
 
-export interface OldVaultToken extends Token {
+export interface SourceVaultToken extends Token {
   /** Set only if the source Vault issued the token and the token has an entity. */
-  readonly oldEntity?: OldVaultEntity | 'unreadable';
+  readonly oldEntity?: SourceVaultEntity | 'unreadable';
 }
 
-export interface OldVaultEntity extends TemplateEntity {
+export interface SourceVaultEntity extends TemplateEntity {
   readonly aliases: readonly (TemplateAlias & { readonly mountPath: string })[];
 }
 
 type Fields = { readonly [name: string]: unknown };
 
 /** Parses the source Vault's response for `identity/entity/id/ID`. */
-export function parseOldEntity(data: Fields): OldVaultEntity {
+export function parseSourceVaultEntity(data: Fields): SourceVaultEntity {
   const aliases = Array.isArray(data['aliases']) ? data['aliases'].filter(isObject) : [];
   return {
     ...parseCommonFields(data),
@@ -32,8 +32,8 @@ export function parseOldEntity(data: Fields): OldVaultEntity {
  * local mount at the same path, which the importer writes into policies. Groups are omitted because a token cannot read
  * its own groups.
  */
-export function buildOldVaultIdentity(
-  entity: OldVaultEntity | 'unreadable',
+export function buildSourceVaultIdentity(
+  entity: SourceVaultEntity | 'unreadable',
   accessorAt: (mountPath: string) => string | undefined,
 ): TemplateIdentity {
   if (entity === 'unreadable') return { entity: undefined, groups: [], isPartial: true };
@@ -62,4 +62,4 @@ export function getStringField(data: Fields, name: string): string {
 }
 
 /** Id prefix of tokens issued by the Vault server being migrated from. */
-export const oldTokenPrefix = 'batch/old/';
+export const sourceVaultTokenIdPrefix = 'batch/old/';

@@ -1,6 +1,6 @@
 import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { diffExternalGroups } from '@lockstep/auth/identity/log-in-entity';
-import { requireCurrentPolicies } from '@lockstep/auth/token/issue-login';
+import { requirePoliciesUnchanged } from '@lockstep/auth/token/issue-login';
 import type { Token } from '@lockstep/auth/token/lookup';
 import type { RenewedLogin } from '@lockstep/auth/token/token-host';
 import type { Call } from '@lockstep/contract/engine';
@@ -14,7 +14,7 @@ import { findMountedEngine } from './resolve-mount.ts';
  * Asks a token's auth method whether the login is still valid, and checks that it still grants the token's policies.
  * The check is made here so that no auth method can omit it.
  */
-export async function renewLogin(
+export async function renewLoginToken(
   host: Host,
   options: { readonly call: Call; readonly token: Token; readonly seconds: number },
 ): Promise<RenewedLogin> {
@@ -37,7 +37,7 @@ export async function renewLogin(
     mountAccessor: mount.view.accessor,
     groups: decision.login.groups,
   });
-  requireCurrentPolicies(token, decision.login);
+  requirePoliciesUnchanged(token, decision.login);
   const warnings = typeof decision.reply === 'function' ? [] : (decision.reply.warnings ?? []);
   return { mount: mount.view, login: decision.login, warnings };
 }

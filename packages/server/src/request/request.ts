@@ -8,21 +8,21 @@ import type { FactResult } from '../apply/apply-transaction.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import {
   hasIssuedCredentials,
-  buildGrants,
-  requireReplaceable,
-  buildSupersededRevocations,
-  withGrants,
+  buildCredentialGrants,
+  requireTokensReplaceableOnRetry,
+  buildReplacedCredentialRevocations,
+  addCredentialsToReply,
 } from './grants.ts';
 import type { Host } from './host.ts';
 import { type IdempotentOutcome, readIdempotencyRecord, idempotencyStateKey } from '../apply/idempotency.ts';
-import { decisionAttemptsMax, idempotencyReplyBytesMax, disconnectDetectionMs } from '../limits.ts';
-import { hostMount } from '@lockstep/storage/mounts';
+import { transactionAttemptsMax, idempotencyReplyBytesMax, disconnectDetectionMs } from '../limits.ts';
+import { internalMountId } from '@lockstep/storage/mounts';
 import type { WriteOutcome } from '../apply/pending-writes.ts';
 import { buildEventFacts } from '../apply/event-facts.ts';
 import { chargeRateLimitQuota } from './charge-quota.ts';
 import { runEffects } from './run-effects.ts';
 import { finalizeResponse } from './finalize-response.ts';
-import { consumeUseOnFailure, type RequestProgress } from './token-uses.ts';
+import { consumeTokenUseOnFailure, type RequestProgress } from './token-uses.ts';
 import { encodeTransaction, type FactRecord, type HostExpectation } from '../apply/transaction.ts';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import type { IdempotencyRequest } from '@lockstep/contract/log.generated';
@@ -38,7 +38,7 @@ export async function handleRequest(host: Host, request: ApiRequest, trace?: Req
   const audited = host.audit.begin(request);
   let progress: RequestProgress | undefined;
   try {
-    for (let attempt = 1; attempt <= decisionAttemptsMax; attempt++) {
+    for (let attempt = 1; attempt <= transactionAttemptsMax; attempt++) {
       const startMs = performance.now();
       const now = await host.confirmRead(deadline);
       trace?.endStep('confirm-read');
@@ -62,10 +62,10 @@ export async function handleRequest(host: Host, request: ApiRequest, trace?: Req
     }
     throw new LockstepError(
       'contended',
-      `the state changed under this request ${decisionAttemptsMax} times; nothing was changed, try again`,
+      `the state changed under this request ${transactionAttemptsMax} times; nothing was changed, try again`,
     );
   } catch (error) {
-    const failure = progress === undefined ? error : await consumeUseOnFailure(host, request, progress, error);
+    const failure = progress === undefined ? error : await consumeTokenUseOnFailure(host, request, progress, error);
     const refusal = host.toErrorResponse(failure, request);
     // Fail closed: if the error can't be audited, return only the audit failure.
     return await audited.refusal(refusal).then(
@@ -96,7 +96,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const mayReplay = route.onRepeat === 'replay' && !hasIssuedCredentials(previous?.results ?? []);
   if (previous !== undefined && mayReplay) return { kind: 'completed', reply: replayReply(previous) };
   if (previous !== undefined) await requireLiveRetry(attempt);
-  const replaceable = requireReplaceable(host, previous?.results ?? [], call.now);
+  const replaceable = requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now);
   const decide = async (): Promise<Decision<Uint8Array>> =>
     await withWorkBudget(() => route.handle({ ...call, supersedes: previous?.results }, admitted.fields as never));
   const decision = await (admitted.caller === undefined
@@ -107,10 +107,10 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   // A write proposed after the deadline would have an unknown outcome, and no client would be waiting for it.
   if (performance.now() > deadline)
     throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
-  const grants = buildGrants(host, { request, admitted, decision });
+  const grants = buildCredentialGrants(host, { request, admitted, decision });
   // Public routes don't count against a token's use limit.
   const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
-  const superseded = route.onRepeat === 'replay' ? buildSupersededRevocations(host, previous?.results) : [];
+  const superseded = route.onRepeat === 'replay' ? buildReplacedCredentialRevocations(host, previous?.results) : [];
   const hostChanges = {
     facts: [...superseded, ...grants.facts, ...use.facts],
     expects: [...replaceable, ...grants.expects, ...use.expects],
@@ -133,7 +133,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
     decision.effect === undefined
       ? outcome.reply
       : await runEffects(host, { request, admitted, decision, deadline, lease: grants.lease });
-  return { kind: 'completed', reply: withGrants(reply, grants), leased: grants.lease };
+  return { kind: 'completed', reply: addCredentialsToReply(reply, grants), leased: grants.lease };
 }
 
 /**
@@ -221,7 +221,7 @@ function findIdempotencyRecord(
     path: `${request.operation} ${request.path}`,
     body: JSON.stringify(request.data),
   });
-  return { key, ...readIdempotencyRecord(host.state(hostMount), key, admitted.call.now) };
+  return { key, ...readIdempotencyRecord(host.state(internalMountId), key, admitted.call.now) };
 }
 
 // Rebuilds the first request's reply. Running the handler again would be wrong, because the state has changed since.

@@ -5,10 +5,10 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import { withWorkBudgetSync } from '@lockstep/contract/work-budget';
 import type { Acl } from '@lockstep/policy/acl';
 import { findConstraintViolation, type AclRequestInput } from '@lockstep/policy/constraints';
-import { listPathChecks } from '@lockstep/policy/policy-path';
+import { listAclPathChecks } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from './api-request.ts';
 import type { Host } from './host.ts';
-import { type CanonicalTarget, literalTarget } from './canonicalize.ts';
+import { type CanonicalRequestTarget, getLiteralRequestTarget } from './canonicalize.ts';
 
 /** The capabilities that a request requires, and the caller's ACL. */
 export interface AccessCheck {
@@ -18,7 +18,7 @@ export interface AccessCheck {
   readonly anyOf: readonly Capability[];
   readonly needsSudo: boolean;
   /** Defaults to the request's own path, with no declared fields. */
-  readonly target?: CanonicalTarget;
+  readonly target?: CanonicalRequestTarget;
   /** False if the route never wraps its response, and so cannot satisfy a rule that requires wrapping. */
   readonly canWrap?: boolean;
 }
@@ -27,15 +27,15 @@ export interface AccessCheck {
  * Throws `denied` unless the caller's policies allow the request. The error includes an id for `lockstep policy
  * explain`.
  */
-export function requireAllowed(host: Host, request: ApiRequest, access: AccessCheck): void {
+export function requireAllowedByPolicy(host: Host, request: ApiRequest, access: AccessCheck): void {
   withWorkBudgetSync(() => checkPolicies(host, request, access));
 }
 
 function checkPolicies(host: Host, request: ApiRequest, access: AccessCheck): void {
-  const { acl, now, anyOf, needsSudo, target = literalTarget(request) } = access;
+  const { acl, now, anyOf, needsSudo, target = getLiteralRequestTarget(request) } = access;
   const { path } = target;
   const given = { ...getPolicyInput(request, access), fields: target.fields, pathParameters: target.pathParameters };
-  const failed = listPathChecks(acl, target).find(
+  const failed = listAclPathChecks(acl, target).find(
     (check) =>
       !anyOf.some((capability) => check.acl.allows(check.path, capability, given)) ||
       (needsSudo && !check.acl.allowsSudo(check.path)),

@@ -2,8 +2,8 @@ import type { Capability } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { authenticateRequest } from './authenticate.ts';
-import { requireAllowed } from './require-allowed.ts';
-import { consumeUseOnFailure, consumeTokenUse } from './token-uses.ts';
+import { requireAllowedByPolicy } from './require-allowed.ts';
+import { consumeTokenUseOnFailure, consumeTokenUse } from './token-uses.ts';
 import type { ApiRequest } from './api-request.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
 import type { SealController } from '../apply/seal-controller.ts';
@@ -34,7 +34,7 @@ export async function requireCapability(
   const caller = authenticateRequest(node.host, request, now);
   try {
     if (caller === undefined) throw new LockstepError('denied', 'permission denied');
-    requireAllowed(node.host, request, {
+    requireAllowedByPolicy(node.host, request, {
       acl: caller.acl,
       now,
       anyOf: capabilities.filter((capability) => capability !== 'sudo'),
@@ -42,7 +42,7 @@ export async function requireCapability(
       canWrap: false,
     });
   } catch (error) {
-    throw await consumeUseOnFailure(node.host, request, { now, deadline }, error);
+    throw await consumeTokenUseOnFailure(node.host, request, { now, deadline }, error);
   }
   const { token } = caller;
   await node.host.audit.beginLocal(request, token);

@@ -1,7 +1,7 @@
 import type { Engine, MountView, Operation } from '@lockstep/contract/engine';
 import { RouteTable } from '@lockstep/contract/route-table';
 import type { ReadableState } from '@lockstep/contract/state';
-import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
+import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
 import { readTokenMount } from '@lockstep/engine-system/built-in-mounts';
 import {
   getMountClass,
@@ -67,8 +67,8 @@ function createBuiltInView(host: Host, mount: FixedMount): MountView {
     path: mount.path,
     accessor: token?.accessor ?? '',
     options: {},
-    defaultLeaseTtlSeconds: (token?.defaultLeaseTtlSeconds ?? 0) || defaultTtlSeconds,
-    maxLeaseTtlSeconds: (token?.maxLeaseTtlSeconds ?? 0) || defaultTtlSeconds,
+    defaultLeaseTtlSeconds: (token?.defaultLeaseTtlSeconds ?? 0) || systemLeaseTtlSeconds,
+    maxLeaseTtlSeconds: (token?.maxLeaseTtlSeconds ?? 0) || systemLeaseTtlSeconds,
   };
 }
 
@@ -93,7 +93,7 @@ export function findMountedEngine(
  * Returns the engine that runs a mount's scheduled jobs. If several built-in engines share the mount, returns the one
  * with a job handler.
  */
-export function findJobEngine(
+export function findScheduledJobEngine(
   host: Host,
   id: string,
 ): { readonly view: MountView; readonly engine: Engine; readonly leftMs?: number } | undefined {

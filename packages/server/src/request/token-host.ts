@@ -2,7 +2,7 @@ import type { TokenHost } from '@lockstep/auth/token/token-host';
 import { LockstepError } from '@lockstep/contract/errors';
 import { hasPolicy } from '@lockstep/policy/read-policy';
 import { requestDeadlineMs } from '../limits.ts';
-import { renewLogin } from './renew-login.ts';
+import { renewLoginToken } from './renew-login.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import { KeyringSealer } from './keyring-sealer.ts';
 import { bindLoginEntity } from './grants.ts';
@@ -21,7 +21,7 @@ export function createTokenHost(host: Host, sealController: SealController): Tok
       await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);
       return entityId;
     },
-    renewLogin: (call, token, seconds) => renewLogin(host, { call, token, seconds }),
+    renewLogin: (call, token, seconds) => renewLoginToken(host, { call, token, seconds }),
     sealToken: (record) => sealer.seal(record),
     openToken: (sealed) => {
       try {

@@ -42,7 +42,7 @@ export interface RequestProgress {
  * @returns The error to report. The original error could reveal information, so it is replaced if the use cannot be
  * recorded.
  */
-export async function consumeUseOnFailure(
+export async function consumeTokenUseOnFailure(
   host: Host,
   request: ApiRequest,
   progress: RequestProgress,

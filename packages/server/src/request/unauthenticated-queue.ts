@@ -22,7 +22,7 @@ export class UnauthenticatedQueue {
   run<T>({ address, signal }: UnauthenticatedClient, work: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#waiting.add(getNetworkPrefix({ remoteAddress: address }), () => {
-        if (signal.aborted) reject(clientDisconnectedError());
+        if (signal.aborted) reject(createClientDisconnectedError());
         else work().then(resolve, reject);
       });
       if (this.#isRunning) return;
@@ -54,6 +54,6 @@ export class UnauthenticatedQueue {
   };
 }
 
-export function clientDisconnectedError(): LockstepError {
+export function createClientDisconnectedError(): LockstepError {
   return new LockstepError('deadline-exceeded', 'the client has disconnected; nothing was changed by this request');
 }

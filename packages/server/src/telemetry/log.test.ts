@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
-import { EntryTail } from '@lockstep/core/raft/entry-tail';
+import { InMemoryLogTail } from '@lockstep/core/raft/entry-tail';
 import { describe, expect, test } from 'vitest';
 import { toErrorLogFields, createLogger } from './log.ts';
 
@@ -43,7 +43,7 @@ describe('error log fields', () => {
       cause: new TypeError(canary, { cause: system }),
     });
     expect(toErrorLogFields(rejection)).toMatchObject({ error: 'it is away', cause: 'TypeError: write EPIPE' });
-    const tail = new EntryTail(LogIndex(5));
+    const tail = new InMemoryLogTail(LogIndex(5));
     const lost = captureError(() => tail.push({ index: LogIndex(9), term: 1, data: new Uint8Array(0) } as never));
     expect(toErrorLogFields(lost)['error']).toMatch(/^entry 9 does not follow/);
   });

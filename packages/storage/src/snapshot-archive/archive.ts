@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { crc32, createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
-import { archiveGrowthBytesMax, archiveExpansionRatioMax } from './limits.ts';
+import { decompressionAllowanceBytes, archiveExpansionRatioMax } from './limits.ts';
 
 // Vault clients expect a snapshot to be a gzipped tar with a non-empty SHA256SUMS.sealed. This module wraps the
 // snapshot file in such an archive. Ciphertext does not compress, so it uses stored blocks (RFC 1951, section 3.2.4),
@@ -143,7 +143,7 @@ async function* decompress(data: AsyncIterable<Uint8Array>): AsyncGenerator<Buff
     let bytes = 0;
     for await (const piece of pieces) {
       bytes += piece.length;
-      if (bytes > archiveExpansionRatioMax * gunzip.bytesWritten + archiveGrowthBytesMax)
+      if (bytes > archiveExpansionRatioMax * gunzip.bytesWritten + decompressionAllowanceBytes)
         throw new LockstepError('invalid-input', 'the archive expands too much to be a snapshot');
       yield piece;
     }

@@ -18,6 +18,6 @@ export const takeSnapshotTimeoutMs = 60_000;
  * Fixed allowance for an archive's growth on decompression. Only the header and tar padding compress; ciphertext does
  * not.
  */
-export const archiveGrowthBytesMax: number = 2048 * KiB;
+export const decompressionAllowanceBytes: number = 2048 * KiB;
 /** Maximum decompression ratio of an archive. Allows for chunk framing, which grows with the file. */
 export const archiveExpansionRatioMax = 2;

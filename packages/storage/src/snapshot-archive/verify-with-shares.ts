@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { Barrier } from '@lockstep/seal/barrier';
-import { unwrapWithKey } from '@lockstep/seal/root-key';
+import { unwrapRootKeyWithShamirKey } from '@lockstep/seal/root-key';
 import { decodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { ShareCollection } from '@lockstep/seal/shamir/share-collection';
 import { extractSnapshotArchive } from './archive.ts';
@@ -63,7 +63,7 @@ async function recoverRootKey(seal: SealConfiguration, nextShare: NextShare): Pr
     const outcome = collection.submit(await nextShare(collection.progress.given, guarded.threshold));
     if (outcome.kind !== 'complete') continue;
     try {
-      return unwrapWithKey({ clusterId: seal.clusterId, guarded }, outcome.key);
+      return unwrapRootKeyWithShamirKey({ clusterId: seal.clusterId, guarded }, outcome.key);
     } finally {
       outcome.key.wipe();
     }

@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { intermediatesMax, pathWorkMax, signatureVerificationCost } from '../limits.ts';
+import { intermediateCertificatesMax, pathValidationCostMax, signatureVerificationCost } from '../limits.ts';
 import { isSignedBy } from '../parse-certificate.ts';
-import { getCommonNameHosts, satisfiesConstraints } from './name-constraints.ts';
+import { getHostnamesFromCommonName, satisfiesConstraints } from './name-constraints.ts';
 import type { PathCertificate } from './path-certificate.ts';
 import { satisfiesPolicies } from './policies.ts';
 
@@ -32,12 +32,12 @@ export class ChainBuilder {
   readonly #request: ChainRequest;
   readonly #candidates: readonly PathCertificate[];
   readonly #chainsByAnchor = new Map<string, readonly Chain[]>();
-  #workLeft = pathWorkMax;
+  #workLeft = pathValidationCostMax;
 
   constructor(request: ChainRequest) {
     this.#leaf = request.leaf;
     this.#request = request;
-    const issuers = request.intermediates.slice(0, intermediatesMax).filter((one) => one.signsCertificates);
+    const issuers = request.intermediates.slice(0, intermediateCertificatesMax).filter((one) => one.signsCertificates);
     this.#candidates = [request.leaf, ...issuers].filter((one) => this.#isUsable(one));
   }
 
@@ -81,7 +81,7 @@ export class ChainBuilder {
     if (certificate.isSelfIssued && !isLeaf) return true;
     return issuers.every(({ nameConstraints }) => {
       if (nameConstraints === undefined) return true;
-      const names = [...certificate.generalNames, ...(isLeaf ? getCommonNameHosts(certificate) : [])];
+      const names = [...certificate.generalNames, ...(isLeaf ? getHostnamesFromCommonName(certificate) : [])];
       this.#spend((names.length + 1) * (nameConstraints.permitted.length + nameConstraints.excluded.length + 1));
       return names.every((name) => satisfiesConstraints(name, nameConstraints));
     });

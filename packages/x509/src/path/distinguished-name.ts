@@ -10,7 +10,7 @@ import { parseNameAttributes } from '../format-name.ts';
  *
  * @throws {LockstepError} `invalid-input` if the name is malformed.
  */
-export function canonicalName(name: Uint8Array): string {
+export function canonicalizeDistinguishedName(name: Uint8Array): string {
   const rdns = parseNameAttributes(name, 'name').map((rdn) =>
     rdn.map((attribute) => {
       const type = Buffer.from(attribute.type).toString('hex');
@@ -26,7 +26,7 @@ export function canonicalName(name: Uint8Array): string {
 /**
  * Returns all values of one attribute type in a distinguished name. Non-string values are returned as empty strings.
  */
-export function attributeValues(name: Uint8Array, type: Buffer): readonly string[] {
+export function getAttributeValues(name: Uint8Array, type: Buffer): readonly string[] {
   const attributes = parseNameAttributes(name, 'name').flat();
   return attributes.filter((one) => type.equals(one.type)).map((one) => decodeString(one) ?? '');
 }

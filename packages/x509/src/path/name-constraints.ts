@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import type { DerReader } from '../der-reader.ts';
 import { hostnameLengthMax } from '../limits.ts';
 import * as oids from '../oids.ts';
-import { attributeValues, canonicalName } from './distinguished-name.ts';
+import { getAttributeValues, canonicalizeDistinguishedName } from './distinguished-name.ts';
 
 export interface GeneralName {
   /** DER tag that identifies the type of name, such as DNS name, email address or URI. */
@@ -12,7 +12,7 @@ export interface GeneralName {
   readonly value: string;
 }
 
-export interface Subtrees {
+export interface NameConstraintSubtrees {
   readonly permitted: readonly GeneralName[];
   readonly excluded: readonly GeneralName[];
 }
@@ -30,7 +30,7 @@ const forms = {
 };
 
 /** Reports whether one CA's constraints allow a name. A name of a constrained form is rejected if it is malformed or unsupported. */
-export function satisfiesConstraints(name: GeneralName, subtrees: Subtrees): boolean {
+export function satisfiesConstraints(name: GeneralName, subtrees: NameConstraintSubtrees): boolean {
   const permitted = subtrees.permitted.filter(({ form }) => form === name.form);
   const excluded = subtrees.excluded.filter(({ form }) => form === name.form);
   if (permitted.length + excluded.length === 0) return true;
@@ -84,24 +84,24 @@ function isInNetwork(address: string, network: string): boolean {
 
 /** Returns the names in a subject that constraints apply to: the subject itself and its email addresses. */
 export function getSubjectNames(subject: Uint8Array): readonly GeneralName[] {
-  const value = canonicalName(subject);
-  const emails = attributeValues(subject, oids.emailAddress).map((email) => normalize(forms.email, email));
+  const value = canonicalizeDistinguishedName(subject);
+  const emails = getAttributeValues(subject, oids.emailAddress).map((email) => normalize(forms.email, email));
   return value === '' ? [] : [{ form: forms.directory, value }, ...emails];
 }
 
 /** Returns the common names that look like host names, if the leaf has no DNS name. OpenSSL constrains these too. */
-export function getCommonNameHosts(leaf: {
+export function getHostnamesFromCommonName(leaf: {
   readonly subject: Uint8Array;
   readonly dnsNames: readonly string[];
 }): readonly GeneralName[] {
   if (leaf.dnsNames.length > 0) return [];
-  const hosts = attributeValues(leaf.subject, oids.commonName).filter(
+  const hosts = getAttributeValues(leaf.subject, oids.commonName).filter(
     (name) => name.includes('.') && /^[\w*.-]+$/.test(name),
   );
   return hosts.map((host) => normalize(forms.dns, host));
 }
 
-export function readNameConstraints(from: DerReader): Subtrees {
+export function readNameConstraints(from: DerReader): NameConstraintSubtrees {
   const [permitted = [], excluded = []] = [0xa0, 0xa1].map((tag) =>
     from.peek === tag ? from.enter(tag).readAll(readSubtree) : [],
   );
@@ -122,7 +122,10 @@ function readSubtree(from: DerReader): GeneralName {
 export function readGeneralName(from: DerReader): GeneralName {
   const { tag, content } = from.any();
   if (!Object.values(forms).includes(tag)) from.refuse('a name has an unknown form');
-  return normalize(tag, tag === forms.directory ? canonicalName(content) : Buffer.from(content).toString('latin1'));
+  return normalize(
+    tag,
+    tag === forms.directory ? canonicalizeDistinguishedName(content) : Buffer.from(content).toString('latin1'),
+  );
 }
 
 /** Converts hosts to lower case. The local part of an email address is case-sensitive. */

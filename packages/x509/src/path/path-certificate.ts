@@ -2,12 +2,12 @@ import { hash } from 'node:crypto';
 import { DerReader } from '../der-reader.ts';
 import * as oids from '../oids.ts';
 import { type ParsedCertificate, parseCertificate } from '../parse-certificate.ts';
-import { canonicalName } from './distinguished-name.ts';
+import { canonicalizeDistinguishedName } from './distinguished-name.ts';
 import {
   type GeneralName,
   readGeneralName,
   readNameConstraints,
-  type Subtrees,
+  type NameConstraintSubtrees,
   getSubjectNames,
 } from './name-constraints.ts';
 import type { PolicyExtensions } from './policies.ts';
@@ -27,7 +27,7 @@ export interface PathCertificate extends ParsedCertificate {
   readonly purposes: ReadonlySet<string> | undefined;
   /** The subject and its alternative names. */
   readonly generalNames: readonly GeneralName[];
-  readonly nameConstraints: Subtrees | undefined;
+  readonly nameConstraints: NameConstraintSubtrees | undefined;
   readonly policy: PolicyExtensions;
   readonly hasUnknownCriticalExtension: boolean;
 }
@@ -43,7 +43,10 @@ export function parsePathCertificate(der: Uint8Array, field: string): PathCertif
   const parsed = parseCertificate(der, field);
   requireConsistentHeader(parsed, field);
   const extensions = new Extensions(parsed, field);
-  const [subjectName, issuerName] = [canonicalName(parsed.subject), canonicalName(parsed.issuer)];
+  const [subjectName, issuerName] = [
+    canonicalizeDistinguishedName(parsed.subject),
+    canonicalizeDistinguishedName(parsed.issuer),
+  ];
   const usage = extensions.take(oids.keyUsage, (from) => from.next(0x03).content[1] ?? 0) ?? 0xff;
   const authorityKeyId = extensions.take(oids.authorityKeyIdentifier, (from) => from.enter(0x30).optional(0x80));
   // Mark basicConstraints as processed. `parseCertificate` has already read it.

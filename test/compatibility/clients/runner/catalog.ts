@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import {
   createGoInstallation,
-  type Installation,
+  type ClientInstallation,
   clientInstallDirectory,
   javaInstallation,
   openTofuInstallation,
@@ -16,7 +16,7 @@ export interface ClientSuite {
   readonly name: string;
   /** Whether the client is in the default set, which CI runs. */
   readonly isQuick: boolean;
-  readonly needs?: Installation;
+  readonly needs?: ClientInstallation;
   readonly command: Command;
 }
 

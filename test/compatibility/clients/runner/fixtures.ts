@@ -9,7 +9,7 @@ import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { isObject } from '@lockstep/contract/fields';
-import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import type { SetupContext, Server } from './servers.ts';
 
@@ -34,7 +34,7 @@ export async function prepareFixtures(server: Server, context: SetupContext): Pr
   const setup: Setup = {
     ...context,
     write: async (path, body) => {
-      const response = await adminCall({ ...server, method: 'POST', path, body, withinMs: 60_000 });
+      const response = await sendAdminRequest({ ...server, method: 'POST', path, body, withinMs: 60_000 });
       if (response.status >= 300) throw new Error(`${path} returned ${response.status}: ${response.text}`);
       return isObject(response.body['data']) ? response.body['data'] : {};
     },

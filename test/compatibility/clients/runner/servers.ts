@@ -5,10 +5,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { certificate, privateKey } from '@lockstep/auth/signed-token/tls-server.fixture';
-import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { install, clientInstallDirectory, openBaoInstallation } from './install.ts';
+import { installClient, clientInstallDirectory, openBaoInstallation } from './install.ts';
 
 /** OpenBao's first election takes seconds, and much longer on a busy machine. */
 const timeoutMs = 120_000;
@@ -40,7 +40,7 @@ export async function startLockstep({ directory, basePort, cleanups }: SetupCont
 }
 
 export async function startOpenBao({ directory, basePort, cleanups }: SetupContext): Promise<Server> {
-  await install(openBaoInstallation);
+  await installClient(openBaoInstallation);
   const cwd = join(directory, 'openbao');
   const [ports] = await pickPorts(1, basePort);
   const [api, peer] = [`127.0.0.1:${ports?.http}`, `127.0.0.1:${ports?.peer}`];
@@ -63,8 +63,8 @@ export async function startOpenBao({ directory, basePort, cleanups }: SetupConte
   const endpoint = { address: `https://${api}`, caFile: join(cwd, 'tls.pem'), withinMs: timeoutMs };
   await waitForHealth(endpoint, 501);
   const shares = { secret_shares: 1, secret_threshold: 1 };
-  const { body } = await adminCall({ ...endpoint, method: 'PUT', path: 'sys/init', body: shares });
-  await adminCall({ ...endpoint, method: 'PUT', path: 'sys/unseal', body: { key: String(body['keys']) } });
+  const { body } = await sendAdminRequest({ ...endpoint, method: 'PUT', path: 'sys/init', body: shares });
+  await sendAdminRequest({ ...endpoint, method: 'PUT', path: 'sys/unseal', body: { key: String(body['keys']) } });
   await waitForHealth(endpoint, 200);
   return { ...endpoint, token: String(body['root_token']) };
 }
@@ -72,7 +72,7 @@ export async function startOpenBao({ directory, basePort, cleanups }: SetupConte
 async function waitForHealth(endpoint: Omit<Server, 'token'>, status: number): Promise<void> {
   const deadline = performance.now() + timeoutMs;
   while (performance.now() < deadline) {
-    const response = await adminCall({ ...endpoint, method: 'GET', path: 'sys/health' }).catch(() => undefined);
+    const response = await sendAdminRequest({ ...endpoint, method: 'GET', path: 'sys/health' }).catch(() => undefined);
     if (response?.status === status) return;
     await setTimeout(100);
   }

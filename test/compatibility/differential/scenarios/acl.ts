@@ -1,5 +1,5 @@
 import { type ApiRequest, type Fields, get, defineOperation, post, remove, type Scenario } from '../scenario.ts';
-import { createDelegate, enableAuth, passwordHashes, writePolicy } from './steps.ts';
+import { delegateTokenRequest, buildEnableAuthRequests, passwordHashes, writePolicy } from './steps.ts';
 
 const asDelegate = { token: '$delegate', isIndependent: true };
 const write = ['create', 'read', 'update', 'delete'];
@@ -32,10 +32,10 @@ function protect(capabilities: readonly string[]): ApiRequest {
 export const pathsScenario: Scenario = {
   name: 'paths',
   setup: [
-    ...enableAuth('userpass'),
+    ...buildEnableAuthRequests('userpass'),
     ...collections.map(([path, body]) => post(`${path}/guarded`, body)),
     protect(['read']),
-    createDelegate,
+    delegateTokenRequest,
   ],
   operations: [
     defineOperation('change rule', 1, [[['read'], ['deny'], ['create'], ['list']]], protect),
@@ -76,7 +76,12 @@ const constrain = (constraint: Fields): ApiRequest =>
  */
 export const parametersScenario: Scenario = {
   name: 'parameters',
-  setup: [...enableAuth('approle'), post(role, { token_bound_cidrs: ['127.0.0.0/8'] }), constrain({}), createDelegate],
+  setup: [
+    ...buildEnableAuthRequests('approle'),
+    post(role, { token_bound_cidrs: ['127.0.0.0/8'] }),
+    constrain({}),
+    delegateTokenRequest,
+  ],
   operations: fields.flatMap(([field, named, values]) => {
     const constraints = [
       { denied_parameters: { [field]: [named] } },

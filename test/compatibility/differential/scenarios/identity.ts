@@ -1,6 +1,13 @@
-import { probedTokens } from '../probes.ts';
+import { probedTokenVariables } from '../probes.ts';
 import { type ApiRequest, defineOperation, post, remove, type Scenario } from '../scenario.ts';
-import { enableAuth, jwtRole, logIn, passwordHashes, policyLists, defineRenewOperation } from './steps.ts';
+import {
+  buildEnableAuthRequests,
+  jwtRole,
+  logIn,
+  passwordHashes,
+  samplePolicyLists,
+  defineRenewOperation,
+} from './steps.ts';
 
 const saveId = (variable: string): Pick<ApiRequest, 'save'> => ({ save: { [variable]: 'data.id' } });
 const createEntity = post('identity/entity', { policies: ['reader'] }, saveId('entity'));
@@ -13,7 +20,7 @@ const names = ['ann', 'Ann', 'ANN'];
 export const entitiesScenario: Scenario = {
   name: 'entities',
   setup: [
-    ...enableAuth('userpass'),
+    ...buildEnableAuthRequests('userpass'),
     post('auth/$run/users/ann', { password_hash: passwordHashes.first }),
     createEntity,
     createAlias('ann'),
@@ -22,7 +29,7 @@ export const entitiesScenario: Scenario = {
     logInAs('token', 'ann'),
   ],
   operations: [
-    defineOperation('log in', 6, [probedTokens, names], logInAs),
+    defineOperation('log in', 6, [probedTokenVariables, names], logInAs),
     defineOperation('disable', 3, [[true, 'true', false]], (disabled) =>
       post('identity/entity/id/$entity', { disabled }),
     ),
@@ -38,7 +45,7 @@ export const entitiesScenario: Scenario = {
     defineOperation(
       'change policies',
       2,
-      [['entity/id/$entity', 'group/id/$group', 'group/id/$parent'], policyLists],
+      [['entity/id/$entity', 'group/id/$group', 'group/id/$parent'], samplePolicyLists],
       (path, policies) => post(`identity/${path}`, { policies }),
     ),
     defineOperation('change members', 1, [[[], ['$entity']]], (ids) =>
@@ -61,7 +68,7 @@ const logInWithGroups = (variable: string, jwt: string): ApiRequest => logIn(var
 export const externalGroupsScenario: Scenario = {
   name: 'external-groups',
   setup: [
-    ...enableAuth('jwt'),
+    ...buildEnableAuthRequests('jwt'),
     post('auth/$run/config', { jwt_validation_pubkeys: ['$keyA'], jwt_supported_algs: ['ES256'] }),
     post('auth/$run/role/web', jwtRole),
     post('identity/group', { type: 'external', policies: ['admin'] }, saveId('group')),
@@ -73,7 +80,7 @@ export const externalGroupsScenario: Scenario = {
     defineOperation(
       'log in',
       6,
-      [probedTokens, ['$jwtInOps', '$jwtInDev', '$jwtInNoGroup', '$jwtInUpperCase']],
+      [probedTokenVariables, ['$jwtInOps', '$jwtInDev', '$jwtInNoGroup', '$jwtInUpperCase']],
       logInWithGroups,
     ),
     defineOperation('delete alias', 2, [], () => remove('identity/group-alias/id/$alias')),
@@ -81,7 +88,9 @@ export const externalGroupsScenario: Scenario = {
       writeGroupAlias('identity/group-alias', name),
     ),
     defineOperation('rename alias', 1, [groupNames], (name) => writeGroupAlias('identity/group-alias/id/$alias', name)),
-    defineOperation('change policies', 1, [policyLists], (policies) => post('identity/group/id/$group', { policies })),
+    defineOperation('change policies', 1, [samplePolicyLists], (policies) =>
+      post('identity/group/id/$group', { policies }),
+    ),
     // A renewal refreshes the entity's external groups.
     defineRenewOperation(2, { isIndependent: false }),
   ],

@@ -1,4 +1,4 @@
-import { probedTokens } from '../probes.ts';
+import { probedTokenVariables } from '../probes.ts';
 import {
   type ApiRequest,
   type Fields,
@@ -11,12 +11,12 @@ import {
   type Step,
 } from '../scenario.ts';
 import {
-  enableAuth,
+  buildEnableAuthRequests,
   jwtRole,
   logIn,
   secondLoopbackAddress,
   passwordHashes,
-  policyLists,
+  samplePolicyLists,
   defineRenewOperation,
 } from './steps.ts';
 
@@ -33,7 +33,11 @@ const tokenSettings = [
 ];
 
 /** The operations that all auth methods share. `required` holds the fields that are needed to create the role or user. */
-function roleOperations(spellings: readonly string[], required: Fields, lists = policyLists): readonly Operation[] {
+function roleOperations(
+  spellings: readonly string[],
+  required: Fields,
+  lists = samplePolicyLists,
+): readonly Operation[] {
   const write = (path: string, settings: Fields): ApiRequest => post(path, { ...required, ...settings });
   return [
     defineOperation('change policies', 2, [spellings, lists], (path, policies) =>
@@ -69,13 +73,13 @@ const failedLogin = withIdempotencyKey(logIn('token', { password: 'wrong' }, 'lo
 export const userpassScenario: Scenario = {
   name: 'userpass',
   setup: [
-    ...enableAuth('userpass'),
+    ...buildEnableAuthRequests('userpass'),
     post(user, { ...password, ...initialSettings }),
     logIn('token', { password: 'first' }, 'login/ann'),
   ],
   operations: [
     ...roleOperations([user, 'auth/$run/users/Ann'], password, userPolicyLists),
-    defineOperation('log in', 5, [probedTokens, ['ann', 'ANN'], addresses], (variable, name, localAddress) => ({
+    defineOperation('log in', 5, [probedTokenVariables, ['ann', 'ANN'], addresses], (variable, name, localAddress) => ({
       ...logIn(variable, { password: 'first' }, `login/${name}`),
       localAddress,
     })),
@@ -95,14 +99,14 @@ const issueSecretId = (body: Fields): readonly Step[] => [
 export const appRoleScenario: Scenario = {
   name: 'approle',
   setup: [
-    ...enableAuth('approle'),
+    ...buildEnableAuthRequests('approle'),
     post(role, initialSettings),
     ...issueSecretId({ num_uses: 2 }),
     logIn('token', credentials),
   ],
   operations: [
     ...roleOperations(roleSpellings, {}),
-    defineOperation('log in', 4, [probedTokens, addresses], (variable, localAddress) => ({
+    defineOperation('log in', 4, [probedTokenVariables, addresses], (variable, localAddress) => ({
       ...logIn(variable, credentials),
       localAddress,
     })),
@@ -113,7 +117,7 @@ export const appRoleScenario: Scenario = {
       issueSecretId,
     ),
     defineOperation('destroy secret ID', 1, [], () => post(`${role}/secret-id/destroy`, { secret_id: '$secretId' })),
-    defineOperation('retry revoked login', 2, [probedTokens], (variable) => {
+    defineOperation('retry revoked login', 2, [probedTokenVariables], (variable) => {
       const login = withIdempotencyKey(logIn(variable, credentials));
       return [login, post('auth/token/revoke', { token: `$${variable}` }), login];
     }),
@@ -133,14 +137,14 @@ const logInWithJwt = (variable: string, token: string): ApiRequest => ({
 export const jwtScenario: Scenario = {
   name: 'jwt',
   setup: [
-    ...enableAuth('jwt'),
+    ...buildEnableAuthRequests('jwt'),
     ...publishKey('A'),
     post(role, { ...jwtRole, ...initialSettings }),
     logInWithJwt('token', '$jwtInOps'),
   ],
   operations: [
     ...roleOperations(roleSpellings, jwtRole),
-    defineOperation('log in', 7, [probedTokens, ['$jwtInOps', '$jwtInUpperCase', '$jwtByKeyB']], logInWithJwt),
+    defineOperation('log in', 7, [probedTokenVariables, ['$jwtInOps', '$jwtInUpperCase', '$jwtByKeyB']], logInWithJwt),
     defineOperation('publish key', 3, [['A', 'B']], publishKey),
     defineOperation('configure static key', 1, [['$keyA', '$keyB']], (key) =>
       post('auth/$run/config', { jwt_validation_pubkeys: [key], jwt_supported_algs: ['ES256'] }),
@@ -166,7 +170,7 @@ const podRole = { bound_service_account_names: ['web'], bound_service_account_na
 export const kubernetesScenario: Scenario = {
   name: 'kubernetes',
   setup: [
-    ...enableAuth('kubernetes'),
+    ...buildEnableAuthRequests('kubernetes'),
     { issuer: { hasServiceAccount: true } },
     configureReviewer('$podJwt'),
     post(role, { ...podRole, ...initialSettings }),
@@ -174,7 +178,7 @@ export const kubernetesScenario: Scenario = {
   ],
   operations: [
     ...roleOperations(roleSpellings, podRole),
-    defineOperation('log in', 4, [probedTokens], (variable) => logInWithJwt(variable, '$podJwt')),
+    defineOperation('log in', 4, [probedTokenVariables], (variable) => logInWithJwt(variable, '$podJwt')),
     defineOperation('delete or restore account', 2, [[false, true]], (hasServiceAccount) => ({
       issuer: { hasServiceAccount },
     })),

@@ -1,5 +1,5 @@
 // Requests and values that several scenarios use.
-import { probedTokens } from '../probes.ts';
+import { probedTokenVariables } from '../probes.ts';
 import { type ApiRequest, type Fields, get, type Operation, defineOperation, post } from '../scenario.ts';
 
 /** bcrypt hashes of the passwords `first` and `second`, at OpenBao's minimum cost, which keeps logins fast. */
@@ -8,13 +8,20 @@ export const passwordHashes = {
   second: '$2b$05$NAxpDxGaglSM5knKQNfxd.kjOvJFFrYqvJ6wl2yVqPPwgnVXyIJCi',
 } as const;
 
-export const policyLists: readonly unknown[] = [['reader'], ['admin'], ['reader', 'admin'], [], ['Admin'], [' admin']];
+export const samplePolicyLists: readonly unknown[] = [
+  ['reader'],
+  ['admin'],
+  ['reader', 'admin'],
+  [],
+  ['Admin'],
+  [' admin'],
+];
 
 /** Clients connect from 127.0.0.1 unless a request sets this address. */
 export const secondLoopbackAddress = '127.0.0.2';
 
 /** Enables an auth method at `auth/$run` and saves `$mountAccessor`. Disables the userpass lockout, which would hide later results. */
-export function enableAuth(type: string): readonly ApiRequest[] {
+export function buildEnableAuthRequests(type: string): readonly ApiRequest[] {
   return [
     post('sys/auth/$run', { type }),
     ...(type === 'userpass' ? [post('sys/auth/$run/tune', { user_lockout_config: { lockout_disable: true } })] : []),
@@ -23,12 +30,12 @@ export function enableAuth(type: string): readonly ApiRequest[] {
 }
 
 /** Saves the issued token as `$variable`, and its accessor as `$variableAccessor`. */
-export function saveToken(variable: string): Pick<ApiRequest, 'save'> {
+export function saveTokenAs(variable: string): Pick<ApiRequest, 'save'> {
   return { save: { [variable]: 'auth.client_token', [`${variable}Accessor`]: 'auth.accessor' } };
 }
 
 export function logIn(variable: string, body: Fields, path = 'login'): ApiRequest {
-  return post(`auth/$run/${path}`, body, { token: '', ...saveToken(variable) });
+  return post(`auth/$run/${path}`, body, { token: '', ...saveTokenAs(variable) });
 }
 
 /** Writes a policy from a map of paths to rules. Uses HCL, because OpenBao drops Booleans from lists in a JSON policy. */
@@ -40,7 +47,11 @@ export function writePolicy(name: string, rules: { readonly [path: string]: Fiel
 }
 
 /** Request that creates a token with the policy named `delegate` and stores it in the scenario variable `$delegate`. */
-export const createDelegate: ApiRequest = post('auth/token/create', { policies: ['delegate'] }, saveToken('delegate'));
+export const delegateTokenRequest: ApiRequest = post(
+  'auth/token/create',
+  { policies: ['delegate'] },
+  saveTokenAs('delegate'),
+);
 
 export const jwtRole: Fields = {
   role_type: 'jwt',
@@ -54,7 +65,7 @@ export function defineRenewOperation(
   weight: number,
   options: Pick<ApiRequest, 'isIndependent'> = { isIndependent: true },
 ): Operation {
-  const requests = probedTokens.flatMap((variable) => [
+  const requests = probedTokenVariables.flatMap((variable) => [
     post('auth/token/renew-self', {}, { token: `$${variable}`, ...options }),
     post('auth/token/renew', { token: `$${variable}`, increment: '3h' }, options),
     post('auth/token/renew-accessor', { accessor: `$${variable}Accessor` }, options),

@@ -1,11 +1,11 @@
-import { probedTokens, resetPolicies } from '../probes.ts';
+import { probedTokenVariables, policyResetRequests } from '../probes.ts';
 import { type ApiRequest, get, defineOperation, post, remove, type Scenario } from '../scenario.ts';
 import {
-  createDelegate,
+  delegateTokenRequest,
   secondLoopbackAddress,
-  policyLists,
+  samplePolicyLists,
   defineRenewOperation,
-  saveToken,
+  saveTokenAs,
   writePolicy,
 } from './steps.ts';
 
@@ -21,7 +21,7 @@ const tokenOptions = [
   { type: 'batch' },
 ];
 const createParent = (policy: string): ApiRequest =>
-  post('auth/token/create', { policies: ['delegate', policy] }, saveToken('token'));
+  post('auth/token/create', { policies: ['delegate', policy] }, saveTokenAs('token'));
 
 /** A token creates children, while tokens are revoked and policies change. */
 export const tokensScenario: Scenario = {
@@ -32,19 +32,19 @@ export const tokensScenario: Scenario = {
     defineOperation(
       'create child',
       6,
-      [['create', 'create-orphan'], [...policyLists, ['root'], ['Root']], tokenOptions],
+      [['create', 'create-orphan'], [...samplePolicyLists, ['root'], ['Root']], tokenOptions],
       (path, policies, options) =>
         post(
           `auth/token/${path}`,
           { policies, ...options },
-          { token: '$token', isIndependent: true, ...saveToken('otherToken') },
+          { token: '$token', isIndependent: true, ...saveTokenAs('otherToken') },
         ),
     ),
     defineRenewOperation(3),
-    defineOperation('revoke', 1, [['revoke', 'revoke-orphan'], probedTokens], (path, variable) =>
+    defineOperation('revoke', 1, [['revoke', 'revoke-orphan'], probedTokenVariables], (path, variable) =>
       post(`auth/token/${path}`, { token: `$${variable}` }),
     ),
-    defineOperation('revoke self', 1, [probedTokens], (variable) =>
+    defineOperation('revoke self', 1, [probedTokenVariables], (variable) =>
       post('auth/token/revoke-self', {}, { token: `$${variable}` }),
     ),
     defineOperation('delete policy', 1, [['admin', 'Admin', 'reader']], (name) => remove(`sys/policies/acl/${name}`)),
@@ -58,7 +58,7 @@ export const tokensScenario: Scenario = {
       ],
       (name, path, capability) => writePolicy(name, { [path]: { capabilities: [capability] } }),
     ),
-    defineOperation('restore policies', 1, [], () => resetPolicies),
+    defineOperation('restore policies', 1, [], () => policyResetRequests),
   ],
 };
 
@@ -74,14 +74,14 @@ const roleSettings = [
   { token_no_default_policy: true },
 ];
 const createWithRole = (variable: string, policies: unknown): ApiRequest =>
-  post('auth/token/create/$run', { policies }, { token: '$delegate', isIndependent: true, ...saveToken(variable) });
+  post('auth/token/create/$run', { policies }, { token: '$delegate', isIndependent: true, ...saveTokenAs(variable) });
 
 /** A non-root token creates tokens through a token role while that role is changed or deleted. */
 export const tokenRolesScenario: Scenario = {
   name: 'token-roles',
-  setup: [allowCreation, createDelegate, post(role, initialRole), createWithRole('token', ['admin'])],
+  setup: [allowCreation, delegateTokenRequest, post(role, initialRole), createWithRole('token', ['admin'])],
   operations: [
-    defineOperation('create', 6, [probedTokens, policyLists], createWithRole),
+    defineOperation('create', 6, [probedTokenVariables, samplePolicyLists], createWithRole),
     defineOperation(
       'restrict policies',
       2,
@@ -108,7 +108,7 @@ export const tokenRolesScenario: Scenario = {
 
 const asLimited = { token: '$limited' };
 const createLimited = (uses: number): ApiRequest =>
-  post('auth/token/create', { policies: ['reader', 'delegate'], num_uses: uses }, saveToken('limited'));
+  post('auth/token/create', { policies: ['reader', 'delegate'], num_uses: uses }, saveTokenAs('limited'));
 const failingRequests = [
   get('probe/admin', asLimited),
   get('cubbyhole/missing', asLimited),

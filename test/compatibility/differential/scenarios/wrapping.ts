@@ -1,5 +1,5 @@
 import { type ApiRequest, type Fields, get, defineOperation, post, type Scenario } from '../scenario.ts';
-import { createDelegate, writePolicy } from './steps.ts';
+import { delegateTokenRequest, writePolicy } from './steps.ts';
 
 const save = { wrapped: 'wrap_info.token' };
 const limits = [
@@ -21,7 +21,7 @@ const read = (ttl: string): ApiRequest =>
 /** Policies require response wrapping, and a wrapping token can be used once. */
 export const wrappingScenario: Scenario = {
   name: 'wrapping',
-  setup: [requireWrapping({ max_wrapping_ttl: '1h' }), createDelegate, { ...read('1h'), save }],
+  setup: [requireWrapping({ max_wrapping_ttl: '1h' }), delegateTokenRequest, { ...read('1h'), save }],
   operations: [
     defineOperation('change limits', 1, [limits], requireWrapping),
     // These tokens are not saved, because they could expire during the sequence.

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 
 /** Returns the configuration of the database plugin that connects to `FakeExternalSystem`. */
-export function externalSystemPlugin(): PluginFile {
+export function getExternalSystemPlugin(): PluginFile {
   const path = fileURLToPath(import.meta.resolve('@lockstep/engine-database/test-servers/external-plugin.fixture'));
   return { name: 'outside', path, sha256: createHash('sha256').update(readFileSync(path)).digest('hex') };
 }

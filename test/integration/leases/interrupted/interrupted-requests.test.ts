@@ -2,12 +2,12 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type AdminResponse, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
-import { revalidateAfterMs } from '@lockstep/server/limits';
-import { type PausePoint, externalSystemPlugin, FakeExternalSystem } from './external-system.fixture.ts';
+import { credentialRevalidationThresholdMs } from '@lockstep/server/limits';
+import { type PausePoint, getExternalSystemPlugin, FakeExternalSystem } from './external-system.fixture.ts';
 
 // Runs real nodes against a fake external system. With one request stopped at each stage, the serving node is killed,
 // or paused until all leases have ended. No client may receive an invalid credential, and no account may be orphaned.
@@ -35,7 +35,7 @@ beforeAll(async () => {
   const choice = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
   for (const { configFile } of (await openClusterFiles(choice)).nodes) {
     const config = JSON.parse(readFileSync(configFile, 'utf8'));
-    writeFileSync(configFile, JSON.stringify({ ...config, database_plugins: [externalSystemPlugin()] }));
+    writeFileSync(configFile, JSON.stringify({ ...config, database_plugins: [getExternalSystemPlugin()] }));
   }
   const nodeArguments = ['--import', join(import.meta.dirname, 'delayed-responses.fixture.ts')];
   cluster = await DevCluster.start(choice, { report: () => undefined, nodeArguments });
@@ -70,7 +70,7 @@ function callWithLongTimeout(
   path: string,
   body?: Body,
 ): Promise<AdminResponse | undefined> {
-  return adminCall({
+  return sendAdminRequest({
     address: node.http,
     caFile: cluster.files.caFile,
     token: cluster.rootToken,
@@ -298,7 +298,10 @@ test(
     const response = callWithLongTimeout(node, 'POST', 'auth/userpass/login/late', { password: 'late' });
     await until('the response is held', () => existsSync(heldMarker));
     await callOrThrow(witness, 'DELETE', 'sys/auth/userpass');
-    await until('the revalidation threshold has passed', () => performance.now() - startMs > revalidateAfterMs);
+    await until(
+      'the revalidation threshold has passed',
+      () => performance.now() - startMs > credentialRevalidationThresholdMs,
+    );
     rmSync(flag);
     expect((await response)?.status).toBeGreaterThanOrEqual(400);
   },

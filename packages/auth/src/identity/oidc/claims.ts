@@ -9,7 +9,7 @@ import { chargeWork } from '@lockstep/contract/work-budget';
 const reservedClaims = ['iat', 'aud', 'exp', 'iss', 'sub', 'namespace', 'nonce', 'auth_time', 'at_hash', 'c_hash'];
 
 /** Validates a claims template, which may be base64-encoded, and returns its text. */
-export function requireTemplate(given: string): string {
+export function validateClaimsTemplate(given: string): string {
   const decoded = Buffer.from(given, 'base64').toString();
   const template = /^[\w+/\s]+=*\s*$/.test(given) && decoded.trimStart().startsWith('{') ? decoded : given;
   if (template !== '') renderClaims(template, { identity: emptyIdentity, nowMs: 0 });

@@ -3,10 +3,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpec, listField, textField } from '@lockstep/contract/fields';
 import { roleNameField } from '../../roles/role-name.ts';
 import { oidcKeyPrefix } from '../keys.ts';
-import { clientIdsMax, oidcNamesMax } from '../limits.ts';
+import { clientIdsPerSigningKeyMax, oidcKeysOrRolesMax } from '../limits.ts';
 import type { IdentityFact, OidcKey } from '../facts.generated.ts';
 import { listRolesUsingKey } from './role-routes.ts';
-import { defaultKeyName, findKey, newKeyDefaults, rotateKey, ensureKeyVersions } from './signing-keys.ts';
+import { defaultKeyName, findSigningKey, signingKeyDefaults, rotateKey, ensureKeyVersions } from './signing-keys.ts';
 
 const route = createRouteFactory<IdentityFact>();
 export const signatureAlgorithms: readonly string[] = ['RS256', 'RS384', 'RS512', 'ES256', 'ES384', 'ES512', 'EdDSA'];
@@ -21,8 +21,8 @@ interface KeyInput {
 }
 
 async function writeKey(call: Call, input: KeyInput): Promise<Decision<IdentityFact>> {
-  const found = findKey(call, input.name);
-  const before = found.key ?? { ...newKeyDefaults, name: input.name };
+  const found = findSigningKey(call, input.name);
+  const before = found.key ?? { ...signingKeyDefaults, name: input.name };
   const updated: OidcKey = {
     ...before,
     algorithm: input.algorithm ?? before.algorithm,
@@ -56,7 +56,7 @@ async function rotate(
   call: Call,
   input: { readonly name: string; readonly verification_ttl: number | undefined },
 ): Promise<Decision<IdentityFact>> {
-  const { key, unchanged } = findKey(call, input.name);
+  const { key, unchanged } = findSigningKey(call, input.name);
   if (key === undefined) throw new LockstepError('invalid-input', `no named key found at "${input.name}"`);
   const verificationSeconds = input.verification_ttl ?? key.verificationSeconds;
   if (verificationSeconds > 10 * key.rotationSeconds)
@@ -68,7 +68,7 @@ async function rotate(
 async function removeKey(call: Call, input: { readonly name: string }): Promise<Decision<IdentityFact>> {
   if (input.name === defaultKeyName)
     throw new LockstepError('invalid-input', `deletion of key "${defaultKeyName}" not allowed`);
-  const { unchanged } = findKey(call, input.name);
+  const { unchanged } = findSigningKey(call, input.name);
   const roles = await listRolesUsingKey(call, input.name);
   if (roles.length > 0) {
     const names = roles.map((role) => role.name).join(', ');
@@ -80,24 +80,24 @@ async function removeKey(call: Call, input: { readonly name: string }): Promise<
   return { facts: [{ type: 'oidcKeyDeleted', name: input.name }], expects: [unchanged], reply: {} };
 }
 
-export const keyRoutes: readonly Route<IdentityFact>[] = [
+export const signingKeyRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'write',
     path: 'oidc/key/:name',
     summary: 'Create or update an identity token signing key',
     fields: {
       name,
-      algorithm: algorithmField(),
+      algorithm: createAlgorithmField(),
       allowed_client_ids: listField({
         description: 'Client IDs of the roles that may use the key; * allows all',
-        max: clientIdsMax,
+        max: clientIdsPerSigningKeyMax,
       }),
       rotation_period: durationField({ description: 'Interval between key rotations; defaults to 24h' }),
       verification_ttl: durationField({
         description: 'How long a public key remains valid after rotation; defaults to 24h',
       }),
     },
-    exists: (call, input) => findKey(call, input.name).key !== undefined,
+    exists: (call, input) => findSigningKey(call, input.name).key !== undefined,
     handle: writeKey,
   }),
   route({
@@ -106,7 +106,7 @@ export const keyRoutes: readonly Route<IdentityFact>[] = [
     summary: "Read a signing key's settings",
     fields: { name },
     handle: (call, input) => {
-      const { key } = findKey(call, input.name);
+      const { key } = findSigningKey(call, input.name);
       if (key === undefined) throw new LockstepError('not-found', '');
       return {
         reply: {
@@ -143,14 +143,14 @@ export const keyRoutes: readonly Route<IdentityFact>[] = [
     summary: 'List signing keys',
     fields: {},
     handle: async (call) => {
-      const keys = await call.state.keys({ prefix: oidcKeyPrefix, limit: oidcNamesMax });
+      const keys = await call.state.keys({ prefix: oidcKeyPrefix, limit: oidcKeysOrRolesMax });
       const names = new Set([defaultKeyName, ...keys.map((key) => key.slice(oidcKeyPrefix.length))]);
       return { reply: { data: { keys: [...names].sort() } } };
     },
   }),
 ];
 
-function algorithmField(): FieldSpec<string | undefined> {
+function createAlgorithmField(): FieldSpec<string | undefined> {
   const spec = textField({ description: `One of ${signatureAlgorithms.join(', ')}; defaults to RS256` });
   const parse = (field: string, raw: unknown): string | undefined => {
     const input = spec.parse(field, raw);

@@ -11,10 +11,10 @@ import { durationField, textField } from '@lockstep/contract/fields';
 import { memoizeParser } from '@lockstep/contract/state';
 import { roleNameField } from '../../roles/role-name.ts';
 import { oidcRoleKey, oidcRolePrefix } from '../keys.ts';
-import { nameLengthMax, oidcNamesMax } from '../limits.ts';
-import { requireTemplate } from './claims.ts';
+import { nameLengthMax, oidcKeysOrRolesMax } from '../limits.ts';
+import { validateClaimsTemplate } from './claims.ts';
 import { type IdentityFact, type OidcRole, oidcRoleCodec } from '../facts.generated.ts';
-import { findKey, ensureKeyVersions } from './signing-keys.ts';
+import { findSigningKey, ensureKeyVersions } from './signing-keys.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const decode = memoizeParser((bytes) => oidcRoleCodec.decode(bytes));
@@ -29,7 +29,7 @@ export function findRole(
 }
 
 export async function listRolesUsingKey(call: Call, key: string): Promise<readonly OidcRole[]> {
-  const names = await call.state.keys({ prefix: oidcRolePrefix, limit: oidcNamesMax });
+  const names = await call.state.keys({ prefix: oidcRolePrefix, limit: oidcKeysOrRolesMax });
   const roles = names.map((stateKey) => findRole(call, stateKey.slice(oidcRolePrefix.length)).role);
   return roles.filter((role) => role !== undefined && role.key === key).filter((role) => role !== undefined);
 }
@@ -48,11 +48,11 @@ async function writeRole(call: Call, input: RoleInput): Promise<Decision<Identit
     name: input.name,
     key: input.key ?? before?.key ?? '',
     clientId: input.client_id ?? before?.clientId ?? call.random(13).toString('hex'),
-    template: input.template === undefined ? (before?.template ?? '') : requireTemplate(input.template),
+    template: input.template === undefined ? (before?.template ?? '') : validateClaimsTemplate(input.template),
     ttlSeconds: input.ttl ?? before?.ttlSeconds ?? daySeconds,
   };
   if (role.key === '') throw new LockstepError('invalid-input', 'the key parameter is required');
-  const { key, unchanged: sameKey } = findKey(call, role.key);
+  const { key, unchanged: sameKey } = findSigningKey(call, role.key);
   if (key === undefined) throw new LockstepError('invalid-input', `cannot find key "${role.key}"`);
   if (role.ttlSeconds > key.verificationSeconds)
     throw new LockstepError(
@@ -106,7 +106,7 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
     summary: 'List identity token roles',
     fields: {},
     handle: async (call) => {
-      const keys = await call.state.keys({ prefix: oidcRolePrefix, limit: oidcNamesMax });
+      const keys = await call.state.keys({ prefix: oidcRolePrefix, limit: oidcKeysOrRolesMax });
       if (keys.length === 0) throw new LockstepError('not-found', '');
       return { reply: { data: { keys: keys.map((key) => key.slice(oidcRolePrefix.length)) } } };
     },

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { oidcSigningKeyKey, oidcKeyPrefix } from '../keys.ts';
-import { keyVersionsMax, oidcNamesMax } from '../limits.ts';
+import { signingKeyVersionsMax, oidcKeysOrRolesMax } from '../limits.ts';
 import { type IdentityFact, type OidcKey, oidcKeyCodec, type OidcKeyVersion } from '../facts.generated.ts';
 
 const worker = new URL('./generate-key.ts', import.meta.url);
@@ -21,11 +21,11 @@ const builtInKey: OidcKey = {
   versions: [],
 };
 /** Default settings of a newly created key. */
-export const newKeyDefaults: OidcKey = { ...builtInKey, allowedClientIds: [] };
+export const signingKeyDefaults: OidcKey = { ...builtInKey, allowedClientIds: [] };
 
 const decode = memoizeParser((bytes) => oidcKeyCodec.decode(bytes));
 
-export function findKey(
+export function findSigningKey(
   call: Pick<Call, 'state'>,
   name: string,
 ): { readonly key: OidcKey | undefined; readonly unchanged: Expectation } {
@@ -36,7 +36,7 @@ export function findKey(
 /** Generates any missing versions, so that the key has a current and a next version. */
 export async function ensureKeyVersions(call: Call, key: OidcKey): Promise<OidcKey> {
   const versions = [...key.versions];
-  while (versions.filter(isActiveVersion).length < 2) versions.push(await generateVersion(call, key.algorithm));
+  while (versions.filter(isActiveKeyVersion).length < 2) versions.push(await generateVersion(call, key.algorithm));
   return {
     ...key,
     versions,
@@ -54,7 +54,7 @@ async function generateVersion(call: Call, algorithm: string): Promise<OidcKeyVe
 }
 
 /** Reports whether this is the current or next version of its key. */
-export function isActiveVersion({ expiresMs }: OidcKeyVersion): boolean {
+export function isActiveKeyVersion({ expiresMs }: OidcKeyVersion): boolean {
   return expiresMs === 0;
 }
 
@@ -68,38 +68,39 @@ export async function rotateKey(
   { verificationSeconds, all }: { readonly verificationSeconds: number; readonly all: boolean },
 ): Promise<OidcKey> {
   const expiresMs = call.now + verificationSeconds * 1000;
-  const signing = key.versions.find(isActiveVersion);
+  const signing = key.versions.find(isActiveKeyVersion);
   const versions = key.versions
-    .filter((version) => isActiveVersion(version) || version.expiresMs > call.now)
+    .filter((version) => isActiveKeyVersion(version) || version.expiresMs > call.now)
     .map((version) =>
-      isActiveVersion(version) && (all || version === signing)
+      isActiveKeyVersion(version) && (all || version === signing)
         ? { ...version, pkcs8: Buffer.alloc(0), expiresMs }
         : version,
     );
-  if (versions.length > keyVersionsMax)
+  if (versions.length > signingKeyVersionsMax)
     throw new LockstepError(
       'failed-precondition',
-      `key "${key.name}" was rotated ${keyVersionsMax} times within its verification_ttl; try again later`,
+      `key "${key.name}" was rotated ${signingKeyVersionsMax} times within its verification_ttl; try again later`,
     );
   return await ensureKeyVersions(call, { ...key, versions, nextRotationMs: 0 });
 }
 
 /** Rotates a key whose `rotation_period` has elapsed. */
 export async function rotateKeyIfDue(call: Call, stateKey: string): Promise<Decision<IdentityFact>> {
-  const { key, unchanged } = findKey(call, stateKey.slice(oidcKeyPrefix.length));
+  const { key, unchanged } = findSigningKey(call, stateKey.slice(oidcKeyPrefix.length));
   if (key === undefined || key.nextRotationMs > call.now) return { reply: {} };
   const next = await rotateKey(call, key, { verificationSeconds: key.verificationSeconds, all: false });
   return { facts: [{ type: 'oidcKeyStored', ...next }], expects: [unchanged], reply: {} };
 }
 
 /** Returns all key versions that are currently valid for verification. */
-export async function listPublishedVersions(
+export async function listPublishedKeyVersions(
   call: Call,
 ): Promise<readonly (OidcKeyVersion & { readonly algorithm: string })[]> {
-  const names = await call.state.keys({ prefix: oidcKeyPrefix, limit: oidcNamesMax });
+  const names = await call.state.keys({ prefix: oidcKeyPrefix, limit: oidcKeysOrRolesMax });
   return names.flatMap((stateKey) => {
-    const { key } = findKey(call, stateKey.slice(oidcKeyPrefix.length));
-    const versions = key?.versions.filter((version) => isActiveVersion(version) || version.expiresMs > call.now) ?? [];
+    const { key } = findSigningKey(call, stateKey.slice(oidcKeyPrefix.length));
+    const versions =
+      key?.versions.filter((version) => isActiveKeyVersion(version) || version.expiresMs > call.now) ?? [];
     return versions.map((version) => ({ ...version, algorithm: key?.algorithm ?? '' }));
   });
 }

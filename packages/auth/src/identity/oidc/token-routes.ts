@@ -20,7 +20,7 @@ import { renderClaims } from './claims.ts';
 import { signatureAlgorithms } from './key-routes.ts';
 import { type IdentityFact, oidcConfigCodec } from '../facts.generated.ts';
 import { findRole } from './role-routes.ts';
-import { findKey, isActiveVersion, listPublishedVersions } from './signing-keys.ts';
+import { findSigningKey, isActiveKeyVersion, listPublishedKeyVersions } from './signing-keys.ts';
 
 const route = createRouteFactory<IdentityFact>();
 
@@ -38,8 +38,8 @@ function getIssuerUrl(call: Call): string {
 async function signToken(call: Call, input: { readonly name: string }): Promise<Decision<IdentityFact>> {
   const { role, unchanged } = findRole(call, input.name);
   if (role === undefined) throw new LockstepError('invalid-input', `role "${input.name}" not found`);
-  const { key, unchanged: sameKey } = findKey(call, role.key);
-  const signing = key?.versions.find(isActiveVersion);
+  const { key, unchanged: sameKey } = findSigningKey(call, role.key);
+  const signing = key?.versions.find(isActiveKeyVersion);
   if (key === undefined || signing === undefined)
     throw new LockstepError('invalid-input', `key "${role.key}" not found`);
   if (!key.allowedClientIds.some((id) => id === '*' || id === role.clientId))
@@ -74,7 +74,7 @@ async function introspect(
   call: Call,
   input: { readonly token: string; readonly client_id: string },
 ): Promise<Decision<IdentityFact>> {
-  const versions = await listPublishedVersions(call);
+  const versions = await listPublishedKeyVersions(call);
   try {
     const { payload } = await jwtVerify(
       input.token,
@@ -153,7 +153,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
     fields: {},
     isPublic: true,
     handle: async (call) => {
-      const versions = await listPublishedVersions(call);
+      const versions = await listPublishedKeyVersions(call);
       const keys = versions.map(({ id, jwk, algorithm }) => ({
         use: 'sig',
         kid: id,

@@ -1,11 +1,11 @@
 import type { JsonObject } from '@lockstep/client/client';
-import type { Api } from '../../api.ts';
+import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
 
 /** Creates a PKI mount's initial CA, as a root or signed by another mount. An existing CA is never modified. */
-export const caHandler: ResourceHandler = {
+export const caResourceHandler: ResourceHandler = {
   read: async (api, { path }) => {
     const issuers = await readIfExists(api, `${path}/config/issuers`);
     return formatValue(issuers?.['default'] ?? '') === '' ? undefined : {};
@@ -26,7 +26,7 @@ export const caHandler: ResourceHandler = {
 };
 
 /** Imports the signed certificate and makes it the mount's default issuer. */
-async function installCertificate(api: Api, path: string, certificate: string): Promise<void> {
+async function installCertificate(api: ApiClient, path: string, certificate: string): Promise<void> {
   const { data } = await api.call('write', `${path}/intermediate/set-signed`, { certificate });
   const [issuerId] = Array.isArray(data?.['imported_issuers']) ? data['imported_issuers'] : [];
   if (issuerId !== undefined) await api.call('write', `${path}/config/issuers`, { default: issuerId });

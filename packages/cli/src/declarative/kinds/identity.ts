@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { type Api, isObject } from '../../api.ts';
+import { type ApiClient, isObject } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
@@ -8,7 +8,7 @@ import { readIfExists, type ResourceHandler } from './resource-handler.ts';
  * Manages entities and groups. The file uses names for `aliases` (keyed by auth mount) and `members`; this handler
  * translates them to the ids that the API requires.
  */
-export const identityHandler: ResourceHandler = {
+export const identityResourceHandler: ResourceHandler = {
   read: async (api, { path, data }) => {
     const current = await readIfExists(api, path);
     if (current === undefined) return undefined;
@@ -46,14 +46,14 @@ function getAliases({ aliases, alias }: JsonObject): JsonObject {
   return Object.fromEntries(named);
 }
 
-async function resolveEntityNames(api: Api, ids: Json | undefined): Promise<readonly string[]> {
+async function resolveEntityNames(api: ApiClient, ids: Json | undefined): Promise<readonly string[]> {
   const names: string[] = [];
   for (const id of Array.isArray(ids) ? ids : [])
     names.push(formatValue((await readIfExists(api, `identity/entity/id/${formatValue(id)}`))?.['name'] ?? id));
   return names;
 }
 
-async function resolveEntityIds(api: Api, names: Json): Promise<readonly string[]> {
+async function resolveEntityIds(api: ApiClient, names: Json): Promise<readonly string[]> {
   const ids: string[] = [];
   for (const name of Array.isArray(names) ? names : [names]) {
     const entity = await readIfExists(api, `identity/entity/name/${formatValue(name)}`);

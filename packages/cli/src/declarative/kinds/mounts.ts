@@ -6,7 +6,7 @@ import type { DeclaredResource } from '../read-file.ts';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
 
 /** Enables and tunes secrets engines and auth methods. */
-export const mountHandler: ResourceHandler = {
+export const mountResourceHandler: ResourceHandler = {
   read: async (api, { path }) => await readIfExists(api, path),
   comparableFields: ({ data }) => {
     const { type, options, config, description } = data;

@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
-import type { Api } from '../../api.ts';
+import type { ApiClient } from '../../api.ts';
 import { isObject } from '../../api.ts';
-import { localError } from '../../failure.ts';
+import { createLocalError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
 import { withLegacyFieldNames } from '../compare.ts';
 import { resolveGeneratedValues } from '../values.ts';
@@ -9,7 +9,7 @@ import { getNestedObject } from '../writable-paths.ts';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
 
 /** Manages resources that are read and written at one path: roles, configurations, quotas and policies. */
-export const objectHandler: ResourceHandler = {
+export const genericResourceHandler: ResourceHandler = {
   read: async (api, { path, data }) => {
     const current = await readIfExists(api, path);
     await requireKnownFields(
@@ -47,7 +47,7 @@ export const objectHandler: ResourceHandler = {
  * Rejects unknown fields. The server only warns about them, so a misspelled restriction would be dropped without
  * showing as drift.
  */
-async function requireKnownFields(api: Api, path: string, fields: readonly string[]): Promise<void> {
+async function requireKnownFields(api: ApiClient, path: string, fields: readonly string[]): Promise<void> {
   if (fields.length === 0) return;
   const help = (await readIfExists(api, `sys/internal/help/${path}`)) ?? {};
   const [route, ...more] = Object.values(getNestedObject(help, 'openapi', 'paths')).filter(isObject);
@@ -55,11 +55,11 @@ async function requireKnownFields(api: Api, path: string, fields: readonly strin
   const schema = getNestedObject(route, 'post', 'requestBody', 'content', 'application/json', 'schema');
   if (schema['properties'] === undefined || schema['additionalProperties'] === true) return;
   const unknown = fields.filter((field) => !Object.hasOwn(getNestedObject(schema, 'properties'), field));
-  if (unknown.length > 0) throw localError(`there is no field ${unknown.join(', ')}`, 'See lockstep schema.');
+  if (unknown.length > 0) throw createLocalError(`there is no field ${unknown.join(', ')}`, 'See lockstep schema.');
 }
 
 /** Manages KV secrets. Undeclared fields are preserved. */
-export const secretHandler: ResourceHandler = {
+export const kvSecretResourceHandler: ResourceHandler = {
   read: async (api, { path }) => {
     const location = await secretPath(api, path);
     const data = await readIfExists(api, location.read);
@@ -74,7 +74,10 @@ export const secretHandler: ResourceHandler = {
 };
 
 /** Resolves a secret's API path and KV version, with the same mount lookup as `kv get`. */
-async function secretPath(api: Api, path: string): Promise<{ readonly read: string; readonly isVersioned: boolean }> {
+async function secretPath(
+  api: ApiClient,
+  path: string,
+): Promise<{ readonly read: string; readonly isVersioned: boolean }> {
   const { data = {} } = await api.call('read', `sys/internal/ui/mounts/${path}`);
   const mount = formatValue(data['path'] ?? '');
   const isVersioned = (data['options'] as JsonObject | null)?.['version'] === '2';

@@ -1,19 +1,19 @@
 import type { JsonObject } from '@lockstep/client/client';
-import type { Api } from '../../api.ts';
+import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import type { DeclaredResource } from '../read-file.ts';
 
 /** Reads and writes one kind of resource in a cluster file. */
 export interface ResourceHandler {
   /** Returns the current state under the cluster file's field names, or undefined if the resource does not exist. */
-  readonly read: (api: Api, declared: DeclaredResource) => Promise<JsonObject | undefined>;
+  readonly read: (api: ApiClient, declared: DeclaredResource) => Promise<JsonObject | undefined>;
   /** Selects the declared fields to compare with the current state. Defaults to all fields. */
   readonly comparableFields?: (declared: DeclaredResource, current: JsonObject) => JsonObject;
-  readonly write: (api: Api, declared: DeclaredResource, current: JsonObject | undefined) => Promise<void>;
+  readonly write: (api: ApiClient, declared: DeclaredResource, current: JsonObject | undefined) => Promise<void>;
 }
 
 /** Returns the data at an API path, or undefined if it does not exist. */
-export async function readIfExists(api: Api, path: string): Promise<JsonObject | undefined> {
+export async function readIfExists(api: ApiClient, path: string): Promise<JsonObject | undefined> {
   try {
     return (await api.call('read', path)).data ?? {};
   } catch (error) {

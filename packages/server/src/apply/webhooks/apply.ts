@@ -1,10 +1,10 @@
-import type { AppliedAt } from '@lockstep/contract/engine';
+import type { FactApplyContext } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { WritableState } from '@lockstep/contract/state';
 import { progressCodec, webhookCodec, type WebhookFact, webhookNamesCodec } from './facts.generated.ts';
-import { webhookNamesKey, progressKey, readWebhookNames, readWebhookProgress, webhookKey } from './records.ts';
+import { webhookNamesKey, webhookProgressKey, readWebhookNames, readWebhookProgress, webhookKey } from './records.ts';
 
-export function applyWebhook(state: WritableState, fact: WebhookFact, at: AppliedAt): undefined {
+export function applyWebhookFact(state: WritableState, fact: WebhookFact, at: FactApplyContext): undefined {
   switch (fact.type) {
     case 'webhookWritten': {
       assert(fact.webhook !== undefined, 'webhookWritten must include the webhook');
@@ -14,14 +14,14 @@ export function applyWebhook(state: WritableState, fact: WebhookFact, at: Applie
       // A new webhook receives events from this log entry onward. An updated webhook keeps its delivery position, and
       // its retry backoff is reset.
       const change = isNew ? { index: at.index, restoredMs: fact.restoredMs } : { attempts: 0, retryAtMs: 0 };
-      state.put(progressKey(name), progressCodec.encode({ ...readWebhookProgress(state, name), ...change }));
+      state.put(webhookProgressKey(name), progressCodec.encode({ ...readWebhookProgress(state, name), ...change }));
       state.put(webhookKey(name), webhookCodec.encode(fact.webhook));
       if (isNew) state.put(webhookNamesKey, webhookNamesCodec.encode({ names: [...names, name] }));
       return undefined;
     }
     case 'webhookDeleted':
       state.delete(webhookKey(fact.name));
-      state.delete(progressKey(fact.name));
+      state.delete(webhookProgressKey(fact.name));
       state.put(
         webhookNamesKey,
         webhookNamesCodec.encode({ names: readWebhookNames(state).filter((name) => name !== fact.name) }),
@@ -29,7 +29,7 @@ export function applyWebhook(state: WritableState, fact: WebhookFact, at: Applie
       return undefined;
     case 'webhookAdvanced':
       assert(fact.progress !== undefined, 'webhookAdvanced must include the progress');
-      state.put(progressKey(fact.name), progressCodec.encode(fact.progress));
+      state.put(webhookProgressKey(fact.name), progressCodec.encode(fact.progress));
       return undefined;
     default:
       return fact satisfies never;

@@ -10,7 +10,7 @@ export const webhookKey = (name: string): string => `webhook/${name}`;
  * Storage key of a webhook's delivery progress. Every change to the webhook rewrites it, so its version detects
  * concurrent changes.
  */
-export const progressKey = (name: string): string => `progress/${name}`;
+export const webhookProgressKey = (name: string): string => `progress/${name}`;
 
 export function readWebhookNames(state: PointState): readonly string[] {
   return webhookNamesCodec.decode(state.get(webhookNamesKey) ?? emptyValue).names;
@@ -23,5 +23,5 @@ export function readWebhook(state: PointState, name: string): Webhook | undefine
 
 /** Reads a webhook's delivery progress. All fields are zero if the webhook does not exist. */
 export function readWebhookProgress(state: PointState, name: string): Progress {
-  return progressCodec.decode(state.get(progressKey(name)) ?? emptyValue);
+  return progressCodec.decode(state.get(webhookProgressKey(name)) ?? emptyValue);
 }

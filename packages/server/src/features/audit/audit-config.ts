@@ -1,23 +1,28 @@
 import { dirname, resolve } from 'node:path';
-import type { RotationRules } from '@lockstep/audit/file/rotation';
-import { devicesMax, rotationAgeMinMs, rotationBytes, rotationBytesMin } from '@lockstep/audit/limits';
+import type { AuditRotationRules } from '@lockstep/audit/file/rotation';
+import {
+  devicesMax,
+  fileRotationAgeMsMin,
+  fileRotationBytesDefault,
+  fileRotationBytesMin,
+} from '@lockstep/audit/limits';
 import { parseDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { z } from 'zod';
 import {
   areUnique,
-  checked,
-  filePath,
-  flag,
-  identifier,
-  list,
-  nonEmptyString,
+  withConfigErrors,
+  createFilePathSchema,
+  booleanSchema,
+  identifierSchema,
+  createListSchema,
+  nonEmptyStringSchema,
   readReferencedFile,
-  reject,
-  section,
+  rejectConfigValue,
+  createSectionSchema,
 } from '../../config-reader.ts';
-import { prepareAuditDevice, sinkKindNames } from './prepare-device.ts';
+import { prepareAuditDevice, auditDeviceTypeNames } from './prepare-device.ts';
 
 /** An audit device defined in this node's configuration. */
 export interface AuditDeviceConfig {
@@ -33,7 +38,7 @@ export interface AuditDeviceConfig {
   /** Option values loaded from `file://` references. `sys/audit` lists the references, not these values. */
   readonly fromFiles?: { readonly [name: string]: string };
   /** Rotation rules of a file device. If undefined, the node does not rotate the file. */
-  readonly rotation?: RotationRules | undefined;
+  readonly rotation?: AuditRotationRules | undefined;
 }
 
 /** Restrictions on the audit devices that can be enabled through `sys/audit`. */
@@ -43,31 +48,33 @@ export interface AuditApiRestrictions {
   /** Allowed destinations, each a `host:port` or a socket path. */
   readonly addresses: readonly string[];
   readonly allowsPrefix: boolean;
-  readonly rotation: RotationRules | undefined;
+  readonly rotation: AuditRotationRules | undefined;
 }
 
 const ageRule = 'must be a duration of at least one hour, such as "24h"';
 const ageMs = z.union([z.string(), z.number()], ageRule).transform(
-  checked((raw) => {
+  withConfigErrors((raw) => {
     try {
       const ms = parseDuration('age', raw) * 1000;
-      if (ms >= rotationAgeMinMs) return ms;
+      if (ms >= fileRotationAgeMsMin) return ms;
     } catch (error) {
       if (!(error instanceof LockstepError)) throw error;
     }
-    return reject([], ageRule);
+    return rejectConfigValue([], ageRule);
   }),
 );
 const atLeast = (min: number): z.ZodInt => z.int(`must be a whole number, at least ${min}`).min(min);
 
-const rotationSchema = section({
-  max_bytes: atLeast(rotationBytesMin).default(rotationBytes).describe('Size at which the file is rotated.'),
+const rotationSchema = createSectionSchema({
+  max_bytes: atLeast(fileRotationBytesMin)
+    .default(fileRotationBytesDefault)
+    .describe('Size at which the file is rotated.'),
   max_age: ageMs.optional().describe('Age at which the file is rotated, at least 1h.'),
-  compress: flag.nullish().describe('Compress rotated files. Default: true.'),
+  compress: booleanSchema.nullish().describe('Compress rotated files. Default: true.'),
   keep_files: atLeast(1).optional().describe('Number of rotated files to retain. Default: all.'),
   keep_for: ageMs.optional().describe('Retention period of rotated files, at least 1h. Default: unlimited.'),
 }).transform(
-  (given): RotationRules => ({
+  (given): AuditRotationRules => ({
     maxBytes: given.max_bytes,
     maxAgeMs: given.max_age,
     compress: given.compress ?? true,
@@ -76,11 +83,15 @@ const rotationSchema = section({
   }),
 );
 
-const deviceSchema = section({
-  type: z.enum(sinkKindNames, `must be ${sinkKindNames.join(', ')}`).describe('Type of the audit device.'),
-  path: nonEmptyString.nullish().describe('Path of the audit file, or `stdout`. File devices only.'),
-  name: identifier.nullish().describe('Name in `sys/audit`. Default: the type, numbered from the second device on.'),
-  description: nonEmptyString.optional().describe('Description in `sys/audit`.'),
+const deviceSchema = createSectionSchema({
+  type: z
+    .enum(auditDeviceTypeNames, `must be ${auditDeviceTypeNames.join(', ')}`)
+    .describe('Type of the audit device.'),
+  path: nonEmptyStringSchema.nullish().describe('Path of the audit file, or `stdout`. File devices only.'),
+  name: identifierSchema
+    .nullish()
+    .describe('Name in `sys/audit`. Default: the type, numbered from the second device on.'),
+  description: nonEmptyStringSchema.optional().describe('Description in `sys/audit`.'),
   options: z
     .record(z.string(), z.unknown(), 'must be an object')
     .optional()
@@ -89,30 +100,32 @@ const deviceSchema = section({
 });
 
 /** Returns the schema of the `audit` setting. Paths are relative to the configuration file `file`. */
-export function auditDevicesSchema(file: string): z.ZodType<readonly AuditDeviceConfig[]> {
-  return list(deviceSchema.transform(checked((device) => readDevice(file, device))))
+export function createAuditDevicesSchema(file: string): z.ZodType<readonly AuditDeviceConfig[]> {
+  return createListSchema(deviceSchema.transform(withConfigErrors((device) => readDevice(file, device))))
     .min(1, 'must name at least one sink: every request must be audited')
     .max(devicesMax, `must name at most ${devicesMax}`)
     .transform(
-      checked((given) => {
+      withConfigErrors((given) => {
         const devices = given.map((device, at) => ({
           name: at === 0 ? device.type : `${device.type}-${at + 1}`,
           ...device,
         }));
-        if (!areUnique(devices.map(({ name }) => name))) reject([], 'must have different names');
+        if (!areUnique(devices.map(({ name }) => name))) rejectConfigValue([], 'must have different names');
         // Otherwise one device could rotate and compress a file that another is still writing.
-        if (!areUnique(devices.flatMap(({ path }) => path ?? []))) reject([], 'must name each file once');
+        if (!areUnique(devices.flatMap(({ path }) => path ?? []))) rejectConfigValue([], 'must name each file once');
         return devices;
       }),
     );
 }
 
 /** Returns the schema of the `audit_by_api` setting. Paths are relative to the configuration file `file`. */
-export function auditBoundsSchema(file: string): z.ZodType<AuditApiRestrictions> {
-  return section({
-    directory: filePath(file).optional().describe('Directory in which file devices may write.'),
-    addresses: list(nonEmptyString).default([]).describe('Allowed destinations: `host:port` or a socket path.'),
-    allow_prefix: flag.default(false).describe('Allow the `prefix` option.'),
+export function createAuditApiRestrictionsSchema(file: string): z.ZodType<AuditApiRestrictions> {
+  return createSectionSchema({
+    directory: createFilePathSchema(file).optional().describe('Directory in which file devices may write.'),
+    addresses: createListSchema(nonEmptyStringSchema)
+      .default([])
+      .describe('Allowed destinations: `host:port` or a socket path.'),
+    allow_prefix: booleanSchema.default(false).describe('Allow the `prefix` option.'),
     rotate: rotationSchema.optional().describe('Rotation and retention of file devices enabled through the API.'),
   }).transform(({ directory, addresses, allow_prefix, rotate }) => ({
     directory,
@@ -131,15 +144,17 @@ function readDevice(file: string, given: z.output<typeof deviceSchema>): AuditDe
     ...readOptions(file, given.options),
   };
   if (type === 'file') {
-    const path = given.path ?? (device.options?.['file_path'] || reject(['path'], 'must be a non-empty string'));
-    if (path === 'stdout' && rotate !== undefined) reject(['rotate'], 'must not be given for stdout');
+    const path =
+      given.path ?? (device.options?.['file_path'] || rejectConfigValue(['path'], 'must be a non-empty string'));
+    if (path === 'stdout' && rotate !== undefined) rejectConfigValue(['rotate'], 'must not be given for stdout');
     device = { ...device, path: path === 'stdout' ? path : resolve(dirname(file), path), rotation: rotate };
-  } else if ((given.path ?? rotate) !== undefined) reject([], 'may have path and rotate only if its type is file');
+  } else if ((given.path ?? rotate) !== undefined)
+    rejectConfigValue([], 'may have path and rotate only if its type is file');
   try {
     prepareAuditDevice(device);
   } catch (error) {
     if (!(error instanceof LockstepError)) throw error;
-    reject(['options'], `can't be used: ${error.message}`);
+    rejectConfigValue(['options'], `can't be used: ${error.message}`);
   }
   return device;
 }

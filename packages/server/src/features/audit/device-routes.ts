@@ -11,8 +11,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, mapField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type AuditFact, auditFacts, type DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
-import { devicesKey, readDevices } from '@lockstep/engine-system/audit/records';
-import { descriptionLengthMax, auditDevicesMax } from '@lockstep/engine-system/limits';
+import { auditDevicesKey, readAuditDevices } from '@lockstep/engine-system/audit/records';
+import { mountDescriptionLengthMax, auditDevicesMax } from '@lockstep/engine-system/limits';
 import type { AuditDeviceConfig } from './audit-config.ts';
 import type { NodeAuditDevices } from './node-devices.ts';
 import { createAuditQueryRoute } from './query-route.ts';
@@ -66,7 +66,7 @@ function listRoute({ configured }: AuditRouteOptions): Route<AuditFact> {
           isLocal: false,
         });
       });
-      const enabled = readDevices(state).map(({ name, kind, description, options, isLocal }) => {
+      const enabled = readAuditDevices(state).map(({ name, kind, description, options, isLocal }) => {
         const byName = Object.fromEntries(options.map(({ key, value }) => [key, value]));
         return toListEntry({ name, type: kind, description, options: byName, isLocal });
       });
@@ -98,7 +98,7 @@ function enableRoute(params: AuditRouteOptions): Route<AuditFact> {
       description: textField({
         description: 'Human-readable description of the device',
         default: '',
-        max: descriptionLengthMax,
+        max: mountDescriptionLengthMax,
       }),
       options: mapField({ description: 'Common and type-specific device options', default: {} }),
       local: booleanField({ description: 'Stored for compatibility; has no effect', default: false }),
@@ -106,14 +106,14 @@ function enableRoute(params: AuditRouteOptions): Route<AuditFact> {
     handle: async (call, fields) => {
       const { path: name, type: kind, description, options, local: isLocal } = fields;
       requireFreeName(call, params, name);
-      if (readDevices(call.state).length >= auditDevicesMax)
+      if (readAuditDevices(call.state).length >= auditDevicesMax)
         throw new LockstepError('invalid-input', `at most ${auditDevicesMax} audit devices can be enabled`);
       const pairs = Object.entries(options).map(([key, value]) => ({ key, value }));
       const record: DeviceRecord = { name, kind, description, options: pairs, isLocal };
       await params.devices.try(record, buildTestLineFields(params.newId()));
       return {
         facts: [{ type: 'deviceEnabled', ...record }],
-        expects: [expectUnchanged(call.state, devicesKey)],
+        expects: [expectUnchanged(call.state, auditDevicesKey)],
         reply: {},
       };
     },
@@ -123,7 +123,7 @@ function enableRoute(params: AuditRouteOptions): Route<AuditFact> {
 function requireFreeName({ state }: Call, { configured }: AuditRouteOptions, name: string): void {
   if (!/^[\w.-]+(?:\/[\w.-]+)*$/.test(name))
     throw new LockstepError('invalid-input', 'path must be letters, digits, dots, dashes and underscores');
-  const taken = [...configured.map(getDeviceName), ...readDevices(state).map((device) => device.name)];
+  const taken = [...configured.map(getDeviceName), ...readAuditDevices(state).map((device) => device.name)];
   if (taken.some((other) => `${other}/`.startsWith(`${name}/`) || `${name}/`.startsWith(`${other}/`)))
     throw new LockstepError('invalid-input', 'path already in use');
 }
@@ -144,7 +144,7 @@ function disableRoute({ configured }: AuditRouteOptions): Route<AuditFact> {
     handle: ({ state }, { path: name }) => {
       if (configured.some((device) => getDeviceName(device) === name))
         throw new LockstepError('invalid-input', 'cannot disable configuration-managed audit device');
-      const exists = readDevices(state).some((device) => device.name === name);
+      const exists = readAuditDevices(state).some((device) => device.name === name);
       return { facts: exists ? [{ type: 'deviceDisabled', name }] : [], reply: {} };
     },
   });
@@ -157,7 +157,7 @@ function hashRoute({ configured, fingerprint }: AuditRouteOptions): Route<AuditF
     summary: 'Hash a token, accessor or value as it appears in the audit log',
     fields: { path, input: textField({ description: 'Value to hash', default: '', max: hashedLengthMax }) },
     handle: ({ state }, { path: name, input }) => {
-      const names = [...configured.map(getDeviceName), ...readDevices(state).map((device) => device.name)];
+      const names = [...configured.map(getDeviceName), ...readAuditDevices(state).map((device) => device.name)];
       if (!names.includes(name)) throw new LockstepError('invalid-input', `unknown audit backend "${name}/"`);
       if (input === '') throw new LockstepError('invalid-input', 'the "input" parameter is empty');
       return { reply: { data: { hash: fingerprint(input) } } };

@@ -2,9 +2,9 @@ import { MountId } from '@lockstep/contract/ids';
 import { auditFacts } from '@lockstep/engine-system/audit/facts.generated';
 import { expect, test } from 'vitest';
 import { decodeTransaction } from '../../apply/transaction.ts';
-import { rootMounts } from '@lockstep/storage/mounts';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { WriteOutcome } from '../../apply/pending-writes.ts';
-import { AuditHeadPublisher } from './head-publisher.ts';
+import { AuditChainHeadPublisher } from './head-publisher.ts';
 
 test('publishes each new head once, retries after an unknown outcome, and publishes nothing while idle', async () => {
   const head = { device: 'file', run: 'r', hash: 'h', timeMs: 1 };
@@ -18,10 +18,10 @@ test('publishes each new head once, retries after an unknown outcome, and publis
     run?.();
     while (tick === undefined) await new Promise((resolve) => setImmediate(resolve));
   };
-  const publisher = new AuditHeadPublisher({
+  const publisher = new AuditChainHeadPublisher({
     devices: { heads: () => [{ ...head, sequence }], sync: () => Promise.resolve() },
     host: {
-      mounts: rootMounts,
+      mounts: rootNamespaceMounts,
       factVersion: 1,
       restoredIndex: 0,
       record: (transaction) => {

@@ -1,10 +1,10 @@
 import { auditFacts, type ChainHead } from '@lockstep/engine-system/audit/facts.generated';
 import { encodeTransaction } from '../../apply/transaction.ts';
-import { auditHeadIntervalMs, requestDeadlineMs } from '../../limits.ts';
+import { auditHashPublishIntervalMs, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import type { NodeAuditDevices } from './node-devices.ts';
 
-export interface AuditHeadPublisherOptions {
+export interface AuditChainHeadPublisherOptions {
   readonly devices: Pick<NodeAuditDevices, 'heads' | 'sync'>;
   readonly host: Pick<Host, 'record' | 'mounts' | 'factVersion' | 'restoredIndex'>;
   /** This node's id. */
@@ -19,15 +19,15 @@ export interface AuditHeadPublisherOptions {
  * Records the hash chain head of each of this node's audit devices in the Raft log, so that `lockstep audit verify`
  * detects truncated or rewritten files. Records nothing while there are no new lines.
  */
-export class AuditHeadPublisher {
-  readonly #options: AuditHeadPublisherOptions;
+export class AuditChainHeadPublisher {
+  readonly #options: AuditChainHeadPublisherOptions;
   /** Sequence number of the last published audit line, by run id. A new run starts each time a device is opened. */
   #published = new Map<string, number>();
   #stopTimer: () => void = () => undefined;
   #inFlight: Promise<void> | undefined;
   #isClosed = false;
 
-  constructor(options: AuditHeadPublisherOptions) {
+  constructor(options: AuditChainHeadPublisherOptions) {
     this.#options = options;
     this.#schedule();
   }
@@ -42,7 +42,7 @@ export class AuditHeadPublisher {
 
   #schedule(): void {
     if (this.#isClosed) return;
-    this.#stopTimer = this.#options.setTimer(auditHeadIntervalMs, () => {
+    this.#stopTimer = this.#options.setTimer(auditHashPublishIntervalMs, () => {
       this.#inFlight = this.#tryPublish().finally(() => this.#schedule());
     });
   }

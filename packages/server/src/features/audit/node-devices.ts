@@ -5,7 +5,7 @@ import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import { type AuditLineType, AuditTrail, type AuditChainHead } from '@lockstep/audit/trail';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
-import { deviceOpenMs, deviceRetryMs } from '../../limits.ts';
+import { auditDeviceOpenTimeoutMs, auditDeviceOpenRetryMs } from '../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import { SinkFailureLog } from './sink-failure-log.ts';
 import type { AuditApiRestrictions, AuditDeviceConfig } from './audit-config.ts';
@@ -156,15 +156,15 @@ export class NodeAuditDevices {
       // request that never committed.
       if (isDeepStrictEqual(toAuditDeviceConfig(probed.record, undefined), toAuditDeviceConfig(record, undefined)))
         return probed.device;
-      await withTimeout(this.#closeDevice(probed.device), deviceOpenMs).catch(() => undefined);
+      await withTimeout(this.#closeDevice(probed.device), auditDeviceOpenTimeoutMs).catch(() => undefined);
     }
     const opening = this.#openIfAllowed(record);
     try {
-      return await withTimeout(opening, deviceOpenMs);
+      return await withTimeout(opening, auditDeviceOpenTimeoutMs);
     } catch (error) {
       // On a stalled disk the open may still succeed after the timeout. Close the device in that case.
       void opening.then((late) => late.trail.close()).catch(() => undefined);
-      this.#retryMs = performance.now() + deviceRetryMs;
+      this.#retryMs = performance.now() + auditDeviceOpenRetryMs;
       this.#options.log.error('audit-device-not-opened', { device: record.name, ...toErrorLogFields(error) });
       return undefined;
     }

@@ -6,7 +6,7 @@ import type { AuditDeviceConfig } from './audit-config.ts';
 
 const kinds: ReadonlyMap<string, SinkKind> = new Map(Object.values(sinks).map((sink) => [sink.kind, sink]));
 
-export const sinkKindNames: readonly string[] = [...kinds.keys()].sort();
+export const auditDeviceTypeNames: readonly string[] = [...kinds.keys()].sort();
 
 /** An audit device with validated options, ready to be opened. */
 export interface PreparedAuditDevice {

@@ -5,8 +5,8 @@ import { parseDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, integerField, textField } from '@lockstep/contract/fields';
 import type { AuditFact } from '@lockstep/engine-system/audit/facts.generated';
-import { readDevices } from '@lockstep/engine-system/audit/records';
-import { auditPageDefault, auditPageMax } from '../../limits.ts';
+import { readAuditDevices } from '@lockstep/engine-system/audit/records';
+import { auditSearchPageSizeDefault, auditSearchPageSizeMax } from '../../limits.ts';
 import type { AuditDeviceConfig } from './audit-config.ts';
 import { toAuditDeviceConfig } from './node-devices.ts';
 import { prepareAuditDevice } from './prepare-device.ts';
@@ -30,9 +30,9 @@ const fields = {
   until: textField({ description: 'End time (exclusive), in the same formats as since', max: 64 }),
   limit: integerField({
     description: 'Maximum number of requests per page',
-    default: auditPageDefault,
+    default: auditSearchPageSizeDefault,
     min: 1,
-    max: auditPageMax,
+    max: auditSearchPageSizeMax,
   }),
   after: textField({ description: 'Value of next from the previous page', max: 128 }),
   device: textField({ description: "File audit device to search; defaults to this node's first", max: 128 }),
@@ -71,7 +71,7 @@ export function createAuditQueryRoute(options: {
 }
 
 function listEnabledDevices({ state }: Call): readonly AuditDeviceConfig[] {
-  return readDevices(state).map((record) => toAuditDeviceConfig(record, undefined));
+  return readAuditDevices(state).map((record) => toAuditDeviceConfig(record, undefined));
 }
 
 function findFileDevice(

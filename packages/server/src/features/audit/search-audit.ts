@@ -1,6 +1,6 @@
-import { type AuditActionsPage, listNewestActions, type AuditPageQuery } from '@lockstep/audit/newest-actions';
+import { type AuditActionsPage, listNewestAuditedActions, type AuditPageQuery } from '@lockstep/audit/newest-actions';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
-import { auditSearchMs } from '../../limits.ts';
+import { auditSearchTimeoutMs } from '../../limits.ts';
 
 export interface AuditSearch {
   readonly path: string;
@@ -16,9 +16,9 @@ export type AuditSearchResult =
 
 /** Returns one page of matching requests. Runs in a worker thread because it reads many lines. */
 export async function searchAudit({ path, query }: AuditSearch): Promise<AuditSearchResult> {
-  const signal = AbortSignal.timeout(auditSearchMs);
+  const signal = AbortSignal.timeout(auditSearchTimeoutMs);
   try {
-    return { kind: 'page', page: await listNewestActions(path, { ...query, signal }) };
+    return { kind: 'page', page: await listNewestAuditedActions(path, { ...query, signal }) };
   } catch (error) {
     if (error instanceof LockstepError) return { kind: 'refused', code: error.code, message: error.message };
     if (!signal.aborted) throw error;

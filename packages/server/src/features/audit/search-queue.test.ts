@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { auditSearchesMax } from '../../limits.ts';
+import { queuedAuditSearchesMax } from '../../limits.ts';
 import { AuditSearchQueue } from './search-queue.ts';
 
 test('runs searches in order, continues after a failure, and rejects when the queue is full', async () => {
@@ -12,7 +12,7 @@ test('runs searches in order, continues after a failure, and rejects when the qu
     if (name === 0) throw new Error('unreadable');
     return name;
   };
-  const searches = Array.from({ length: auditSearchesMax }, (_, name) => queue.run(() => search(name)));
+  const searches = Array.from({ length: queuedAuditSearchesMax }, (_, name) => queue.run(() => search(name)));
   await expect(queue.run(() => search(99))).rejects.toMatchObject({ code: 'rate-limited' });
   const settled = await Promise.allSettled(searches);
   expect(settled.map(({ status }) => status)).toEqual(['rejected', ...settled.slice(1).map(() => 'fulfilled')]);

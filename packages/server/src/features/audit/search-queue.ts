@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { auditSearchesMax } from '../../limits.ts';
+import { queuedAuditSearchesMax } from '../../limits.ts';
 
 /** Runs one audit search at a time, because password hashing shares the same few worker threads. */
 export class AuditSearchQueue {
@@ -8,8 +8,11 @@ export class AuditSearchQueue {
 
   /** Runs `work` after all earlier searches. Throws `rate-limited` if the queue is full. */
   async run<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#waiting >= auditSearchesMax)
-      throw new LockstepError('rate-limited', `${auditSearchesMax} audit searches are in progress: try again shortly`);
+    if (this.#waiting >= queuedAuditSearchesMax)
+      throw new LockstepError(
+        'rate-limited',
+        `${queuedAuditSearchesMax} audit searches are in progress: try again shortly`,
+      );
     this.#waiting++;
     const result = this.#last.then(work);
     this.#last = result.catch(() => undefined);

@@ -1,4 +1,4 @@
-import { sinkFailureLogMs } from '../../limits.ts';
+import { auditFailureLogIntervalMs } from '../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 
 /** Logs audit device failures: the first one immediately, and later ones as a periodic count. */
@@ -15,7 +15,7 @@ export class SinkFailureLog {
   report(device: string, error: unknown): void {
     const last = this.#lastLogged.get(device);
     const nowMs = this.#nowMs();
-    if (last !== undefined && nowMs - last.atMs < sinkFailureLogMs) {
+    if (last !== undefined && nowMs - last.atMs < auditFailureLogIntervalMs) {
       last.failuresSince += 1;
       return;
     }

@@ -1,6 +1,6 @@
 import type { Engine } from '@lockstep/contract/engine';
 import { MountId } from '@lockstep/contract/ids';
-import { childPrefix, pendingCleanupPrefix, loginPrefix } from '@lockstep/auth/token/keys';
+import { childTokensPrefix, pendingCleanupPrefix, tokensByAuthMountPrefix } from '@lockstep/auth/token/keys';
 import { cubbyholePrefix } from '@lockstep/engine-system/cubbyhole/keys';
 import { detachedMountPrefix } from '@lockstep/engine-system/keys';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
@@ -10,7 +10,7 @@ import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { countLeases, listLeaseIds, listTokenLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { type MountEntry, findDetachedMount, findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
 import * as engines from '../../engines.ts';
-import { endedTokensMax, unmountGraceMs, sweepKeysMax } from '../../limits.ts';
+import { revokedTokensPerCleanupMax, unmountGraceMs, cleanupBatchKeysMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
 import type { FactRecord } from '../../apply/transaction.ts';
@@ -23,19 +23,19 @@ export interface SweepBatch {
 /** Builds the facts that revoke the children and leases of expired or revoked tokens, and delete their cubbyholes. */
 export async function sweepTokenDependents(host: Host): Promise<SweepBatch> {
   const state = host.state(host.mounts.token);
-  const ended = await state.keys({ prefix: pendingCleanupPrefix, limit: endedTokensMax });
+  const ended = await state.keys({ prefix: pendingCleanupPrefix, limit: revokedTokensPerCleanupMax });
   const revoked: string[] = [];
   const leases: string[] = [];
   const cubbyholeKeys: string[] = [];
   const finished: string[] = [];
   for (const key of ended) {
-    const remaining = sweepKeysMax - revoked.length - leases.length - cubbyholeKeys.length;
+    const remaining = cleanupBatchKeysMax - revoked.length - leases.length - cubbyholeKeys.length;
     if (remaining <= 0) break;
     const id = key.slice(pendingCleanupPrefix.length);
     const keepsChildren = (state.get(key)?.length ?? 0) > 0;
-    const children = keepsChildren ? [] : await state.keys({ prefix: childPrefix(id), limit: remaining });
+    const children = keepsChildren ? [] : await state.keys({ prefix: childTokensPrefix(id), limit: remaining });
     const held = await listTokenLeaseIds(host.state(host.mounts.lease), id, remaining);
-    revoked.push(...children.map((child) => child.slice(childPrefix(id).length)));
+    revoked.push(...children.map((child) => child.slice(childTokensPrefix(id).length)));
     leases.push(...held);
     const values = await host.state(host.mounts.cubbyhole).keys({ prefix: cubbyholePrefix(id), limit: remaining });
     cubbyholeKeys.push(...values);
@@ -48,7 +48,7 @@ export async function sweepTokenDependents(host: Host): Promise<SweepBatch> {
   return {
     facts: [
       ...tokens.map((fact) => ({ mount: host.mounts.token, factVersion: host.factVersion, fact })),
-      ...buildLeaseEndFacts(host, leases),
+      ...buildLeaseRevocationFacts(host, leases),
       ...buildCubbyholeClearFacts(host, cubbyholeKeys),
     ],
     keys: revoked.length + leases.length + cubbyholeKeys.length + finished.length,
@@ -72,7 +72,7 @@ export async function sweepClosingMounts(host: Host, cursors: Map<string, string
     keys += step.keys;
     if (step.next === '') cursors.delete(mount.id);
     else cursors.set(mount.id, step.next);
-    if (keys >= sweepKeysMax) break;
+    if (keys >= cleanupBatchKeysMax) break;
   }
   return { facts, keys };
 }
@@ -83,8 +83,8 @@ export async function sweepClosingMount(
   closing: Pick<MountRecord, 'id' | 'path'>,
   after: string,
 ): Promise<SweepBatch & { readonly next: string }> {
-  const prefix = loginPrefix(closing.id);
-  const logins = await host.state(host.mounts.token).keys({ prefix, limit: sweepKeysMax });
+  const prefix = tokensByAuthMountPrefix(closing.id);
+  const logins = await host.state(host.mounts.token).keys({ prefix, limit: cleanupBatchKeysMax });
   const leases = host.state(host.mounts.lease);
   const count = countLeases(leases, closing.id);
   const { factVersion } = host;
@@ -95,7 +95,8 @@ export async function sweepClosingMount(
     const fact: SystemFact = { type: hasExternalEffects(mount) ? 'mountDetached' : 'mountDisabled', id: closing.id };
     return { facts: [{ mount: host.mounts.system, factVersion, fact: systemFacts.encode(fact) }], keys: 1, next: '' };
   }
-  const ids = count === 0 ? [] : await listLeaseIds(leases, { prefix: closing.path, after, limit: sweepKeysMax });
+  const ids =
+    count === 0 ? [] : await listLeaseIds(leases, { prefix: closing.path, after, limit: cleanupBatchKeysMax });
   const activeIds = ids.filter((id) => {
     const lease = readLease(leases, id);
     return lease?.mount === closing.id && !lease.isRevoking;
@@ -106,10 +107,10 @@ export async function sweepClosingMount(
   return {
     facts: [
       ...revoked.map((fact) => ({ mount: host.mounts.token, factVersion, fact })),
-      ...buildLeaseEndFacts(host, activeIds),
+      ...buildLeaseRevocationFacts(host, activeIds),
     ],
     keys: logins.length + activeIds.length,
-    next: ids.length === sweepKeysMax ? (ids.at(-1) ?? '') : '',
+    next: ids.length === cleanupBatchKeysMax ? (ids.at(-1) ?? '') : '',
   };
 }
 
@@ -124,9 +125,9 @@ function hasExternalEffects(mount: MountEntry): boolean {
  * Builds the facts that finally remove detached mounts, once their grace period has passed and they have no leases
  * left.
  */
-export async function sweepRetiredMounts(host: Host, now: number): Promise<SweepBatch> {
+export async function sweepDetachedMounts(host: Host, now: number): Promise<SweepBatch> {
   const system = host.state(host.mounts.system);
-  const keys = await system.keys({ prefix: detachedMountPrefix, limit: sweepKeysMax });
+  const keys = await system.keys({ prefix: detachedMountPrefix, limit: cleanupBatchKeysMax });
   const expired = keys
     .map((key) => key.slice(detachedMountPrefix.length))
     .filter((id) => now >= (findDetachedMount(system, id)?.leftMs ?? 0) + unmountGraceMs)
@@ -147,7 +148,7 @@ function buildCubbyholeClearFacts(host: Host, keys: readonly string[]): readonly
   return [{ mount: host.mounts.cubbyhole, factVersion: host.factVersion, fact }];
 }
 
-export function buildLeaseEndFacts(host: Host, ids: readonly string[]): readonly FactRecord[] {
+export function buildLeaseRevocationFacts(host: Host, ids: readonly string[]): readonly FactRecord[] {
   if (ids.length === 0) return [];
   const fact = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids });
   return [{ mount: host.mounts.lease, factVersion: host.factVersion, fact }];

@@ -1,13 +1,13 @@
-import { loginPrefix } from '@lockstep/auth/token/keys';
+import { tokensByAuthMountPrefix } from '@lockstep/auth/token/keys';
 import { readTokenRecord } from '@lockstep/auth/token/lookup';
 import { type MountRecord, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
-import { sweepKeysMax } from '../../limits.ts';
+import { cleanupBatchKeysMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { buildLeaseEndFacts, type SweepBatch } from './sweep-dependents.ts';
+import { buildLeaseRevocationFacts, type SweepBatch } from './sweep-dependents.ts';
 
 type Step = SweepBatch & { readonly next: string };
 
@@ -27,9 +27,9 @@ export async function sweepMovedMount(host: Host, after: string): Promise<Step> 
 
 async function sweepOldPathTokens(host: Host, moved: MountRecord, after: string): Promise<Step> {
   const tokens = host.state(host.mounts.token);
-  const prefix = loginPrefix(moved.id);
+  const prefix = tokensByAuthMountPrefix(moved.id);
   const from = after.startsWith(prefix) ? `${after}\0` : prefix;
-  const keys = await tokens.keys({ prefix, from, limit: sweepKeysMax });
+  const keys = await tokens.keys({ prefix, from, limit: cleanupBatchKeysMax });
   const ids = keys
     .map((key) => key.slice(prefix.length))
     .filter((id) => readTokenRecord(tokens, id)?.path.startsWith(moved.movedFrom) === true);
@@ -41,23 +41,23 @@ async function sweepOldPathTokens(host: Host, moved: MountRecord, after: string)
       fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }),
     })),
     keys: keys.length,
-    next: keys.length < sweepKeysMax ? leasePrefix : (keys.at(-1) ?? ''),
+    next: keys.length < cleanupBatchKeysMax ? leasePrefix : (keys.at(-1) ?? ''),
   };
 }
 
 async function sweepOldPathLeases(host: Host, moved: MountRecord, after: string): Promise<Step> {
   const leases = host.state(host.mounts.lease);
   const cursor = after.slice(leasePrefix.length);
-  const ids = await listLeaseIds(leases, { prefix: moved.movedFrom, after: cursor, limit: sweepKeysMax });
+  const ids = await listLeaseIds(leases, { prefix: moved.movedFrom, after: cursor, limit: cleanupBatchKeysMax });
   const activeIds = ids.filter((id) => {
     const lease = readLease(leases, id);
     return lease?.mount === moved.id && !lease.isRevoking;
   });
-  const isLast = ids.length < sweepKeysMax;
+  const isLast = ids.length < cleanupBatchKeysMax;
   const settled: SystemFact = { type: 'remountCompleted', id: moved.id };
   const done = { mount: host.mounts.system, factVersion: host.factVersion, fact: systemFacts.encode(settled) };
   return {
-    facts: [...buildLeaseEndFacts(host, activeIds), ...(isLast ? [done] : [])],
+    facts: [...buildLeaseRevocationFacts(host, activeIds), ...(isLast ? [done] : [])],
     keys: ids.length + 1,
     next: isLast ? '' : leasePrefix + (ids.at(-1) ?? ''),
   };

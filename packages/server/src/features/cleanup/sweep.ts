@@ -4,10 +4,10 @@ import { disabledMountPrefix } from '@lockstep/engine-system/keys';
 import type { Host } from '../../request/host.ts';
 import { type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
-import { disabledMountsMax, sweepKeysMax, sweepTokenScanMax } from '../../limits.ts';
-import { hostMount } from '@lockstep/storage/mounts';
+import { mountsPurgedPerCleanupMax, cleanupBatchKeysMax, tokensScannedPerCleanupMax } from '../../limits.ts';
+import { internalMountId } from '@lockstep/storage/mounts';
 import { sweepMovedMount } from './sweep-moved.ts';
-import { sweepClosingMounts, sweepTokenDependents, sweepRetiredMounts } from './sweep-dependents.ts';
+import { sweepClosingMounts, sweepTokenDependents, sweepDetachedMounts } from './sweep-dependents.ts';
 import { buildLeaderVersionFacts } from '../../apply/leader-version.ts';
 import { encodeTransaction, type FactRecord, type HostExpectation } from '../../apply/transaction.ts';
 
@@ -53,11 +53,11 @@ export async function sweepExpiredRecords(
   const rollbackMs = host.rollback.timeMs;
   if (cursor.restoredIndex !== restoredIndex) Object.assign(cursor, newSweepCursor(), { restoredIndex });
   const state = host.state(host.mounts.token);
-  const expired = await findExpiredTokens(state, { nowMs: now, from: cursor.expired, limit: sweepKeysMax });
+  const expired = await findExpiredTokens(state, { nowMs: now, from: cursor.expired, limit: cleanupBatchKeysMax });
   const dead = await findInvalidatedTokens(state, {
     nowMs: now,
     from: cursor.allTokens,
-    limit: sweepTokenScanMax,
+    limit: tokensScannedPerCleanupMax,
     rollbackMs,
   });
   const closing = await sweepClosingMounts(host, cursor.closing);
@@ -69,7 +69,7 @@ export async function sweepExpiredRecords(
     { ...(await sweepTokenDependents(host)), expects: [], passed: () => undefined },
     { ...closing, expects: [], passed: () => undefined },
     { ...moved, expects: [], passed: () => (cursor.moved = moved.next) },
-    { ...(await sweepRetiredMounts(host, now)), expects: [], passed: () => undefined },
+    { ...(await sweepDetachedMounts(host, now)), expects: [], passed: () => undefined },
     { ...(await sweepDisabledMount(host)), passed: () => undefined },
     {
       facts: buildLeaderVersionFacts(host.state(host.mounts.system), host.factVersion),
@@ -97,12 +97,12 @@ export async function sweepExpiredRecords(
   // round.
   return {
     keys,
-    isMore: closing.keys > 0 || moved.keys > 0 || batches.some(({ keys: swept }) => swept >= sweepKeysMax),
+    isMore: closing.keys > 0 || moved.keys > 0 || batches.some(({ keys: swept }) => swept >= cleanupBatchKeysMax),
   };
 }
 
 async function sweepIdempotencyRecords(host: Host, now: number): Promise<ConditionalBatch> {
-  const dueKeys = await listExpiredIdempotencyKeys(host.state(hostMount), now, sweepKeysMax);
+  const dueKeys = await listExpiredIdempotencyKeys(host.state(internalMountId), now, cleanupBatchKeysMax);
   return {
     facts: dueKeys.length === 0 ? [] : [hostFact(host, { type: 'idempotencyRecordsExpired', dueKeys })],
     expects: [],
@@ -120,16 +120,18 @@ function toTokenBatch(host: Host, { facts, expects }: TokenSweepBatch): Conditio
 
 /** Builds the facts that delete the next batch of keys of the first disabled mount. */
 async function sweepDisabledMount(host: Host): Promise<ConditionalBatch> {
-  const [first] = await host.state(host.mounts.system).keys({ prefix: disabledMountPrefix, limit: disabledMountsMax });
+  const [first] = await host
+    .state(host.mounts.system)
+    .keys({ prefix: disabledMountPrefix, limit: mountsPurgedPerCleanupMax });
   if (first === undefined) return { facts: [], expects: [], keys: 0 };
   const mount = first.slice(disabledMountPrefix.length);
-  const keys = await host.state(MountId(mount)).keys({ prefix: '', limit: sweepKeysMax });
+  const keys = await host.state(MountId(mount)).keys({ prefix: '', limit: cleanupBatchKeysMax });
   const dropped: readonly HostFact[] = keys.length === 0 ? [] : [{ type: 'keysDropped', mount, keys }];
-  const isLast = keys.length < sweepKeysMax;
+  const isLast = keys.length < cleanupBatchKeysMax;
   const purged: readonly HostFact[] = isLast ? [{ type: 'mountPurged', mount }] : [];
   return { facts: [...dropped, ...purged].map((fact) => hostFact(host, fact)), expects: [], keys: keys.length };
 }
 
 function hostFact(host: Host, fact: HostFact): FactRecord {
-  return { mount: hostMount, factVersion: host.factVersion, fact: hostFacts.encode(fact) };
+  return { mount: internalMountId, factVersion: host.factVersion, fact: hostFacts.encode(fact) };
 }

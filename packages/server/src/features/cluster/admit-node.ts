@@ -7,12 +7,12 @@ import { predatesRollback } from '@lockstep/contract/rollback';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import type { Consensus } from '@lockstep/core/port';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { findRosterMember } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/roster';
 import type { Member } from '@lockstep/core/raft/types';
 import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state';
 import { inviteKey } from '@lockstep/engine-system/keys';
 import type { StoredInvite, SystemFact } from '@lockstep/engine-system/facts.generated';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { verifyCsrDer } from '@lockstep/x509/verify-csr';
 import { fetchMembers, changeMembers } from './leader-requests.ts';
 import { issueNodeCertificate } from './cluster-ca.ts';
@@ -87,8 +87,8 @@ export async function admitNode(
     reply: {
       data: {
         cluster_id: deps.clusterId,
-        certificate: pem('CERTIFICATE', certificate),
-        ca: pem('CERTIFICATE', authority.certificate),
+        certificate: encodePem('CERTIFICATE', certificate),
+        ca: encodePem('CERTIFICATE', authority.certificate),
         members: await listPeers(deps.consensus, claim.node),
       },
     },
@@ -133,7 +133,7 @@ async function consumeInvitation(
 
 async function addLearner(consensus: Consensus, member: Member): Promise<void> {
   const { membership } = await fetchMembers(consensus);
-  const existing = findRosterMember(membership, member.node);
+  const existing = findMemberById(membership, member.node);
   if (existing !== undefined && listMemberIds(membership).includes(member.node)) {
     // The node is retrying because the first response was lost.
     if (existing.pin === member.pin && existing.incarnation === member.incarnation) return;

@@ -3,13 +3,13 @@ import type { AutopilotStep } from '@lockstep/core/autopilot/next-step';
 import type { AutopilotRules } from '@lockstep/core/autopilot/rules';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ReadableState } from '@lockstep/contract/state';
-import { readAutopilotSettings, readMemberIntent } from '@lockstep/engine-system/cluster-state';
+import { readAutopilotSettings, readDesiredMemberRole } from '@lockstep/engine-system/cluster-state';
 import type { AutopilotSettings } from '@lockstep/engine-system/facts.generated';
 import type { RequestAuditWriter } from '../../request/request-auditor.ts';
 import type { Host } from '../../request/host.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
-import { rootMounts } from '@lockstep/storage/mounts';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { AutopilotCounts } from '../../telemetry/metrics/metric-rows.ts';
 
 export interface AuditedAutopilotHostOptions {
@@ -59,7 +59,7 @@ export class AuditedAutopilotHost implements AutopilotHost {
 
   mayVote(node: NodeId): boolean {
     const state = this.#options.state();
-    return state !== undefined && readMemberIntent(state, node)?.isVoter === true;
+    return state !== undefined && readDesiredMemberRole(state, node)?.isVoter === true;
   }
 
   pauseReason(): string | undefined {
@@ -129,7 +129,7 @@ async function auditOutcome(lines: RequestAuditWriter, outcome: AutopilotStepOut
 /** Returns a getter for the system mount's state, which yields undefined while the state is unreadable. */
 export function createSystemStateGetter(options: {
   readonly isReadable: () => boolean;
-  readonly state: (mount: typeof rootMounts.system) => ReadableState;
+  readonly state: (mount: typeof rootNamespaceMounts.system) => ReadableState;
 }): () => ReadableState | undefined {
-  return () => (options.isReadable() ? options.state(rootMounts.system) : undefined);
+  return () => (options.isReadable() ? options.state(rootNamespaceMounts.system) : undefined);
 }

@@ -7,16 +7,16 @@ import {
   type AutopilotReport,
 } from '@lockstep/core/autopilot/autopilot-state';
 import { findMemberHealth, type MembersView } from '@lockstep/core/members/members-view';
-import type { AutopilotOutcome, Consensus } from '@lockstep/core/port';
-import { findRosterMember } from '@lockstep/core/raft/roster';
+import type { AutopilotQueryOutcome, Consensus } from '@lockstep/core/port';
+import { findMemberById } from '@lockstep/core/raft/roster';
 import type { AutopilotSettings } from '@lockstep/engine-system/facts.generated';
-import { leaderRejectionError } from './member-errors.ts';
+import { toLeaderRejectionError } from './member-errors.ts';
 
 /** Fetches the autopilot state from the leader. Throws `no-leader` if no leader responds. */
 export async function fetchAutopilotState(consensus: Pick<Consensus, 'autopilot'>): Promise<AutopilotSnapshot> {
-  const outcome = await new Promise<AutopilotOutcome>((resolve) => consensus.autopilot(resolve));
+  const outcome = await new Promise<AutopilotQueryOutcome>((resolve) => consensus.autopilot(resolve));
   if (outcome.kind === 'autopilot') return outcome;
-  throw leaderRejectionError(outcome);
+  throw toLeaderRejectionError(outcome);
 }
 
 interface AutopilotSnapshot {
@@ -58,7 +58,7 @@ function buildServerReply(
   { settings, now }: ReplyContext,
 ): JsonObject {
   const { node, unhealthyReason, term, stableMs } = condition;
-  const record = findRosterMember(view.membership, node);
+  const record = findMemberById(view.membership, node);
   const health = findMemberHealth(view, node);
   const isLeader = node === view.leader;
   const isVoter = view.membership.voters.includes(node);

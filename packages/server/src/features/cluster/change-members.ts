@@ -11,8 +11,8 @@ import type { Consensus } from '@lockstep/core/port';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import type { MembershipStep } from '@lockstep/core/raft/types';
 import { fetchMembers, changeMembers, requestLeadershipTransfer } from './leader-requests.ts';
-import { leaderRejectionError } from './member-errors.ts';
-import { buildChangePlanReply } from './member-replies.ts';
+import { toLeaderRejectionError } from './member-errors.ts';
+import { buildMembershipChangeReply } from './member-replies.ts';
 
 /** Request fields common to all membership changes. */
 export interface MembershipChangeFields {
@@ -46,7 +46,7 @@ export async function executeMembershipChange(
   const ifMembershipIndex = input === undefined ? undefined : LogIndex(input);
   const request = { steps: options.steps, members: [] };
   const plan = planMembershipChange(options.view, request, { ...rules, ifMembershipIndex });
-  if (isDryRun) return { reply: { data: { dry_run: true, ...buildChangePlanReply(plan) } } };
+  if (isDryRun) return { reply: { data: { dry_run: true, ...buildMembershipChangeReply(plan) } } };
   throwIfRefused(plan);
   // Store the members' intended roles before the change, because a node that removes itself cannot write afterwards.
   // The stored role alone never demotes a voter.
@@ -57,7 +57,7 @@ export async function executeMembershipChange(
     votersMin,
     ...(ifMembershipIndex === undefined ? {} : { ifMembershipIndex }),
   });
-  return { reply: { data: { ...buildChangePlanReply(plan), membership_index: index } } };
+  return { reply: { data: { ...buildMembershipChangeReply(plan), membership_index: index } } };
 }
 
 /** Transfers leadership. A dry run only lists the candidates. */
@@ -92,7 +92,7 @@ function throwIfRefused(plan: MembershipChangePlan): void {
   // Ignore transient rejections here, because `changeMembers` retries them.
   const permanent = plan.refusals.filter(({ reason }) => reason !== 'change-pending' && reason !== 'joint');
   const [first] = permanent;
-  if (first !== undefined) throw leaderRejectionError(first, buildChangePlanReply(plan));
+  if (first !== undefined) throw toLeaderRejectionError(first, buildMembershipChangeReply(plan));
 }
 
 /** Resolves a member's id or name to its id. Throws `not-found`, or `invalid-input` if the name is ambiguous. */

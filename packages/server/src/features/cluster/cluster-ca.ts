@@ -1,15 +1,15 @@
 import type { Call } from '@lockstep/contract/engine';
 import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
-import { type Der, encode, explicit, integer, integerFromBytes, sequence, time } from '@lockstep/x509/der';
+import { type Der, encode, tagExplicit, integer, integerFromBytes, sequence, encodeTime } from '@lockstep/x509/der';
 import {
-  caBasicConstraints,
-  authorityKeyIdentifier,
+  buildCaBasicConstraints,
+  buildAuthorityKeyIdentifier,
   defaultCaKeyUsage,
-  extendedKeyUsage,
-  keyUsage,
+  buildExtendedKeyUsage,
+  buildKeyUsage,
   leafBasicConstraints,
-  subjectAltName,
-  subjectKeyIdentifier,
+  buildSubjectAltName,
+  buildSubjectKeyIdentifier,
 } from '@lockstep/x509/extensions';
 import { parseIpAddress, countNames, emptyAlternativeNames } from '@lockstep/x509/general-names';
 import { generateKey, type KeyPair } from '@lockstep/x509/generate-key';
@@ -19,14 +19,14 @@ import { generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm, signDer, type SigningKey } from '@lockstep/x509/sign-der';
 import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { buildSubjectName } from '@lockstep/x509/subject';
-import { clusterCaValidityYears, certificateBackdateMs, nodeCertificateYears } from './limits.ts';
+import { clusterCaValidityYears, certificateBackdateMs, nodeCertificateValidityYears } from './limits.ts';
 
 type Random = Call['random'];
 
 /** Node and CA keys use P-256, which every TLS client supports. */
 const keySpec = { type: 'ec', bits: 256 } as const;
 const yearMs = 365 * 86_400_000;
-const versionThree = explicit(0, integer(2));
+const versionThree = tagExplicit(0, integer(2));
 
 /** Generates a P-256 key pair for a node or the cluster CA. */
 export async function generateNodeKey(random: Random): Promise<KeyPair> {
@@ -52,7 +52,12 @@ export async function generateClusterCa(options: {
     subject,
     publicKey: key.publicKey,
     validity: { fromMs: nowMs - certificateBackdateMs, untilMs: nowMs + clusterCaValidityYears * yearMs },
-    extensions: [defaultCaKeyUsage, caBasicConstraints(0), subjectKeyIdentifier(id), authorityKeyIdentifier(id)],
+    extensions: [
+      defaultCaKeyUsage,
+      buildCaBasicConstraints(0),
+      buildSubjectKeyIdentifier(id),
+      buildAuthorityKeyIdentifier(id),
+    ],
     key: loadSigningKey(key.pkcs8),
     random,
   });
@@ -78,12 +83,12 @@ export function issueNodeCertificate(ca: ClusterCa, options: NodeCertificateOpti
     publicKey,
     validity: {
       fromMs: nowMs - certificateBackdateMs,
-      untilMs: Math.min(nowMs + nodeCertificateYears * yearMs, issuer.notAfterMs),
+      untilMs: Math.min(nowMs + nodeCertificateValidityYears * yearMs, issuer.notAfterMs),
     },
     extensions: [
       ...leafExtensions(options),
-      subjectKeyIdentifier(computeKeyIdentifier(publicKey)),
-      authorityKeyIdentifier(issuer.subjectKeyId),
+      buildSubjectKeyIdentifier(computeKeyIdentifier(publicKey)),
+      buildAuthorityKeyIdentifier(issuer.subjectKeyId),
     ],
     key: loadSigningKey(ca.pkcs8),
     random,
@@ -97,10 +102,13 @@ export function createSelfSignedCertificate(key: KeyPair, options: Omit<NodeCert
     issuer: subject,
     subject,
     publicKey: key.publicKey,
-    validity: { fromMs: options.nowMs - certificateBackdateMs, untilMs: options.nowMs + nodeCertificateYears * yearMs },
+    validity: {
+      fromMs: options.nowMs - certificateBackdateMs,
+      untilMs: options.nowMs + nodeCertificateValidityYears * yearMs,
+    },
     extensions: [
       ...leafExtensions({ ...options, publicKey: key.publicKey }),
-      subjectKeyIdentifier(computeKeyIdentifier(key.publicKey)),
+      buildSubjectKeyIdentifier(computeKeyIdentifier(key.publicKey)),
     ],
     key: loadSigningKey(key.pkcs8),
     random: options.random,
@@ -110,7 +118,7 @@ export function createSelfSignedCertificate(key: KeyPair, options: Omit<NodeCert
 /** Creates a DER certificate signing request (PKCS #10, RFC 2986) for a node's key. */
 export function createNodeCsr(key: { readonly spki: Uint8Array; readonly pkcs8: Uint8Array }, name: string): Buffer {
   const signing = loadSigningKey(key.pkcs8);
-  const toBeSigned = sequence(integer(0), buildSubject(name), key.spki, explicit(0));
+  const toBeSigned = sequence(integer(0), buildSubject(name), key.spki, tagExplicit(0));
   return signDer(toBeSigned, signing, selectSignatureAlgorithm(signing.record));
 }
 
@@ -119,9 +127,9 @@ function leafExtensions({ publicKey, hosts }: NodeCertificateOptions): readonly 
   const names = alternativeNames(hosts);
   return [
     leafBasicConstraints,
-    keyUsage([0], publicKey.type),
-    extendedKeyUsage({ ...purposes, ext_key_usage: [], ext_key_usage_oids: [] }),
-    countNames(names) === 0 ? undefined : subjectAltName(names, { isSubjectEmpty: false }),
+    buildKeyUsage([0], publicKey.type),
+    buildExtendedKeyUsage({ ...purposes, ext_key_usage: [], ext_key_usage_oids: [] }),
+    countNames(names) === 0 ? undefined : buildSubjectAltName(names, { isSubjectEmpty: false }),
   ].filter((extension) => extension !== undefined);
 }
 
@@ -149,10 +157,10 @@ function buildCertificate(template: CertificateTemplate): Buffer {
     integerFromBytes(generateSerial(random)),
     algorithm.der,
     issuer,
-    sequence(time(validity.fromMs), time(validity.untilMs)),
+    sequence(encodeTime(validity.fromMs), encodeTime(validity.untilMs)),
     subject,
     publicKey.spki,
-    explicit(3, sequence(...extensions)),
+    tagExplicit(3, sequence(...extensions)),
   );
   return signDer(encode(toBeSigned), key, algorithm);
 }

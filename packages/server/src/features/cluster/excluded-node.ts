@@ -20,6 +20,6 @@ const statusMessages: { readonly [status in MembershipStatus]: string } = {
  * Builds the error returned by a node that is not a member. Its code is `unavailable`, so that clients try another
  * node.
  */
-export function excludedNodeError(membershipStatus: MembershipStatus): LockstepError {
+export function createExcludedNodeError(membershipStatus: MembershipStatus): LockstepError {
   return new LockstepError('unavailable', statusMessages[membershipStatus]);
 }

@@ -6,7 +6,7 @@ import { Secret } from '@lockstep/contract/secret';
 import type { MembersView } from '@lockstep/core/members/members-view';
 import { type MembershipChangeRules, planMembershipChange } from '@lockstep/core/members/plan-change';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
-import { findRosterMember } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/roster';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
 import { clusterCaKey, inviteKey, invitePrefix } from '@lockstep/engine-system/keys';
@@ -17,8 +17,8 @@ import {
   type SystemFact,
 } from '@lockstep/engine-system/facts.generated';
 import { encodeJoinToken, deriveJoinKey } from './join-token.ts';
-import { storedInvitesMax, invitesMax, joinAddressesMax, joinSecretBytes } from './limits.ts';
-import { buildChangePlanReply } from './member-replies.ts';
+import { storedInvitesMax, unusedInvitesMax, joinTokenAddressesMax, joinSecretBytes } from './limits.ts';
+import { buildMembershipChangeReply } from './member-replies.ts';
 import { generateNodeId } from './node-id.ts';
 
 export interface InviteDependencies {
@@ -73,10 +73,10 @@ export async function createInvitation(
 /** Returns all stored invitations. Throws `failed-precondition` if the limit of unused invitations is reached. */
 export async function readInvitesAndCheckLimit(call: Call): Promise<readonly StoredInvite[]> {
   const invites = await readInvites(call);
-  if (invites.filter((invitation) => isUsable(invitation, call.now)).length >= invitesMax)
+  if (invites.filter((invitation) => isUsable(invitation, call.now)).length >= unusedInvitesMax)
     throw new LockstepError(
       'failed-precondition',
-      `there are already ${invitesMax} unused invitations: revoke some, or let them expire`,
+      `there are already ${unusedInvitesMax} unused invitations: revoke some, or let them expire`,
     );
   return invites;
 }
@@ -156,14 +156,14 @@ function listJoinAddresses({ view, rules }: InviteDependencies): readonly string
   const silentMs = (node: number): number => view.health.find((health) => health.node === node)?.silentMs ?? Infinity;
   const addresses = listMemberIds(view.membership)
     .toSorted((a, b) => Number(silentMs(a) > rules.silentMsMax) - Number(silentMs(b) > rules.silentMsMax))
-    .flatMap((node) => findRosterMember(view.membership, node)?.apiAddress ?? [])
+    .flatMap((node) => findMemberById(view.membership, node)?.apiAddress ?? [])
     .filter((address) => address.startsWith('https://'));
   if (addresses.length === 0)
     throw new LockstepError(
       'failed-precondition',
       'no member has an HTTP listener with TLS that a new node could join through',
     );
-  return addresses.slice(0, joinAddressesMax);
+  return addresses.slice(0, joinTokenAddressesMax);
 }
 
 /** Describes the quorum after a new node joins as a learner, and after it has caught up. */
@@ -173,7 +173,7 @@ function planInvitation({ view, rules }: InviteDependencies, fields: InviteField
   const voters = plan.before.voters.length + (fields.non_voter ? 0 : 1);
   const quorum = Math.floor(voters / 2) + 1;
   return {
-    ...buildChangePlanReply(plan),
+    ...buildMembershipChangeReply(plan),
     quorum_after_promotion: { voters, quorum, failures_tolerated: voters - quorum },
   };
 }

@@ -1,7 +1,7 @@
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
 import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { issueNodeCertificate, generateNodeKey } from './cluster-ca.ts';
 
 /**
@@ -47,8 +47,8 @@ export class JoinTlsContext {
     const chain = [issueNodeCertificate(authority, request), authority.certificate];
     // The listener sets the TLS version, not this context. The joining node requires 1.3.
     return createSecureContext({
-      cert: chain.map((certificate) => pem('CERTIFICATE', certificate)).join('\n'),
-      key: pem('PRIVATE KEY', key.pkcs8),
+      cert: chain.map((certificate) => encodePem('CERTIFICATE', certificate)).join('\n'),
+      key: encodePem('PRIVATE KEY', key.pkcs8),
     });
   }
 }

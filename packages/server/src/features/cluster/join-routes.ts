@@ -11,7 +11,7 @@ import { JoinRateLimiter } from './join-rate-limiter.ts';
 import { handleAutoJoinRequest, autoJoinRequestField } from './auto-join/handle-auto-join.ts';
 import type { AutoJoinConfig } from './auto-join/protocol.ts';
 import { createInvitation, type InviteDependencies, buildInviteReply, readInvites } from './invite.ts';
-import { inviteTtlSeconds, inviteTtlSecondsMax } from './limits.ts';
+import { defaultInviteTtlSeconds, inviteTtlSecondsMax } from './limits.ts';
 
 export interface JoinRouteDependencies extends Omit<AdmitNodeDependencies, 'failedJoins'> {
   readonly rules: () => MembershipChangeDependencies['rules'];
@@ -45,7 +45,10 @@ function inviteRoutes(options: JoinRouteDependencies): readonly Route<SystemFact
       summary: 'Create a single-use join token, which is returned only once',
       needsSudo: true,
       fields: {
-        ttl: durationField({ description: 'Lifetime of the invitation (at most one week)', default: inviteTtlSeconds }),
+        ttl: durationField({
+          description: 'Lifetime of the invitation (at most one week)',
+          default: defaultInviteTtlSeconds,
+        }),
         note: textField({ description: 'Free-form note for operators', default: '', max: 256 }),
         non_voter: booleanField({ description: 'Keep the node as a non-voting learner', default: false }),
         dry_run: booleanField({

@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
-import { joinAddressesMax, joinSecretBytes, joinTokenLengthMax } from './limits.ts';
+import { joinTokenAddressesMax, joinSecretBytes, joinTokenLengthMax } from './limits.ts';
 
 /** Everything that a node needs to join a cluster. Treat it as a secret. */
 export interface JoinToken {
@@ -39,7 +39,8 @@ export function decodeJoinToken(text: string): JoinToken {
     return fail('is missing the cluster, CA or invitation');
   if (!isText(s, /^[\w-]{43}$/)) return fail(`must hold a secret of ${joinSecretBytes} bytes`);
   if (typeof e !== 'number' || !Number.isSafeInteger(e) || e < 0) return fail('has no expiry time');
-  if (!Array.isArray(a) || a.length === 0 || a.length > joinAddressesMax) return fail('has no valid list of members');
+  if (!Array.isArray(a) || a.length === 0 || a.length > joinTokenAddressesMax)
+    return fail('has no valid list of members');
   const addresses = a.map((address: unknown) =>
     isText(address, /^https:\/\/[^\s/]+$/) ? address : fail('names a member without an https address'),
   );

@@ -3,15 +3,15 @@ import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { MembersView } from '@lockstep/core/members/members-view';
 import type { Consensus, MembershipOutcome, MembershipRequest } from '@lockstep/core/port';
 import { pause } from './pause.ts';
-import { pendingChangePollMs, pendingChangeWaitMs } from './limits.ts';
-import { leaderRejectionError } from './member-errors.ts';
+import { membershipChangePollIntervalMs, membershipChangeWaitMs } from './limits.ts';
+import { toLeaderRejectionError } from './member-errors.ts';
 
 /** Fetches the leader's view of all members. Throws `no-leader` if no leader responds. */
 export async function fetchMembers(consensus: Consensus): Promise<MembersView> {
   return await new Promise((resolve, reject) => {
     consensus.members((outcome) => {
       if (outcome.kind === 'members') resolve(outcome.view);
-      else reject(leaderRejectionError(outcome));
+      else reject(toLeaderRejectionError(outcome));
     });
   });
 }
@@ -23,7 +23,7 @@ export async function fetchMembers(consensus: Consensus): Promise<MembersView> {
  * @throws {LockstepError} The leader's rejection, with nothing changed, or `outcome-unknown` if its response is lost.
  */
 export async function changeMembers(consensus: Consensus, request: MembershipRequest): Promise<LogIndex> {
-  for (const deadlineMs = performance.now() + pendingChangeWaitMs; ; await pause(pendingChangePollMs)) {
+  for (const deadlineMs = performance.now() + membershipChangeWaitMs; ; await pause(membershipChangePollIntervalMs)) {
     const outcome = await changeOnce(consensus, request);
     switch (outcome.kind) {
       case 'changed':
@@ -31,7 +31,7 @@ export async function changeMembers(consensus: Consensus, request: MembershipReq
       case 'refused': {
         const isTransient = outcome.reason === 'change-pending' || outcome.reason === 'joint';
         if (isTransient && performance.now() < deadlineMs) continue;
-        throw leaderRejectionError(outcome);
+        throw toLeaderRejectionError(outcome);
       }
       case 'unknown':
         throw new LockstepError(
@@ -49,7 +49,7 @@ export async function requestLeadershipTransfer(consensus: Consensus, to: NodeId
   return await new Promise((resolve, reject) => {
     consensus.requestLeaderTransfer(to, (outcome) => {
       if (outcome.kind === 'transferred') resolve(outcome.to);
-      else if (outcome.kind === 'refused') reject(leaderRejectionError(outcome));
+      else if (outcome.kind === 'refused') reject(toLeaderRejectionError(outcome));
       else
         reject(
           new LockstepError(

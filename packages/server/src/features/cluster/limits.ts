@@ -1,31 +1,31 @@
 /** Timeout and poll interval when waiting for a concurrent membership change, which takes a few round trips. */
-export const pendingChangeWaitMs = 2_000;
-export const pendingChangePollMs = 50;
+export const membershipChangeWaitMs = 2_000;
+export const membershipChangePollIntervalMs = 50;
 
 /** Maximum number of unused, unexpired invitations. Enough for every node of a large cluster. */
-export const invitesMax = 64;
+export const unusedInvitesMax = 64;
 
 /** Maximum number of stored invitations, including used and expired ones retained for inspection. */
-export const storedInvitesMax: number = 2 * invitesMax;
+export const storedInvitesMax: number = 2 * unusedInvitesMax;
 
 /**
  * Default and maximum invitation lifetime: long enough to set up a machine, but short enough that stray tokens expire.
  */
-export const inviteTtlSeconds = 3_600;
+export const defaultInviteTtlSeconds = 3_600;
 export const inviteTtlSecondsMax: number = 7 * 86_400;
 
 /** Size of a join token's secret. Matches the strength of the state encryption keys. */
 export const joinSecretBytes = 32;
 
 /** Maximum number of member addresses in a join token. One reachable member is enough to join. */
-export const joinAddressesMax = 9;
+export const joinTokenAddressesMax = 9;
 
 /** Maximum length of a join token. Fits nine 253-character addresses in base64. */
 export const joinTokenLengthMax = 8_192;
 
 /** Validity of the cluster CA and node certificates. Long enough to outlast the hardware and any extended shutdown. */
 export const clusterCaValidityYears = 30;
-export const nodeCertificateYears = 20;
+export const nodeCertificateValidityYears = 20;
 
 /** Amount by which certificates are backdated to tolerate clock skew. */
 export const certificateBackdateMs: number = 3_600_000;

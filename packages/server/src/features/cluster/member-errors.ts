@@ -3,7 +3,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { LeaderRefusalReason } from '@lockstep/core/peers/leader-messages';
 
 /** Converts the leader's rejection to a client error. Nothing was changed, and `reason` names the violated rule. */
-export function leaderRejectionError(
+export function toLeaderRejectionError(
   refusal: { readonly reason: LeaderRefusalReason; readonly text: string },
   details: JsonObject = {},
 ): LockstepError {

@@ -8,7 +8,7 @@ import {
   type MembershipChangeRules,
 } from '@lockstep/core/members/plan-change';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { findRosterMember } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/roster';
 import type { NodeId } from '@lockstep/contract/ids';
 
 export interface MemberReplyContext {
@@ -39,7 +39,7 @@ function buildMemberReply(
   node: NodeId,
   { rules, isIntendedVoter: isMeantToVote }: MemberReplyContext,
 ): JsonObject {
-  const record = findRosterMember(view.membership, node);
+  const record = findMemberById(view.membership, node);
   const health = findMemberHealth(view, node);
   const silentMs = health?.silentMs;
   const lag = view.lastIndex - (health?.match ?? 0);
@@ -68,7 +68,7 @@ export function getMemberRole({ membership }: Pick<MembersView, 'membership'>, n
 }
 
 /** Builds the response that describes a planned or completed membership change. */
-export function buildChangePlanReply(plan: MembershipChangePlan): JsonObject {
+export function buildMembershipChangeReply(plan: MembershipChangePlan): JsonObject {
   return {
     membership_index: plan.membershipIndex,
     allowed: plan.refusals.length === 0,

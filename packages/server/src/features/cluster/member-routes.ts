@@ -3,12 +3,12 @@ import { defineEngine, type Engine, type Route, createRouteFactory } from '@lock
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, textField } from '@lockstep/contract/fields';
 import type { NodeId } from '@lockstep/contract/ids';
-import { getDefaultChangeRules } from '@lockstep/core/members/plan-change';
+import { getDefaultMembershipChangeRules } from '@lockstep/core/members/plan-change';
 import type { Consensus } from '@lockstep/core/port';
 import type { MembershipStep } from '@lockstep/core/raft/types';
-import { defaultTimings } from '@lockstep/core/clocks/timings';
+import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
 import type { ReadableState } from '@lockstep/contract/state';
-import { readAutopilotSettings, readMemberIntent } from '@lockstep/engine-system/cluster-state';
+import { readAutopilotSettings, readDesiredMemberRole } from '@lockstep/engine-system/cluster-state';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { fetchMembers } from './leader-requests.ts';
@@ -62,7 +62,7 @@ const route = createRouteFactory<SystemFact>();
 /** Builds the dependencies of a membership change. Autopilot's `min_quorum` also applies to manual changes. */
 function buildChangeDependencies({ consensus, state, record }: MemberRouteDependencies): MembershipChangeDependencies {
   const votersMin = Math.max(1, readAutopilotSettings(state()).minQuorum);
-  const rules = { ...getDefaultChangeRules(defaultTimings), votersMin };
+  const rules = { ...getDefaultMembershipChangeRules(defaultRaftTimings), votersMin };
   return { consensus, rules, recordIntent: async (steps) => await record(steps.flatMap(buildIntentFacts), []) };
 }
 
@@ -92,7 +92,7 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
       summary: 'List the members, their health and the quorum',
       fields: {},
       handle: async ({ state }) => {
-        const isIntendedVoter = (member: NodeId): boolean | undefined => readMemberIntent(state, member)?.isVoter;
+        const isIntendedVoter = (member: NodeId): boolean | undefined => readDesiredMemberRole(state, member)?.isVoter;
         const { rules } = buildChangeDependencies(options);
         const data = buildMembersReply(await fetchMembers(options.consensus), { rules, isIntendedVoter });
         return { reply: { data: { ...data, recoveries: buildRecoveryHistoryReply(state) } } };

@@ -4,7 +4,7 @@ import { buildTextExtension, TestCertificate } from '@lockstep/auth/cert/test-ce
 import { computeKeyPin, getPresentedKeyPin } from '@lockstep/core/peers/peer-pin';
 import { bitString, encode, sequence } from '@lockstep/x509/der';
 import * as oids from '@lockstep/x509/oids';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { expect, it, onTestFinished } from 'vitest';
@@ -36,7 +36,7 @@ it("a joining node rejects a server whose chain embeds the cluster's as PEM text
 });
 
 async function checkServer(leaf: TestCertificate, issuer: TestCertificate): Promise<string | undefined> {
-  const key = pem('PRIVATE KEY', leaf.signer.record.pkcs8);
+  const key = encodePem('PRIVATE KEY', leaf.signer.record.pkcs8);
   const server = createServer({ key, cert: `${leaf.pem}\n${issuer.pem}` }).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');

@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { BuildInfo } from '@lockstep/core/peers/node-report';
 import type { NodeStatus } from '@lockstep/core/port';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { findRosterMember } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/roster';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { SystemFact } from '@lockstep/engine-system/facts.generated';
 import { factVersionKey } from '@lockstep/engine-system/keys';
@@ -32,7 +32,7 @@ export function getUpgradeStatus(
 ): UpgradeStatus {
   const members = listMemberIds(membership).map((node) => ({
     id: String(node),
-    name: findRosterMember(membership, node)?.name ?? '',
+    name: findMemberById(membership, node)?.name ?? '',
     build: reports.get(node)?.build,
   }));
   const next = Math.max(activeVersion, newestFactVersion, ...members.map(({ build }) => build?.supportedVersion ?? 0));

@@ -2,7 +2,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { MembersView } from '@lockstep/core/members/members-view';
 import type { NodeStatus } from '@lockstep/core/port';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { findRosterMember } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/roster';
 
 /** Builds the response of `sys/storage/raft/configuration`, used by `vault operator raft list-peers`. */
 export function buildRaftConfigurationReply({ membership, leader }: MembersView): JsonObject {
@@ -11,7 +11,7 @@ export function buildRaftConfigurationReply({ membership, leader }: MembersView)
       index: membership.roster?.index ?? 0,
       servers: listMemberIds(membership).map((node) => ({
         node_id: String(node),
-        address: findRosterMember(membership, node)?.peerAddress ?? '',
+        address: findMemberById(membership, node)?.peerAddress ?? '',
         leader: node === leader,
         voter: membership.voters.includes(node) || membership.votersOutgoing.includes(node),
         protocol_version: '3',
@@ -28,7 +28,7 @@ export function buildHaStatusReply({
 }: Pick<NodeStatus, 'membership' | 'raft' | 'reports'>): JsonObject {
   return {
     nodes: listMemberIds(membership).map((node) => {
-      const member = findRosterMember(membership, node);
+      const member = findMemberById(membership, node);
       return {
         hostname: member?.name ?? '',
         api_address: member?.apiAddress ?? '',

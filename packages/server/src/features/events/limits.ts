@@ -1,5 +1,5 @@
 /** Maximum subscriptions per node. Each one filters every event, which competes with requests for CPU. */
-export const subscriptionsMax = 256;
+export const eventSubscriptionsPerNodeMax = 256;
 /** Maximum subscriptions per token on one node. Clients that share a token can spread over several nodes. */
 export const subscriptionsPerTokenMax = 32;
 /**
@@ -8,15 +8,15 @@ export const subscriptionsPerTokenMax = 32;
  */
 export const subscriptionsPerClientMax = 128;
 /** Interval between authorization checks of an idle subscriber. */
-export const subscriberCheckMs = 1_000;
+export const subscriberAuthCheckIntervalMs = 1_000;
 /** Time that an authorization check waits for a quorum before the subscriber is disconnected. */
-export const subscriberConfirmMs = 10_000;
+export const subscriberQuorumTimeoutMs = 10_000;
 
 /** Maximum length of an event type filter, which is matched against every event. */
-export const eventTypesLengthMax = 256;
-export const pathLengthMax = 1024;
+export const eventTypeFilterLengthMax = 256;
+export const eventPathFilterLengthMax = 1024;
 /**
  * Number of failed revocation attempts after which a `lease/stuck` event is published. A single transient failure
  * should not raise an alert.
  */
-export const stuckAfterAttempts = 3;
+export const stuckLeaseFailureThreshold = 3;

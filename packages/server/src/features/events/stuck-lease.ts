@@ -3,13 +3,13 @@ import type { FactRecord } from '../../apply/transaction.ts';
 import type { Host } from '../../request/host.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
-import { stuckAfterAttempts } from './limits.ts';
+import { stuckLeaseFailureThreshold } from './limits.ts';
 
 /**
  * Builds the `lease/stuck` event, once per lease. It omits the revocation error, because reading that requires sudo.
  */
 export function buildStuckLeaseFacts(host: Host, id: string, attempts: number): readonly FactRecord[] {
-  const lease = attempts === stuckAfterAttempts ? readLease(host.state(host.mounts.lease), id) : undefined;
+  const lease = attempts === stuckLeaseFailureThreshold ? readLease(host.state(host.mounts.lease), id) : undefined;
   if (lease === undefined) return [];
   // Do not report the leases of a removed mount, whose revocation is repeated on purpose during a grace period.
   if (findMountedEngine(host.state(host.mounts.system), lease.mount)?.leftMs !== undefined) return [];

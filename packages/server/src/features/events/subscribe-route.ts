@@ -3,7 +3,7 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, listField, parseFields, textField } from '@lockstep/contract/fields';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import type { EventPosition } from '../../apply/event-history.ts';
-import { pathLengthMax, eventTypesLengthMax } from './limits.ts';
+import { eventPathFilterLengthMax, eventTypeFilterLengthMax } from './limits.ts';
 import { parseEventPosition } from './published-event.ts';
 import { requireCapability, type AuthContext } from '../../request/require-capability.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
@@ -23,7 +23,11 @@ const fields = {
     default: '',
     max: 64,
   }),
-  path: textField({ description: 'Send only events at or below this path', default: '', max: pathLengthMax }),
+  path: textField({
+    description: 'Send only events at or below this path',
+    default: '',
+    max: eventPathFilterLengthMax,
+  }),
   namespaces: listField({ description: 'Namespaces to subscribe to; only root is supported', default: [] }),
 } as const;
 
@@ -44,8 +48,8 @@ async function subscribe(node: SubscribeContext, request: ApiRequest): Promise<A
   const { values, unknown } = parseFields(fields, request.data);
   if (unknown.length > 0) throw fieldError(unknown[0] ?? '', 'is not a subscription option');
   const types = request.path.slice(prefix.length);
-  if (types.length > eventTypesLengthMax)
-    throw fieldError('type', `must be at most ${eventTypesLengthMax} characters long`);
+  if (types.length > eventTypeFilterLengthMax)
+    throw fieldError('type', `must be at most ${eventTypeFilterLengthMax} characters long`);
   if (values.namespaces.some((name) => !['', '/', 'root', '*'].includes(name)))
     throw fieldError('namespaces', 'must contain only the root namespace');
   if (request.takesEvents !== true) return rejectNonStreamingRequest(request);

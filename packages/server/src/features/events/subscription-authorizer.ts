@@ -7,7 +7,7 @@ import type { HostExpectation } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { authenticateRequest } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
-import { requireAllowed } from '../../request/require-allowed.ts';
+import { requireAllowedByPolicy } from '../../request/require-allowed.ts';
 
 interface Authorization {
   readonly acl: Acl;
@@ -51,7 +51,7 @@ export class SubscriptionAuthorizer {
     const caller = authenticateRequest(host, this.#request, now);
     if (caller === undefined) throw new LockstepError('denied', 'permission denied');
     const { acl, expects, token } = caller;
-    requireAllowed(host, this.#request, { acl, now, anyOf: ['read'], needsSudo: false, canWrap: false });
+    requireAllowedByPolicy(host, this.#request, { acl, now, anyOf: ['read'], needsSudo: false, canWrap: false });
     return { acl, token, expects: [...expects, mounts], restoredIndex };
   }
 }

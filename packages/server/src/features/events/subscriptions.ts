@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { getTokenLineage, type Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
-import { yieldIfDue } from '@lockstep/contract/work-budget';
+import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import type { EventRecord } from '../../apply/facts.generated.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import type { Host } from '../../request/host.ts';
@@ -10,9 +10,9 @@ import type { EventNotifier } from '../../apply/event-notifier.ts';
 import { findEventBlockAfter, type EventPosition } from '../../apply/event-history.ts';
 import { SubscriptionAuthorizer } from './subscription-authorizer.ts';
 import {
-  subscriberCheckMs,
-  subscriberConfirmMs,
-  subscriptionsMax,
+  subscriberAuthCheckIntervalMs,
+  subscriberQuorumTimeoutMs,
+  eventSubscriptionsPerNodeMax,
   subscriptionsPerClientMax,
   subscriptionsPerTokenMax,
 } from './limits.ts';
@@ -77,8 +77,11 @@ export class Subscriptions {
   #register(subscriber: Subscriber): void {
     const countSharing = (key: keyof Subscriber): number =>
       [...this.#open].filter((one) => one[key] === subscriber[key]).length;
-    if (this.count >= subscriptionsMax)
-      throw new LockstepError('rate-limited', `this node has reached its limit of ${subscriptionsMax} subscriptions`);
+    if (this.count >= eventSubscriptionsPerNodeMax)
+      throw new LockstepError(
+        'rate-limited',
+        `this node has reached its limit of ${eventSubscriptionsPerNodeMax} subscriptions`,
+      );
     if (countSharing('tokenId') >= subscriptionsPerTokenMax)
       throw new LockstepError('rate-limited', `a token may have at most ${subscriptionsPerTokenMax} subscriptions`);
     if (countSharing('clientId') >= subscriptionsPerClientMax)
@@ -98,7 +101,7 @@ export class Subscriptions {
       authorizer.authorize(await clock.now());
       const block = findEventBlockAfter(host.state(host.mounts.event), cursor.position, host);
       if (block === undefined) {
-        await notifier.next(signal, subscriberCheckMs);
+        await notifier.next(signal, subscriberAuthCheckIntervalMs);
         continue;
       }
       const { index, events } = block;
@@ -106,7 +109,7 @@ export class Subscriptions {
       const pacer = { yieldedAtMs: performance.now() };
       for (const [at, event] of events.entries()) {
         if (at < from || !matchesEventFilter(filter, event)) continue;
-        await yieldIfDue(pacer);
+        await yieldIfTimeSliceElapsed(pacer);
         // Sending takes time, so each event is checked against the current policies.
         const { acl } = authorizer.authorize(Math.max(await clock.now(), block.timeMs));
         if (!acl.allowsEvent(getEventDataPath(event), event.type)) continue;
@@ -131,8 +134,8 @@ export class Subscriptions {
     return {
       now: async () => {
         requireState();
-        if (performance.now() - confirmedAtMs < subscriberCheckMs) return clusterTimeMs;
-        clusterTimeMs = await host.confirmRead(performance.now() + subscriberConfirmMs);
+        if (performance.now() - confirmedAtMs < subscriberAuthCheckIntervalMs) return clusterTimeMs;
+        clusterTimeMs = await host.confirmRead(performance.now() + subscriberQuorumTimeoutMs);
         confirmedAtMs = performance.now();
         return clusterTimeMs;
       },

@@ -4,9 +4,9 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { type Principal, authenticateRequest } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
-import { requireAllowed } from '../../request/require-allowed.ts';
+import { requireAllowedByPolicy } from '../../request/require-allowed.ts';
 import { type ForwardingDestination, leasePathPattern } from './destination.ts';
-import { canonicalizeForwarded } from './forwarded-target.ts';
+import { canonicalizeForwardedRequest } from './forwarded-target.ts';
 
 /** Login paths, relative to their mount. */
 const loginPaths = /^(?:login(?:\/.*)?|oidc\/(?:auth_url|callback|poll))$/;
@@ -17,7 +17,7 @@ const anonymousReads = /^(?:(?:ca|ca_chain|cert|crl|ocsp|public_key)(?:\/|$)|iss
  * the source Vault: the forwarding token, or none. A write needs `update`, because only the source Vault knows whether
  * the path exists.
  */
-export function authorizeForwarded(
+export function authorizeForwardedRequest(
   host: Host,
   request: ApiRequest,
   { to, now }: { readonly to: ForwardingDestination; readonly now: TimeMs },
@@ -32,8 +32,14 @@ export function authorizeForwarded(
     if (operation !== 'read' || !principal.acl.grantsBelow(mount.path)) throw deniedError();
   } else {
     const anyOf = [operation === 'write' ? 'update' : operation] as const;
-    const target = canonicalizeForwarded(host, request, mount?.path ?? '');
-    requireAllowed(host, request, { acl: principal.acl, now, anyOf, target, needsSudo: needsSudo(request, to) });
+    const target = canonicalizeForwardedRequest(host, request, mount?.path ?? '');
+    requireAllowedByPolicy(host, request, {
+      acl: principal.acl,
+      now,
+      anyOf,
+      target,
+      needsSudo: needsSudo(request, to),
+    });
   }
   // Policies checked the lease id in the path, but Vault prefers the one in the body.
   const lease = leasePathPattern.exec(path)?.[1];
@@ -51,14 +57,14 @@ export function authorizeForwarded(
  * Throws `denied` unless the caller has sudo on `sys/forwarding`. Only the operator who migrates a forwarded mount may
  * use its incomplete local copy.
  */
-export function requireOperator(host: Host, request: ApiRequest, now: TimeMs): void {
+export function requireForwardingSudo(host: Host, request: ApiRequest, now: TimeMs): void {
   if (authenticateRequest(host, request, now)?.acl.allowsSudo('sys/forwarding') === true) return;
   throw new LockstepError('denied', 'permission denied', {
     hint: 'this mount is forwarded: X-Vault-No-Request-Forwarding needs sudo on sys/forwarding',
   });
 }
 
-export function isLogin({ path }: ApiRequest, { mount }: ForwardingDestination): boolean {
+export function isForwardedLogin({ path }: ApiRequest, { mount }: ForwardingDestination): boolean {
   return mount?.path.startsWith('auth/') === true && loginPaths.test(path.slice(mount.path.length));
 }
 
@@ -68,7 +74,7 @@ export function isLogin({ path }: ApiRequest, { mount }: ForwardingDestination):
  */
 function isAnonymous(request: ApiRequest, to: ForwardingDestination, { acl }: Principal): boolean {
   const { operation, path, rawBody } = request;
-  if (rawBody !== undefined || isLogin(request, to)) return true;
+  if (rawBody !== undefined || isForwardedLogin(request, to)) return true;
   const isPublic = operation === 'read' && anonymousReads.test(path.slice(to.mount?.path.length));
   return isPublic && acl.findEffectiveRule(path)?.capabilities.has('read') !== true;
 }

@@ -4,7 +4,7 @@ import { outboundFetch } from '../../outbound-fetch.ts';
 import { forwardedResponseBytesMax } from './limits.ts';
 
 /** Header that marks forwarded requests, to detect forwarding loops. */
-export const forwardedHeader = 'x-lockstep-forwarded';
+export const forwardedRequestHeader = 'x-lockstep-forwarded';
 
 /**
  * Sends a request to the Vault server being migrated from, bounded by its configured timeout and by `signal`.
@@ -12,7 +12,7 @@ export const forwardedHeader = 'x-lockstep-forwarded';
  * @param target - Path and query, relative to `/v1/`.
  * @throws {LockstepError} `unavailable` if there is no response.
  */
-export async function fetchOldVault(
+export async function fetchFromSourceVault(
   vault: Pick<OldVault, 'address' | 'ca' | 'timeoutSeconds'>,
   target: string,
   request: OutboundRequest,
@@ -22,7 +22,7 @@ export async function fetchOldVault(
     `${vault.address}/v1/${target}`,
     {
       ...request,
-      headers: { 'x-vault-request': 'true', [forwardedHeader]: '1', ...request.headers },
+      headers: { 'x-vault-request': 'true', [forwardedRequestHeader]: '1', ...request.headers },
       timeoutMs: vault.timeoutSeconds * 1000,
       responseBytesMax: forwardedResponseBytesMax,
       ...(vault.ca === '' ? {} : { ca: vault.ca }),

@@ -5,19 +5,19 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { OutboundRequest } from '@lockstep/contract/outbound-request';
-import { readOldVault } from '@lockstep/engine-system/forwarding/records';
-import { externalCallsPausedError } from '../../apply/external-calls.ts';
+import { readSourceVault } from '@lockstep/engine-system/forwarding/records';
+import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import type { RequestAuditWriter } from '../../request/request-auditor.ts';
 import type { Host } from '../../request/host.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
-import { fetchOldVault, forwardedHeader } from './fetch-old-vault.ts';
+import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-old-vault.ts';
 import { type ForwardingDestination, resolveDestination } from './destination.ts';
-import { journalWrite } from './journal.ts';
+import { recordForwardedWrite } from './journal.ts';
 import type { ForwardingClient } from './forwarding-limiter.ts';
-import { holdPollIntervalMs, heldWritesWaitMs } from './limits.ts';
-import { completeRevocation, rejectForwardedUnmount } from './revocation.ts';
-import { authorizeForwarded, isLogin, requireOperator } from './authorize-forwarded.ts';
+import { pausedWritePollIntervalMs, pausedWriteTimeoutMs } from './limits.ts';
+import { applyForwardedRevocation, rejectForwardedUnmount } from './revocation.ts';
+import { authorizeForwardedRequest, isForwardedLogin, requireForwardingSudo } from './authorize-forwarded.ts';
 import type { ForwardingState } from './forwarding.ts';
 
 /** Header that the importer sends to write to the local copy of a forwarded mount. */
@@ -37,12 +37,12 @@ export async function forwardRequest(
   { now, deadline, audited }: { readonly now: TimeMs; readonly deadline: number; readonly audited: RequestAuditWriter },
 ): Promise<ApiResponse | undefined> {
   const { host } = forwarding;
-  if (readOldVault(host.state(host.mounts.forwarding)) === undefined) return undefined;
+  if (readSourceVault(host.state(host.mounts.forwarding)) === undefined) return undefined;
   let destination = resolveDestination(host, request, now);
   const isLocalOnly = request.headerValues?.(noForwardingHeader).includes('true') === true;
   if (destination?.mount !== undefined && isLocalOnly) {
     await forwarding.resolveToken(request, now);
-    requireOperator(host, request, now);
+    requireForwardingSudo(host, request, now);
     return undefined;
   }
   if (destination?.mount?.isHeld === true && changesMount(host, request, destination))
@@ -54,10 +54,10 @@ export async function forwardRequest(
     return undefined;
   }
   requireForwardable(request);
-  if (!host.areExternalCallsAllowed()) throw externalCallsPausedError();
+  if (!host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
   const { principal, token } =
     destination.as === 'cluster'
-      ? authorizeForwarded(host, request, { to: destination, now })
+      ? authorizeForwardedRequest(host, request, { to: destination, now })
       : { ...destination, principal: undefined };
   const caller = principal?.token ?? oldCaller;
   await audited.request({
@@ -78,9 +78,9 @@ export async function forwardRequest(
       'unavailable',
       'the old Vault returned a redirect; configure its active node in sys/forwarding',
     );
-  if (status < 300 && revocationPaths.test(request.path)) await completeRevocation(forwarding, request);
+  if (status < 300 && revocationPaths.test(request.path)) await applyForwardedRevocation(forwarding, request);
   if (destination.mount !== undefined && changesMount(host, request, destination) && isJournaled(status, client))
-    await journalWrite(host, destination.mount.path, request.path.slice(destination.mount.path.length));
+    await recordForwardedWrite(host, destination.mount.path, request.path.slice(destination.mount.path.length));
   await audited.response(reply);
   return { kind: 'reply', reply, requestId: request.requestId };
 }
@@ -92,11 +92,16 @@ async function send(
 ): Promise<Reply> {
   const { vault } = destination;
   const usesOldToken =
-    destination.as === 'caller' && destination.token === request.token && !isLogin(request, destination);
+    destination.as === 'caller' && destination.token === request.token && !isForwardedLogin(request, destination);
   const token = usesOldToken ? await forwarding.bindings.enforce(vault, request) : destination.token;
   try {
     return toReply(
-      await fetchOldVault(vault, buildRequestTarget(request), buildOutboundRequest(request, token), request.signal),
+      await fetchFromSourceVault(
+        vault,
+        buildRequestTarget(request),
+        buildOutboundRequest(request, token),
+        request.signal,
+      ),
     );
   } catch (error) {
     throw isWrite(request) ? toWriteError(error) : error;
@@ -127,7 +132,7 @@ function requireForwardable(request: ApiRequest): void {
     throw new LockstepError('failed-precondition', `cannot forward this request to the old Vault: ${reason}`);
   };
   if (request.transport === 'grpc') reject('forwarding works over HTTP only');
-  if ((request.headerValues?.(forwardedHeader) ?? []).length > 0) reject('forwarding loop detected');
+  if ((request.headerValues?.(forwardedRequestHeader) ?? []).length > 0) reject('forwarding loop detected');
   if (request.idempotencyKey !== undefined && isWrite(request))
     reject('it does not support idempotency keys; omit the key');
 }
@@ -152,7 +157,7 @@ function isWrite({ operation }: ApiRequest): boolean {
  * except for ACME revocations.
  */
 function changesMount(host: Host, request: ApiRequest, destination: ForwardingDestination): boolean {
-  if (!isWrite(request) || isLogin(request, destination)) return false;
+  if (!isWrite(request) || isForwardedLogin(request, destination)) return false;
   return request.path.endsWith('/revoke-cert') || !isPublic(host, request);
 }
 
@@ -171,10 +176,10 @@ async function waitForSwitch(
   { deadline, held }: { readonly deadline: number; readonly held: ForwardingDestination },
 ): Promise<ForwardingDestination | undefined> {
   const { host } = forwarding;
-  const until = Math.min(deadline, performance.now() + heldWritesWaitMs);
+  const until = Math.min(deadline, performance.now() + pausedWriteTimeoutMs);
   return await forwarding.heldWrites.run(identifyClient(forwarding, request, held), async () => {
     while (performance.now() < until && !request.signal.aborted) {
-      await setTimeout(holdPollIntervalMs);
+      await setTimeout(pausedWritePollIntervalMs);
       const destination = resolveDestination(host, request, await host.confirmRead(deadline));
       if (destination?.mount?.isHeld !== true) return destination;
     }

@@ -1,9 +1,13 @@
 import { legacyTokenFields } from '@lockstep/auth/roles/legacy-token-fields';
 import { RouteTable } from '@lockstep/contract/route-table';
-import { tokenTermFields } from '@lockstep/contract/token-terms';
+import { tokenSettingFields } from '@lockstep/contract/token-terms';
 import type { ApiRequest } from '../../request/api-request.ts';
 import * as engines from '../../engines.ts';
-import { canonicalize, type CanonicalTarget, literalTarget } from '../../request/canonicalize.ts';
+import {
+  canonicalizeRequestTarget,
+  type CanonicalRequestTarget,
+  getLiteralRequestTarget,
+} from '../../request/canonicalize.ts';
 import type { Host } from '../../request/host.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 
@@ -21,19 +25,23 @@ const tables = Object.values(engines).map((engine) => ({
  * because it is forwarded unchanged. If the mount's type is unknown, the fields of all engines with a matching route
  * are used.
  */
-export function canonicalizeForwarded(host: Host, request: ApiRequest, mountPath: string): CanonicalTarget {
-  const literal = literalTarget(request);
+export function canonicalizeForwardedRequest(
+  host: Host,
+  request: ApiRequest,
+  mountPath: string,
+): CanonicalRequestTarget {
+  const literal = getLiteralRequestTarget(request);
   const isAuth = request.path.startsWith('auth/');
   const local = resolveMount(host, request.operation, request.path);
   const prefix = local?.view.path ?? mountPath;
   const candidates = local === undefined ? tables.filter((table) => table.isAuth === isAuth) : [local];
   const targets = candidates.flatMap(({ routes }) => {
     const found = routes.find(request.operation, request.path.slice(prefix.length));
-    return found.kind === 'found' ? [canonicalize(request, prefix, found.match)] : [];
+    return found.kind === 'found' ? [canonicalizeRequestTarget(request, prefix, found.match)] : [];
   });
   const fields = Object.fromEntries(targets.flatMap((target) => Object.entries(target.fields)));
   if (!isAuth) return { ...(targets[0] ?? literal), path: literal.path, fields };
   // Most of Vault's auth methods lowercase names. Match Go, which lowercases U+0130 to a plain "i".
   const canonicalPath = literal.path.replaceAll('\u0130', 'i').toLowerCase();
-  return { ...literal, canonicalPath, fields: { ...tokenTermFields, ...legacyTokenFields, ...fields } };
+  return { ...literal, canonicalPath, fields: { ...tokenSettingFields, ...legacyTokenFields, ...fields } };
 }

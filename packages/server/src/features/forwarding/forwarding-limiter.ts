@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { RoundRobinQueue } from '../../request/round-robin-queue.ts';
-import { clientDisconnectedError } from '../../request/unauthenticated-queue.ts';
+import { createClientDisconnectedError } from '../../request/unauthenticated-queue.ts';
 
 /** The client on whose behalf a request is sent to the Vault server being migrated from. */
 export interface ForwardingClient {
@@ -49,7 +49,7 @@ class ConcurrencyLimiter {
     const waiter: Waiter = { begin: resolve, refuse: reject, isAborted: false };
     const onAbort = (): void => {
       waiter.isAborted = true;
-      reject(clientDisconnectedError());
+      reject(createClientDisconnectedError());
     };
     signal.addEventListener('abort', onAbort, { once: true });
     this.#waiting.add(getNetworkPrefix({ remoteAddress: address }), waiter);

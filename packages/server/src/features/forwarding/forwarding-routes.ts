@@ -21,21 +21,21 @@ import { journalKey } from '@lockstep/engine-system/forwarding/journal';
 import {
   forwardedMountsKey,
   parseWriteHoldExpiryKey,
-  oldVaultKey,
+  sourceVaultKey,
   readForwardedMounts,
-  readOldVault,
+  readSourceVault,
 } from '@lockstep/engine-system/forwarding/records';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
-import { externalCallsPausedError } from '../../apply/external-calls.ts';
+import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { Host } from '../../request/host.ts';
-import { fetchOldVault } from './fetch-old-vault.ts';
-import { journalRoutes, requireCaughtUp } from './journal.ts';
+import { fetchFromSourceVault } from './fetch-old-vault.ts';
+import { migrationJournalRoutes, requireNoWritesAfterCursor } from './journal.ts';
 import {
   forwardedMountsMax,
   forwardTimeoutSeconds,
   forwardTimeoutSecondsMax,
-  holdSecondsDefault,
-  holdSecondsMax,
+  migrationWritePauseSecondsDefault,
+  migrationWritePauseSecondsMax,
 } from './limits.ts';
 
 const route = createRouteFactory<ForwardingFact>();
@@ -48,7 +48,7 @@ export function forwardingRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): E
     kind: 'forwarding',
     description: 'request forwarding to the old Vault',
     facts: forwardingFacts,
-    routes: [...vaultRoutes(host), ...mountRoutes(), ...journalRoutes()],
+    routes: [...vaultRoutes(host), ...mountRoutes(), ...migrationJournalRoutes()],
     due: expireHold,
     // The scheduled jobs change no external system, so they may also run after a restore.
     isSelfContained: true,
@@ -67,7 +67,7 @@ function vaultRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): readonly Rout
       needsSudo: true,
       fields: {},
       handle: ({ state }) => {
-        const vault = readOldVault(state);
+        const vault = readSourceVault(state);
         return { reply: vault === undefined ? {} : { data: formatConfig(vault, readForwardedMounts(state)) } };
       },
     }),
@@ -110,7 +110,7 @@ function configureRoute(host: Pick<Host, 'areExternalCallsAllowed'>): Route<Forw
       honour_tokens: booleanField({ description: 'Accept tokens issued by the old Vault', default: true }),
     },
     handle: async (call, fields) => {
-      if (!host.areExternalCallsAllowed()) throw externalCallsPausedError();
+      if (!host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
       const vault = {
         address: parseAddress(fields.address),
         ca: checkTlsCertificates(fields.ca_cert, 'ca_cert'),
@@ -121,7 +121,7 @@ function configureRoute(host: Pick<Host, 'areExternalCallsAllowed'>): Route<Forw
       await requireVault(vault, call.signal);
       return {
         facts: [{ type: 'oldVaultConfigured', ...vault }],
-        expects: [expectUnchanged(call.state, oldVaultKey)],
+        expects: [expectUnchanged(call.state, sourceVaultKey)],
         reply: {},
       };
     },
@@ -141,21 +141,21 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
         hold: booleanField({ description: 'Hold writes while the mount is migrated', default: false }),
         hold_for: durationField({
           description: 'Maximum duration of the hold, after which writes are forwarded again',
-          default: holdSecondsDefault,
+          default: migrationWritePauseSecondsDefault,
         }),
       },
       handle: (call, fields) => {
         requireConfigured(call);
         const mount = parseMountPath(fields.path);
-        if (fields.hold_for < 1 || fields.hold_for > holdSecondsMax)
-          throw fieldError('hold_for', `must be from 1s to ${holdSecondsMax}s`);
+        if (fields.hold_for < 1 || fields.hold_for > migrationWritePauseSecondsMax)
+          throw fieldError('hold_for', `must be from 1s to ${migrationWritePauseSecondsMax}s`);
         if (fields.hold) requireFactVersion(call, 3, 'holding the writes to a mount');
         const heldUntilMs = fields.hold ? call.now + fields.hold_for * 1000 : 0;
         if (readForwardedMounts(call.state).filter((other) => other.path !== mount).length >= forwardedMountsMax)
           throw new LockstepError('invalid-input', `at most ${forwardedMountsMax} mounts are forwarded`);
         return {
           facts: [{ type: 'mountForwarded', path: mount, isHeld: fields.hold, heldUntilMs }],
-          expects: [expectUnchanged(call.state, forwardedMountsKey), expectUnchanged(call.state, oldVaultKey)],
+          expects: [expectUnchanged(call.state, forwardedMountsKey), expectUnchanged(call.state, sourceVaultKey)],
           reply: fields.hold ? { data: { held_until: new Date(heldUntilMs).toISOString() } } : {},
         };
       },
@@ -175,7 +175,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
       handle: ({ state }, fields) => {
         const mount = parseMountPath(fields.path);
         if (fields.held_until !== undefined) requireHeld(state, mount, fields.held_until);
-        if (fields.cursor !== undefined) requireCaughtUp(state, mount, fields.cursor);
+        if (fields.cursor !== undefined) requireNoWritesAfterCursor(state, mount, fields.cursor);
         return {
           facts: [{ type: 'mountMoved', path: mount }],
           expects: [
@@ -194,7 +194,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
  * token sent to its own server.
  */
 function readStoredToken(state: ReadableState, address: string): string {
-  const stored = readOldVault(state);
+  const stored = readSourceVault(state);
   if (stored === undefined || stored.token === '') return '';
   if (stored.address !== address) throw fieldError('token', 'must be given again when the address changes');
   return stored.token;
@@ -237,7 +237,7 @@ function formatConfig(vault: OldVault, mounts: ReturnType<typeof readForwardedMo
 }
 
 function requireConfigured(call: Call): void {
-  if (readOldVault(call.state) === undefined)
+  if (readSourceVault(call.state) === undefined)
     throw new LockstepError(
       'failed-precondition',
       'no old Vault is configured; write its address to sys/forwarding first',
@@ -267,12 +267,12 @@ function parseMountPath(input: string): string {
 
 /** Verifies the address with the unauthenticated `sys/seal-status`, and then the token if one is set. */
 async function requireVault(vault: OldVault, signal: AbortSignal): Promise<void> {
-  const status = await fetchOldVault(vault, 'sys/seal-status', {}, signal);
+  const status = await fetchFromSourceVault(vault, 'sys/seal-status', {}, signal);
   const body: unknown = await status.json().catch(() => undefined);
   if (status.status !== 200 || typeof body !== 'object' || body === null || !('sealed' in body))
     throw fieldError('address', 'does not respond like a Vault server');
   if (vault.token === '') return;
   const headers = { 'x-vault-token': vault.token };
-  const { status: lookupStatus } = await fetchOldVault(vault, 'auth/token/lookup-self', { headers }, signal);
+  const { status: lookupStatus } = await fetchFromSourceVault(vault, 'auth/token/lookup-self', { headers }, signal);
   if (lookupStatus !== 200) throw fieldError('token', 'is not valid at the old Vault');
 }

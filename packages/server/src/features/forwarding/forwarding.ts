@@ -1,33 +1,33 @@
 import type { Token } from '@lockstep/auth/token/lookup';
-import { readOldVault } from '@lockstep/engine-system/forwarding/records';
+import { readSourceVault } from '@lockstep/engine-system/forwarding/records';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { readPolicy } from '@lockstep/policy/read-policy';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import {
-  forwardedInFlightMax,
-  heldWritesMax,
-  unauthenticatedForwardedMax,
-  unauthenticatedWaitingMax,
+  forwardedRequestsInFlightMax,
+  pausedWritesMax,
+  unauthenticatedForwardedRequestsMax,
+  unauthenticatedForwardingQueueMax,
 } from './limits.ts';
 import { ForwardingLimiter } from './forwarding-limiter.ts';
-import { OldVaultTokenCache } from './old-tokens.ts';
-import { TokenBindings } from './token-bindings.ts';
+import { SourceVaultTokenCache } from './old-tokens.ts';
+import { TokenCidrEnforcer } from './token-bindings.ts';
 
 /** A node's in-memory forwarding state: concurrency limits and caches of the source Vault's tokens. */
 export class ForwardingState {
   readonly host: Host;
-  readonly requests: ForwardingLimiter = createLimiter(forwardedInFlightMax);
-  readonly heldWrites: ForwardingLimiter = createLimiter(heldWritesMax);
-  readonly tokens: OldVaultTokenCache;
-  readonly bindings: TokenBindings;
+  readonly requests: ForwardingLimiter = createLimiter(forwardedRequestsInFlightMax);
+  readonly heldWrites: ForwardingLimiter = createLimiter(pausedWritesMax);
+  readonly tokens: SourceVaultTokenCache;
+  readonly bindings: TokenCidrEnforcer;
   readonly #requestTokens = new WeakMap<ApiRequest, Token>();
 
   constructor(host: Host, nowMs: () => number) {
     this.host = host;
-    this.tokens = new OldVaultTokenCache(nowMs);
-    this.bindings = new TokenBindings(nowMs);
+    this.tokens = new SourceVaultTokenCache(nowMs);
+    this.bindings = new TokenCidrEnforcer(nowMs);
   }
 
   /** Looks up a non-local token at the source Vault and stores the result for `getResolvedToken`. */
@@ -42,7 +42,7 @@ export class ForwardingState {
     now: TimeMs,
   ): Promise<Token | undefined> {
     const { host } = this;
-    const vault = readOldVault(host.state(host.mounts.forwarding));
+    const vault = readSourceVault(host.state(host.mounts.forwarding));
     if (token === undefined || vault?.isTrusted !== true || !host.areExternalCallsAllowed()) return undefined;
     if (findValidToken(host, token, now) !== undefined) return undefined;
     const hasPolicy = (name: string): boolean => readPolicy(host.state(host.mounts.policy), name) !== undefined;
@@ -57,6 +57,9 @@ export class ForwardingState {
 function createLimiter(inFlightMax: number): ForwardingLimiter {
   return new ForwardingLimiter({
     known: { inFlightMax, waitingMax: 0 },
-    unauthenticated: { inFlightMax: unauthenticatedForwardedMax, waitingMax: unauthenticatedWaitingMax },
+    unauthenticated: {
+      inFlightMax: unauthenticatedForwardedRequestsMax,
+      waitingMax: unauthenticatedForwardingQueueMax,
+    },
   });
 }

@@ -3,8 +3,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
-import { readJournal, listPathsWrittenAfter } from '@lockstep/engine-system/forwarding/journal';
-import { forwardedMountsKey, isForwarded } from '@lockstep/engine-system/forwarding/records';
+import { readWriteJournalHeader, listPathsWrittenAfter } from '@lockstep/engine-system/forwarding/journal';
+import { forwardedMountsKey, isMountForwarded } from '@lockstep/engine-system/forwarding/records';
 import {
   type ForwardingFact,
   forwardingFacts,
@@ -23,7 +23,7 @@ import type { Host } from '../../request/host.ts';
  *
  * @throws {LockstepError} `outcome-unknown` if the mount may have been migrated without this write.
  */
-export async function journalWrite(host: Host, mount: string, path: string): Promise<void> {
+export async function recordForwardedWrite(host: Host, mount: string, path: string): Promise<void> {
   const reason = 'the old Vault took this write, but its mount may have moved without it: read before writing again';
   const isSafe = await appendToJournal(host, mount, path).catch((cause: unknown) => {
     throw cause instanceof LockstepError ? new LockstepError('outcome-unknown', reason, { cause }) : cause;
@@ -35,7 +35,7 @@ async function appendToJournal(host: Host, mount: string, path: string): Promise
   const deadline = performance.now() + requestDeadlineMs;
   await host.confirmRead(deadline);
   const state = host.state(host.mounts.forwarding);
-  if (readJournal(state, mount) === undefined) return isForwarded(state, mount);
+  if (readWriteJournalHeader(state, mount) === undefined) return isMountForwarded(state, mount);
   const fact = forwardingFacts.encode({ type: 'writeJournaled', mount, path });
   const facts = [{ mount: host.mounts.forwarding, factVersion: host.factVersion, fact }];
   const [result] = await host.recordFacts({ facts, expects: [] }, deadline);
@@ -43,7 +43,7 @@ async function appendToJournal(host: Host, mount: string, path: string): Promise
 }
 
 /** Returns the `sys/forwarding/journal` routes, which `lockstep import vault --switch` uses. */
-export function journalRoutes(): readonly Route<ForwardingFact>[] {
+export function migrationJournalRoutes(): readonly Route<ForwardingFact>[] {
   const route = createRouteFactory<ForwardingFact>();
   const common = { path: 'forwarding/journal/:path*', needsSudo: true };
   const path = textField({ description: 'Path of a forwarded mount', required: true });
@@ -56,7 +56,7 @@ export function journalRoutes(): readonly Route<ForwardingFact>[] {
       handle: (call, fields) => {
         requireFactVersion(call, 3, 'switching a mount');
         const mount = `${fields.path}/`;
-        if (!isForwarded(call.state, mount))
+        if (!isMountForwarded(call.state, mount))
           throw new LockstepError('failed-precondition', `${mount} is not forwarded`);
         const id = call.random(8).toString('hex');
         return {
@@ -80,13 +80,16 @@ export function journalRoutes(): readonly Route<ForwardingFact>[] {
       fields: { path },
       handle: ({ state }, fields) => {
         const mount = `${fields.path}/`;
-        return { facts: readJournal(state, mount) === undefined ? [] : [{ type: 'journalEnded', mount }], reply: {} };
+        return {
+          facts: readWriteJournalHeader(state, mount) === undefined ? [] : [{ type: 'journalEnded', mount }],
+          reply: {},
+        };
       },
     }),
   ];
 }
 
-export function requireCaughtUp(state: ReadableState, mount: string, cursor: string): void {
+export function requireNoWritesAfterCursor(state: ReadableState, mount: string, cursor: string): void {
   if (readAfter(state, mount, cursor).paths.length > 0)
     throw new LockstepError('failed-precondition', `${mount} was written after this cursor`);
 }
@@ -98,7 +101,7 @@ function readAfter(
   cursor: string,
 ): { readonly cursor: string; readonly paths: readonly string[] } {
   const [, id, count] = /^(\w+)-(\d{1,15})$/.exec(cursor) ?? [];
-  const journal = readJournal(state, mount);
+  const journal = readWriteJournalHeader(state, mount);
   if (journal === undefined || journal.id !== id)
     throw new LockstepError('failed-precondition', `the journal of ${mount} has ended, or another switch restarted it`);
   const paths = listPathsWrittenAfter(state, mount, Number(count));

@@ -6,35 +6,35 @@ export const forwardedMountsMax = 1_000;
  * Maximum concurrent forwarded requests per node. Further requests are rejected, so a slow Vault cannot exhaust the
  * node.
  */
-export const forwardedInFlightMax = 512;
+export const forwardedRequestsInFlightMax = 512;
 /** Separate limit on concurrent forwarded requests of unauthenticated clients. Further requests queue per network. */
-export const unauthenticatedForwardedMax = 128;
-export const unauthenticatedWaitingMax = 256;
+export const unauthenticatedForwardedRequestsMax = 128;
+export const unauthenticatedForwardingQueueMax = 256;
 /** Maximum concurrent lookups of recently valid tokens. Unknown tokens have a separate limit. */
-export const lookupsInFlightMax = 64;
-export const lookupsWaitingMax = 2_048;
-export const unauthenticatedLookupsMax = 32;
+export const tokenLookupsInFlightMax = 64;
+export const queuedTokenLookupsMax = 2_048;
+export const unknownTokenLookupsInFlightMax = 32;
 /** Maximum size of a response from the Vault server being migrated from. Lists and CRLs can be several megabytes. */
 export const forwardedResponseBytesMax: number = 16 * 1024 * 1024;
 /**
  * Lifetime of a cached token lookup, and so the longest delay before a revocation at the source Vault takes effect
  * here.
  */
-export const lookupCacheMs = 3_000;
+export const tokenLookupCacheTtlMs = 3_000;
 /** How long listeners treat a client as authenticated after the source Vault last accepted its token. */
-export const recentTokenMs: number = 10 * 60_000;
+export const recentlyValidTokenTtlMs: number = 10 * 60_000;
 /** Maximum entries in each token cache. */
 export const cachedTokensMax = 20_000;
 /** Maximum time a write waits for its mount's migration before it fails with a retryable error. */
-export const heldWritesWaitMs = 20_000;
+export const pausedWriteTimeoutMs = 20_000;
 /**
  * Default time for which writes to a mount are paused during its migration. The pause expires in case the importer
  * crashes.
  */
-export const holdSecondsDefault = 60;
-export const holdSecondsMax = 600;
-export const heldWritesMax = 512;
-export const holdPollIntervalMs = 50;
+export const migrationWritePauseSecondsDefault = 60;
+export const migrationWritePauseSecondsMax = 600;
+export const pausedWritesMax = 512;
+export const pausedWritePollIntervalMs = 50;
 /** Default timeout for requests to the Vault server being migrated from. */
 export const forwardTimeoutSeconds = 30;
 export const forwardTimeoutSecondsMax = 90;
@@ -42,4 +42,4 @@ export const forwardTimeoutSecondsMax = 90;
  * How long a token's `bound_cidrs` are cached. They never change, but a token with a custom id can be revoked and
  * issued again.
  */
-export const bindingCacheMs = 60_000;
+export const tokenCidrCacheTtlMs = 60_000;

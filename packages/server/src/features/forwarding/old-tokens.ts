@@ -7,21 +7,26 @@ import { isObject } from '@lockstep/contract/fields';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
-import { fetchOldVault } from './fetch-old-vault.ts';
+import { fetchFromSourceVault } from './fetch-old-vault.ts';
 import {
-  recentTokenMs,
-  lookupCacheMs,
-  lookupsInFlightMax,
-  lookupsWaitingMax,
-  unauthenticatedLookupsMax,
-  unauthenticatedWaitingMax,
+  recentlyValidTokenTtlMs,
+  tokenLookupCacheTtlMs,
+  tokenLookupsInFlightMax,
+  queuedTokenLookupsMax,
+  unknownTokenLookupsInFlightMax,
+  unauthenticatedForwardingQueueMax,
   cachedTokensMax,
 } from './limits.ts';
 import { ForwardingLimiter } from './forwarding-limiter.ts';
-import { parseOldEntity, type OldVaultToken, getStringField, oldTokenPrefix } from '../../request/old-identity.ts';
+import {
+  parseSourceVaultEntity,
+  type SourceVaultToken,
+  getStringField,
+  sourceVaultTokenIdPrefix,
+} from '../../request/old-identity.ts';
 
 interface CachedLookup {
-  readonly token: OldVaultToken | undefined;
+  readonly token: SourceVaultToken | undefined;
   readonly atMs: number;
   /** If true, every request repeats the lookup, which consumes one of the token's uses. */
   readonly hasUseLimit: boolean;
@@ -43,14 +48,14 @@ interface LookupContext {
 const tokenLifetimeMsMax = 32 * 86_400_000;
 
 /** Short-lived, in-memory cache of token lookups at the Vault server being migrated from. */
-export class OldVaultTokenCache {
+export class SourceVaultTokenCache {
   readonly #cache = new Map<string, CachedLookup>();
   readonly #inFlight = new Map<string, Promise<CachedLookup>>();
   /** Time at which each token was last found valid. */
   readonly #lastValidMs = new Map<string, number>();
   readonly #limiter = new ForwardingLimiter({
-    known: { inFlightMax: lookupsInFlightMax, waitingMax: lookupsWaitingMax },
-    unauthenticated: { inFlightMax: unauthenticatedLookupsMax, waitingMax: unauthenticatedWaitingMax },
+    known: { inFlightMax: tokenLookupsInFlightMax, waitingMax: queuedTokenLookupsMax },
+    unauthenticated: { inFlightMax: unknownTokenLookupsInFlightMax, waitingMax: unauthenticatedForwardingQueueMax },
   });
   readonly #nowMs: () => number;
 
@@ -66,7 +71,8 @@ export class OldVaultTokenCache {
   async find(vault: OldVault, presented: Secret, context: LookupContext): Promise<Token | undefined> {
     const key = hashToken(presented);
     const cached = this.#cache.get(key);
-    if (cached !== undefined && !cached.hasUseLimit && this.#nowMs() - cached.atMs < lookupCacheMs) return cached.token;
+    if (cached !== undefined && !cached.hasUseLimit && this.#nowMs() - cached.atMs < tokenLookupCacheTtlMs)
+      return cached.token;
     const credential = { presented, key };
     if (cached?.hasUseLimit === true) return (await this.#lookUp(vault, credential, context)).token;
     // Concurrent requests share one lookup, unless the token has a use limit.
@@ -93,7 +99,7 @@ export class OldVaultTokenCache {
   }
 
   #wasRecentlyValid(key: string): boolean {
-    return this.#nowMs() - (this.#lastValidMs.get(key) ?? Number.NEGATIVE_INFINITY) < recentTokenMs;
+    return this.#nowMs() - (this.#lastValidMs.get(key) ?? Number.NEGATIVE_INFINITY) < recentlyValidTokenTtlMs;
   }
 
   #startSharedLookup(
@@ -117,7 +123,7 @@ export class OldVaultTokenCache {
   ): Promise<CachedLookup> {
     const headers = { 'x-vault-token': presented.reveal().toString() };
     const read = async (path: string) =>
-      await parseLookupResponse(await fetchOldVault(vault, path, { headers }, signal));
+      await parseTokenLookupResponse(await fetchFromSourceVault(vault, path, { headers }, signal));
     const found = await this.#limiter.run(
       { isKnown: this.#wasRecentlyValid(key), address, signal },
       async (): Promise<CachedLookup> => {
@@ -135,7 +141,7 @@ export class OldVaultTokenCache {
         // Read the token's entity, as the `default` policy allows. Skip this for a token with a use limit, because it
         // would consume another use.
         const entity = hasUseLimit ? undefined : await read(`identity/entity/id/${encodeURIComponent(id)}`);
-        const oldEntity = entity?.['id'] === id ? parseOldEntity(entity) : 'unreadable';
+        const oldEntity = entity?.['id'] === id ? parseSourceVaultEntity(entity) : 'unreadable';
         return { token: { ...token, oldEntity }, atMs, hasUseLimit };
       },
     );
@@ -161,7 +167,12 @@ export class OldVaultTokenCache {
  */
 async function requireNoOldPolicy(vault: OldVault, name: string, signal: AbortSignal): Promise<void> {
   const headers = { 'x-vault-token': vault.token };
-  const response = await fetchOldVault(vault, `sys/policies/acl/${encodeURIComponent(name)}`, { headers }, signal);
+  const response = await fetchFromSourceVault(
+    vault,
+    `sys/policies/acl/${encodeURIComponent(name)}`,
+    { headers },
+    signal,
+  );
   requireAvailable(response);
   if (response.status !== 404)
     throw new LockstepError('denied', 'permission denied', {
@@ -179,7 +190,7 @@ function requireAvailable({ status }: Response): void {
 }
 
 /** Returns the `data` of a lookup response, or undefined if the lookup was denied. */
-export async function parseLookupResponse(
+export async function parseTokenLookupResponse(
   response: Response,
 ): Promise<{ readonly [name: string]: unknown } | undefined> {
   requireAvailable(response);
@@ -188,8 +199,8 @@ export async function parseLookupResponse(
 }
 
 /** Returns the id under which this cluster stores the leases of a token issued by the source Vault. */
-export function oldTokenId(presented: Secret): string {
-  return `${oldTokenPrefix}${hashToken(presented)}`;
+export function deriveSourceVaultTokenId(presented: Secret): string {
+  return `${sourceVaultTokenIdPrefix}${hashToken(presented)}`;
 }
 
 function hashToken(presented: Secret): string {
@@ -206,7 +217,7 @@ function toLocalToken(data: { readonly [name: string]: unknown }, key: string, n
   const ttlSeconds = Math.max(Math.floor(Number(data['ttl'])) || 0, getStringField(data, 'expire_time') === '' ? 0 : 1);
   return {
     ...tokenDefaults,
-    id: `${oldTokenPrefix}${key}`,
+    id: `${sourceVaultTokenIdPrefix}${key}`,
     accessor: getStringField(data, 'accessor'),
     policies: [...new Set(policies)].filter((name) => name !== 'root').sort(),
     displayName: getStringField(data, 'display_name'),

@@ -2,15 +2,15 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
-import { readForwardedMounts, readOldVault } from '@lockstep/engine-system/forwarding/records';
-import { externalCallsPausedError } from '../../apply/external-calls.ts';
+import { readForwardedMounts, readSourceVault } from '@lockstep/engine-system/forwarding/records';
+import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
-import { endLeasesOfToken } from '../leases/revoke-leases.ts';
+import { revokeLeasesOfToken } from '../leases/revoke-leases.ts';
 import { authenticateRequest } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
-import { fetchOldVault } from './fetch-old-vault.ts';
-import { oldTokenId } from './old-tokens.ts';
-import { oldTokenPrefix } from '../../request/old-identity.ts';
+import { fetchFromSourceVault } from './fetch-old-vault.ts';
+import { deriveSourceVaultTokenId } from './old-tokens.ts';
+import { sourceVaultTokenIdPrefix } from '../../request/old-identity.ts';
 import type { ForwardingState } from './forwarding.ts';
 
 /**
@@ -24,11 +24,11 @@ export async function forwardPrefixRevocation(
   revocation: { readonly call: Call; readonly prefix: string; readonly isForced: boolean; readonly isSync: boolean },
 ): Promise<void> {
   const { host } = forwarding;
-  const vault = readOldVault(host.state(host.mounts.forwarding));
+  const vault = readSourceVault(host.state(host.mounts.forwarding));
   if (vault === undefined) return;
-  if (!host.areExternalCallsAllowed()) throw unconfirmedError(externalCallsPausedError().message);
+  if (!host.areExternalCallsAllowed()) throw unconfirmedError(createExternalCallsPausedError().message);
   const { call, prefix, isForced, isSync } = revocation;
-  const isOldCaller = call.caller?.tokenId.startsWith(oldTokenPrefix) === true;
+  const isOldCaller = call.caller?.tokenId.startsWith(sourceVaultTokenIdPrefix) === true;
   const token = isOldCaller ? (call.presentedToken?.revealText() ?? '') : vault.token;
   if (token === '') throw unconfirmedError('sys/forwarding has no token');
   const path = `sys/leases/revoke-${isForced ? 'force' : 'prefix'}/${prefix.split('/').map(encodeURIComponent).join('/')}`;
@@ -39,7 +39,7 @@ export async function forwardPrefixRevocation(
   } as const;
   const client = { isKnown: true, address: call.from?.address ?? '', signal: call.signal };
   const response = await forwarding.requests
-    .run(client, () => fetchOldVault(vault, path, request, call.signal))
+    .run(client, () => fetchFromSourceVault(vault, path, request, call.signal))
     .catch((error: unknown) => {
       throw error instanceof LockstepError ? unconfirmedError(error.message) : error;
     });
@@ -58,15 +58,16 @@ function unconfirmedError(reason: string): LockstepError {
  * Clears this node's token cache and revokes the token's local leases after the source Vault confirms a revocation. The
  * caches of other nodes expire within seconds.
  */
-export async function completeRevocation(
+export async function applyForwardedRevocation(
   forwarding: ForwardingState,
   { path, token, data }: ApiRequest,
 ): Promise<void> {
   const { host } = forwarding;
   forwarding.tokens.invalidate();
   const target = /^auth\/token\/revoke(?:-orphan)?$/.test(path) ? data['token'] : undefined;
-  if (typeof target === 'string') await endLeasesOfToken(host, oldTokenId(Secret.fromText(target)));
-  if (path === 'auth/token/revoke-self' && token !== undefined) await endLeasesOfToken(host, oldTokenId(token));
+  if (typeof target === 'string') await revokeLeasesOfToken(host, deriveSourceVaultTokenId(Secret.fromText(target)));
+  if (path === 'auth/token/revoke-self' && token !== undefined)
+    await revokeLeasesOfToken(host, deriveSourceVaultTokenId(token));
 }
 
 /** Rejects disabling or moving a forwarded mount. That would affect only the local copy, and revoke none of the mount's leases. */

@@ -4,9 +4,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import type { ApiRequest } from '../../request/api-request.ts';
-import { fetchOldVault } from './fetch-old-vault.ts';
-import { bindingCacheMs, cachedTokensMax } from './limits.ts';
-import { parseBoundCidrs, parseLookupResponse } from './old-tokens.ts';
+import { fetchFromSourceVault } from './fetch-old-vault.ts';
+import { tokenCidrCacheTtlMs, cachedTokensMax } from './limits.ts';
+import { parseBoundCidrs, parseTokenLookupResponse } from './old-tokens.ts';
 
 /**
  * Paths that take a wrapping token. Such a token has no `bound_cidrs`, and `lookup-self` would consume its only use.
@@ -18,7 +18,7 @@ const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup|rewrap)|cubbyhole\/resp
  * node's address. Lookups use the cluster's own Vault token if possible, because `lookup-self` consumes a use of the
  * client's token.
  */
-export class TokenBindings {
+export class TokenCidrEnforcer {
   readonly #cache = new Map<string, { readonly cidrs: readonly string[]; readonly expiresMs: number }>();
   readonly #nowMs: () => number;
 
@@ -41,7 +41,7 @@ export class TokenBindings {
       if (data === undefined && unwrapPaths.test(path)) return token;
       data ??= await lookUpSelf(vault, token, signal);
       if (data === undefined) return undefined;
-      binding = { cidrs: parseBoundCidrs(data), expiresMs: this.#nowMs() + bindingCacheMs };
+      binding = { cidrs: parseBoundCidrs(data), expiresMs: this.#nowMs() + tokenCidrCacheTtlMs };
       if (this.#cache.size >= cachedTokensMax) this.#cache.clear();
       this.#cache.set(key, binding);
     }
@@ -51,16 +51,26 @@ export class TokenBindings {
   }
 }
 
-async function lookUp(vault: OldVault, token: Secret, signal: AbortSignal): ReturnType<typeof parseLookupResponse> {
+async function lookUp(
+  vault: OldVault,
+  token: Secret,
+  signal: AbortSignal,
+): ReturnType<typeof parseTokenLookupResponse> {
   if (vault.token === '') return undefined;
   const headers = { 'x-vault-token': vault.token };
   const body = JSON.stringify({ token: token.revealText() });
-  return await parseLookupResponse(
-    await fetchOldVault(vault, 'auth/token/lookup', { method: 'PUT', headers, body }, signal),
+  return await parseTokenLookupResponse(
+    await fetchFromSourceVault(vault, 'auth/token/lookup', { method: 'PUT', headers, body }, signal),
   );
 }
 
-async function lookUpSelf(vault: OldVault, token: Secret, signal: AbortSignal): ReturnType<typeof parseLookupResponse> {
+async function lookUpSelf(
+  vault: OldVault,
+  token: Secret,
+  signal: AbortSignal,
+): ReturnType<typeof parseTokenLookupResponse> {
   const headers = { 'x-vault-token': token.revealText() };
-  return await parseLookupResponse(await fetchOldVault(vault, 'auth/token/lookup-self', { headers }, signal));
+  return await parseTokenLookupResponse(
+    await fetchFromSourceVault(vault, 'auth/token/lookup-self', { headers }, signal),
+  );
 }

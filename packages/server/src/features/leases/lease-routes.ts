@@ -17,7 +17,7 @@ import { lockedUserRoutes } from './locked-users.ts';
 import { listLeases, describeLease } from './read-routes.ts';
 import { renewLease } from './renew-lease.ts';
 import { leaseMaintenanceRoutes } from './maintenance-routes.ts';
-import { revokeLease, revokePrefix } from './revoke-leases.ts';
+import { revokeLease, revokeLeasesByPrefix } from './revoke-leases.ts';
 
 const id = textField({ description: 'Lease id', default: '' });
 const urlId = aliasField('lease_id', textField({ description: 'Lease id, given in the path', default: '' }));
@@ -27,7 +27,9 @@ const prefix = textField({ description: 'Path prefix of the leases', default: ''
 const route = createRouteFactory<LeaseFact>();
 
 /** Runs after a prefix is revoked locally. If it rejects, the request fails. */
-type PrefixRevocationHook = (revocation: Parameters<typeof revokePrefix>[1] & { readonly call: Call }) => Promise<void>;
+type PrefixRevocationHook = (
+  revocation: Parameters<typeof revokeLeasesByPrefix>[1] & { readonly call: Call },
+) => Promise<void>;
 
 /**
  * Returns the `sys/leases` routes and their legacy aliases. They are part of the server because they call the engine
@@ -129,7 +131,7 @@ function revocationRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): re
       handle: (_call, fields) =>
         asEffect(async (call) => {
           const revocation = { call, prefix: fields.prefix, isForced, isSync: fields.sync };
-          const reply = await revokePrefix(host, revocation);
+          const reply = await revokeLeasesByPrefix(host, revocation);
           await onPrefixRevoked(revocation);
           return reply;
         }),
@@ -156,4 +158,4 @@ function getLeaseId(fields: { readonly lease_id: string; readonly url_lease_id: 
   return leaseId;
 }
 
-export type LeaseCall = Pick<Call, 'now' | 'signal'>;
+export type LeaseRequestContext = Pick<Call, 'now' | 'signal'>;

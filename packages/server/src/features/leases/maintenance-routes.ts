@@ -5,10 +5,10 @@ import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, hostFacts } from '../../apply/facts.generated.ts';
-import { deferredJobPrefix, listDueJobs } from '@lockstep/storage/schedule-index';
+import { jobRetryKeyPrefix, listDueJobs } from '@lockstep/storage/schedule-index';
 import { leaseBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { hostMount } from '@lockstep/storage/mounts';
+import { internalMountId } from '@lockstep/storage/mounts';
 
 const route = createRouteFactory<LeaseFact>();
 
@@ -64,7 +64,7 @@ function resumeRoute(host: Host): Route<LeaseFact> {
     needsSudo: true,
     fields: { dry_run: booleanField({ description: 'Only show what would happen', default: false }) },
     handle: async (call, fields) => {
-      const due = await listDueJobs(host.state(hostMount), { nowMs: call.now, from: '', limit: leaseBatchMax });
+      const due = await listDueJobs(host.state(internalMountId), { nowMs: call.now, from: '', limit: leaseBatchMax });
       const leases = due
         .filter(({ mount }) => mount === host.mounts.lease)
         .map(({ key }) => key.slice(leasePrefix.length));
@@ -72,7 +72,7 @@ function resumeRoute(host: Host): Route<LeaseFact> {
       if (isWaiting && !fields.dry_run) {
         const { rollback, clusterId, factVersion } = host;
         const fact = hostFacts.encode({ type: 'externalCallsAllowed', restoredIndex: rollback.index, clusterId });
-        const facts = [{ mount: hostMount, factVersion, fact }];
+        const facts = [{ mount: internalMountId, factVersion, fact }];
         await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
       }
       return { reply: { data: { was_waiting: isWaiting, leases_due: leases, work_due: due.length } } };
@@ -81,8 +81,8 @@ function resumeRoute(host: Host): Route<LeaseFact> {
 }
 
 async function listIrrevocableLeases(host: Host): Promise<JsonObject & { readonly lease_count: number }> {
-  const state = host.state(hostMount);
-  const keys = await state.keys({ prefix: `${deferredJobPrefix}${host.mounts.lease}/`, limit: leaseBatchMax });
+  const state = host.state(internalMountId);
+  const keys = await state.keys({ prefix: `${jobRetryKeyPrefix}${host.mounts.lease}/`, limit: leaseBatchMax });
   const leases = keys.flatMap((key) => {
     const stored = state.get(key);
     if (stored === undefined) return [];

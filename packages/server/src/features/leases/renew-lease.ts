@@ -5,11 +5,11 @@ import { TimeMs } from '@lockstep/contract/ids';
 import { calculateTtl } from '@lockstep/contract/ttl';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leaseKey } from '@lockstep/engine-system/leases/keys';
-import { externalCallsPausedError } from '../../apply/external-calls.ts';
+import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
-import type { LeaseCall } from './lease-routes.ts';
+import type { LeaseRequestContext } from './lease-routes.ts';
 import { requireLease } from './read-routes.ts';
 import { findTokenByLeaseId } from './token-leases.ts';
 
@@ -19,7 +19,7 @@ import { findTokenByLeaseId } from './token-leases.ts';
  */
 export async function renewLease(
   host: Host,
-  options: { readonly call: LeaseCall; readonly id: string; readonly incrementSeconds: number },
+  options: { readonly call: LeaseRequestContext; readonly id: string; readonly incrementSeconds: number },
 ): Promise<Reply> {
   const { call, incrementSeconds } = options;
   if (findTokenByLeaseId(host, options.id, call.now) !== undefined)
@@ -30,7 +30,7 @@ export async function renewLease(
   const mount = findMountedEngine(host.state(host.mounts.system), lease.mount);
   if (!lease.isRenewable || mount?.engine.renew === undefined)
     throw new LockstepError('invalid-input', 'lease is not renewable');
-  if (!host.areExternalCallsAllowed()) throw externalCallsPausedError();
+  if (!host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
   const renewal = {
     payload: lease.payload,
     issuedMs: TimeMs(lease.issuedMs),

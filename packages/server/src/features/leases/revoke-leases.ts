@@ -3,10 +3,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { tokenLeasesPrefix } from '@lockstep/engine-system/leases/keys';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
-import { externalCallsPausedError } from '../../apply/external-calls.ts';
+import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { leaseBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import type { LeaseCall } from './lease-routes.ts';
+import type { LeaseRequestContext } from './lease-routes.ts';
 import { revokeCredential } from './revoke-credential.ts';
 import { revokeTokens, revokeTokensByPrefix, findTokenByLeaseId } from './token-leases.ts';
 
@@ -16,7 +16,7 @@ import { revokeTokens, revokeTokensByPrefix, findTokenByLeaseId } from './token-
  */
 export async function revokeLease(
   host: Host,
-  options: { readonly call: LeaseCall; readonly id: string; readonly isSync: boolean },
+  options: { readonly call: LeaseRequestContext; readonly id: string; readonly isSync: boolean },
 ): Promise<Reply> {
   const token = findTokenByLeaseId(host, options.id, options.call.now);
   if (token !== undefined) {
@@ -27,8 +27,8 @@ export async function revokeLease(
   if (lease === undefined) return {};
   await record(host, [{ type: 'leaseRevocationsStarted', ids: [lease.id] }]);
   if (!host.areExternalCallsAllowed()) {
-    if (options.isSync) throw externalCallsPausedError();
-    return { warnings: [externalCallsPausedError().message] };
+    if (options.isSync) throw createExternalCallsPausedError();
+    return { warnings: [createExternalCallsPausedError().message] };
   }
   try {
     const { now, signal } = options.call;
@@ -45,9 +45,14 @@ export async function revokeLease(
  * Revokes all leases and tokens under a prefix, in batches. `isForced` deletes the leases without revoking their
  * credentials.
  */
-export async function revokePrefix(
+export async function revokeLeasesByPrefix(
   host: Host,
-  options: { readonly call: LeaseCall; readonly prefix: string; readonly isForced: boolean; readonly isSync: boolean },
+  options: {
+    readonly call: LeaseRequestContext;
+    readonly prefix: string;
+    readonly isForced: boolean;
+    readonly isSync: boolean;
+  },
 ): Promise<Reply> {
   const prefix = options.prefix.endsWith('/') ? options.prefix : `${options.prefix}/`;
   if (prefix === '/') throw new LockstepError('invalid-input', 'prefix must be specified');
@@ -69,7 +74,7 @@ export async function revokePrefix(
  * Marks a token's leases for revocation, which the leader completes in the background. Used for tokens issued by the
  * Vault server being migrated from.
  */
-export async function endLeasesOfToken(host: Host, tokenId: string): Promise<void> {
+export async function revokeLeasesOfToken(host: Host, tokenId: string): Promise<void> {
   const prefix = tokenLeasesPrefix(tokenId);
   for (let from = prefix; ; ) {
     const keys = await host.state(host.mounts.lease).keys({ prefix, from, limit: leaseBatchMax });
@@ -80,7 +85,7 @@ export async function endLeasesOfToken(host: Host, tokenId: string): Promise<voi
   }
 }
 
-async function* leasePages(host: Host, prefix: string, call: LeaseCall): AsyncGenerator<readonly string[]> {
+async function* leasePages(host: Host, prefix: string, call: LeaseRequestContext): AsyncGenerator<readonly string[]> {
   for (let after = ''; ; ) {
     const ids = await listLeaseIds(host.state(host.mounts.lease), { prefix, after, limit: leaseBatchMax });
     const last = ids.at(-1);

@@ -1,11 +1,11 @@
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { loginPrefix, tokenPrefix } from '@lockstep/auth/token/keys';
+import { tokensByAuthMountPrefix, tokenPrefix } from '@lockstep/auth/token/keys';
 import { lookupToken, type Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
-import { listedTokensMax, requestDeadlineMs, sweepKeysMax } from '../../limits.ts';
+import { listedTokensMax, requestDeadlineMs, cleanupBatchKeysMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import type { LeaseCall } from './lease-routes.ts';
+import type { LeaseRequestContext } from './lease-routes.ts';
 
 // As in Vault, every expiring token is also a lease under its issuing path. The lease id ends with the token's keyed
 // hash, which cannot be used to authenticate.
@@ -32,7 +32,7 @@ function listTokenSources(host: Host, folder: string): readonly TokenSource[] {
   );
   const sources = [
     { path: 'auth/token/', keys: tokenPrefix, isOwn: (token: Token) => token.loginMount === '' },
-    ...logins.map(({ id, path }) => ({ path, keys: loginPrefix(id), isOwn: () => true })),
+    ...logins.map(({ id, path }) => ({ path, keys: tokensByAuthMountPrefix(id), isOwn: () => true })),
   ];
   return sources.filter(({ path }) => path.startsWith(folder) || folder.startsWith(path));
 }
@@ -45,7 +45,7 @@ async function* scanTokens(
 ): AsyncGenerator<{ readonly scanned: number; readonly tokens: readonly Token[] }> {
   const state = host.state(host.mounts.token);
   for (let from = prefix; ; ) {
-    const keys = await state.keys({ prefix, from, limit: sweepKeysMax });
+    const keys = await state.keys({ prefix, from, limit: cleanupBatchKeysMax });
     const found = keys.map((key) => lookupToken(state, key.slice(prefix.length), nowMs));
     const tokens = found.flatMap((item) => (item.kind === 'alive' ? [item.token] : []));
     yield {
@@ -53,7 +53,7 @@ async function* scanTokens(
       tokens: tokens.filter((token) => token.expiresMs > 0 && isOwn(token) && `${token.path}/`.startsWith(folder)),
     };
     const last = keys.at(-1);
-    if (last === undefined || keys.length < sweepKeysMax) return;
+    if (last === undefined || keys.length < cleanupBatchKeysMax) return;
     from = `${last}\0`;
   }
 }
@@ -88,7 +88,7 @@ function getChildName(id: string, folder: string): string {
 }
 
 /** Revokes all expiring tokens issued under a path, in batches. */
-export async function revokeTokensByPrefix(host: Host, folder: string, call: LeaseCall): Promise<void> {
+export async function revokeTokensByPrefix(host: Host, folder: string, call: LeaseRequestContext): Promise<void> {
   for (const source of listTokenSources(host, folder)) {
     for await (const { tokens } of scanTokens(host, source, { folder, nowMs: call.now })) {
       await revokeTokens(

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { MountRecord } from '@lockstep/engine-system/facts.generated';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import { findMountById } from '@lockstep/engine-system/mount-table';
-import { externalCallsPausedError } from '../../apply/external-calls.ts';
+import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { sweepClosingMount } from '../cleanup/sweep-dependents.ts';
 import { requestDeadlineMs, unmountPollMs, unmountWaitMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
@@ -38,7 +38,7 @@ function unmountPendingError(host: Host, { id, path }: Pick<MountRecord, 'id' | 
   const remaining = countLeases(host.state(host.mounts.lease), id);
   const hint = host.areExternalCallsAllowed()
     ? 'disable the mount again to keep waiting; `lockstep lease stuck` lists failed revocations'
-    : externalCallsPausedError().message;
+    : createExternalCallsPausedError().message;
   return new LockstepError(
     'outcome-unknown',
     `"${path}" is closed and will be removed once its leases are revoked: ${remaining} leases are left`,

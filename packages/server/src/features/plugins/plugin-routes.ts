@@ -12,7 +12,7 @@ import {
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { builtInPluginNames, checkPlugin } from '@lockstep/engine-database/databases';
+import { builtInPluginNames, checkPluginFile } from '@lockstep/engine-database/databases';
 import { type RegisteredPlugin, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { pluginsKey } from '@lockstep/engine-system/keys';
 import { pluginSettingLengthMax, pluginSettingsMax, pluginsMax } from '@lockstep/engine-system/limits';
@@ -156,7 +156,7 @@ async function register(
   const registered = readPlugins(call.state);
   if (registered.length >= pluginsMax)
     throw new LockstepError('invalid-input', `at most ${pluginsMax} plugins can be registered`);
-  await checkPlugin(plugins.resolveFile(plugin));
+  await checkPluginFile(plugins.resolveFile(plugin));
   return {
     facts: [{ type: 'pluginRegistered', ...plugin }],
     expects: [expectUnchanged(call.state, pluginsKey)],

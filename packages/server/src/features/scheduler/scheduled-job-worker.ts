@@ -8,16 +8,16 @@ import {
   jobErrorLengthMax,
   jobDeadlineMs,
   jobScanIntervalMs,
-  jobScanKeysMax,
-  internalJobsMax,
+  scheduledJobsPerScanMax,
+  concurrentInternalJobsMax,
   jobRetryMsMax,
-  externalJobsMax,
-  jobsPerSystemMax,
+  concurrentExternalJobsMax,
+  jobsPerExternalSystemMax,
   sharedJobSlotsMax,
 } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { hostMount } from '@lockstep/storage/mounts';
-import { findJobEngine, findMountedEngine } from '../../request/resolve-mount.ts';
+import { internalMountId } from '@lockstep/storage/mounts';
+import { findScheduledJobEngine, findMountedEngine } from '../../request/resolve-mount.ts';
 import { runEffectSteps } from '../../request/run-effects.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { buildStuckLeaseFacts } from '../events/stuck-lease.ts';
@@ -25,7 +25,7 @@ import { FairQueue } from './fair-queue.ts';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import type { FactRecord, HostExpectation } from '../../apply/transaction.ts';
-import { type DueJob, deferredJobKey, listDueJobs } from '@lockstep/storage/schedule-index';
+import { type DueJob, jobRetryKey, listDueJobs } from '@lockstep/storage/schedule-index';
 
 /**
  * Runs scheduled jobs on the leader: lease expiry and engine jobs. Failed jobs are retried indefinitely with
@@ -63,10 +63,17 @@ export class ScheduledJobWorker {
       if (this.#wasQueueFull) this.#scheduleScan(0);
     };
     const createQueue = (runningMax: number, sharedMax: number, runningPerGroupMax: number): FairQueue =>
-      new FairQueue({ runningMax, sharedMax, runningPerGroupMax, waitingPerGroupMax: jobScanKeysMax }, onDrained);
-    this.#externalQueue = createQueue(externalJobsMax, sharedJobSlotsMax, jobsPerSystemMax);
-    this.#internalQueue = createQueue(internalJobsMax, internalJobsMax, internalJobsMax);
-    this.#untrustedQueue = createQueue(externalJobsMax, internalJobsMax, internalJobsMax / 2);
+      new FairQueue(
+        { runningMax, sharedMax, runningPerGroupMax, waitingPerGroupMax: scheduledJobsPerScanMax },
+        onDrained,
+      );
+    this.#externalQueue = createQueue(concurrentExternalJobsMax, sharedJobSlotsMax, jobsPerExternalSystemMax);
+    this.#internalQueue = createQueue(concurrentInternalJobsMax, concurrentInternalJobsMax, concurrentInternalJobsMax);
+    this.#untrustedQueue = createQueue(
+      concurrentExternalJobsMax,
+      concurrentInternalJobsMax,
+      concurrentInternalJobsMax / 2,
+    );
     this.#scheduleScan(jobScanIntervalMs);
   }
 
@@ -102,10 +109,14 @@ export class ScheduledJobWorker {
     if (!this.#shouldRun()) return;
     try {
       const now = await this.#host.confirmRead(performance.now() + jobDeadlineMs);
-      const keys = await listDueJobs(this.#host.state(hostMount), { nowMs: now, from, limit: jobScanKeysMax });
+      const keys = await listDueJobs(this.#host.state(internalMountId), {
+        nowMs: now,
+        from,
+        limit: scheduledJobsPerScanMax,
+      });
       if (from === '') this.#wasQueueFull = false;
       for (const due of keys) if (!this.#enqueue(due, now)) this.#wasQueueFull = true;
-      if (keys.length === jobScanKeysMax) this.#cursor = `${keys.at(-1)?.indexKey}\0`;
+      if (keys.length === scheduledJobsPerScanMax) this.#cursor = `${keys.at(-1)?.indexKey}\0`;
     } catch (error) {
       // Errors such as a lost leader or quorum are expected. The next scan finds the same jobs.
       if (!(error instanceof LockstepError)) this.#onFault(error);
@@ -119,7 +130,7 @@ export class ScheduledJobWorker {
     const lease =
       due.mount === host.mounts.lease ? readLease(host.state(due.mount), key.slice(leasePrefix.length)) : undefined;
     const mountId = lease?.mount ?? due.mount;
-    const mount = findJobEngine(host, mountId);
+    const mount = findScheduledJobEngine(host, mountId);
     const job: ScheduledJob = lease === undefined ? { kind: 'due', key } : { kind: 'revoke', payload: lease.payload };
     const system = mount?.engine.externalSystem?.(job, host.state(mount.view.id));
     const work = {
@@ -189,7 +200,7 @@ export class ScheduledJobWorker {
 
   async #runEngineJob(due: DueJob, context: JobContext): Promise<void> {
     const host = this.#host;
-    const mount = findJobEngine(host, due.mount);
+    const mount = findScheduledJobEngine(host, due.mount);
     const { factVersion } = host;
     if (mount?.engine.due === undefined || mount.leftMs !== undefined) {
       await host.recordFacts({ facts: [this.#buildDoneFact(due)], expects: [] }, context.deadline);
@@ -211,7 +222,7 @@ export class ScheduledJobWorker {
   }
 
   async #defer({ mount, key }: DueJob, now: TimeMs, error: unknown): Promise<void> {
-    const stored = this.#host.state(hostMount).get(deferredJobKey({ mount, key }));
+    const stored = this.#host.state(internalMountId).get(jobRetryKey({ mount, key }));
     const before = stored === undefined ? undefined : jobDeferredCodec.decode(stored);
     const attempts = (before?.attempts ?? 0) + 1;
     const waitMs = Math.min(jobRetryMsMax, 1_000 * 2 ** Math.min(attempts - 1, 20));
@@ -237,7 +248,7 @@ export class ScheduledJobWorker {
   }
 
   #toFactRecord(fact: HostFact): FactRecord {
-    return { mount: hostMount, factVersion: this.#host.factVersion, fact: hostFacts.encode(fact) };
+    return { mount: internalMountId, factVersion: this.#host.factVersion, fact: hostFacts.encode(fact) };
   }
 }
 

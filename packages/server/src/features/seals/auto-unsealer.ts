@@ -1,4 +1,4 @@
-import { unsealPauseMs, unsealPauseMsMax, unsealTimeoutMs } from '../../limits.ts';
+import { autoUnsealRetryMsMin, autoUnsealRetryMsMax, unsealTimeoutMs } from '../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import type { SealController } from '../../apply/seal-controller.ts';
 
@@ -13,7 +13,7 @@ export class AutoUnsealer {
   readonly #closing = new AbortController();
   #inFlight: Promise<void> | undefined;
   #stopTimer: (() => void) | undefined;
-  #backoffMs = unsealPauseMs;
+  #backoffMs = autoUnsealRetryMsMin;
 
   constructor(options: {
     readonly sealController: Pick<SealController, 'canAutoUnseal' | 'autoUnseal'>;
@@ -46,7 +46,7 @@ export class AutoUnsealer {
       await this.#sealController.autoUnseal(
         AbortSignal.any([this.#closing.signal, AbortSignal.timeout(unsealTimeoutMs)]),
       );
-      this.#backoffMs = unsealPauseMs;
+      this.#backoffMs = autoUnsealRetryMsMin;
       // A new seal configuration may have sealed the node again during the attempt.
       if (this.#sealController.canAutoUnseal) this.#scheduleRetry(0);
     } catch (error) {
@@ -54,7 +54,7 @@ export class AutoUnsealer {
       if (this.#closing.signal.aborted || !this.#sealController.canAutoUnseal) return;
       this.#log.error('unseal-failed', { ...toErrorLogFields(error), retry_in_ms: this.#backoffMs });
       this.#scheduleRetry(this.#backoffMs);
-      this.#backoffMs = Math.min(2 * this.#backoffMs, unsealPauseMsMax);
+      this.#backoffMs = Math.min(2 * this.#backoffMs, autoUnsealRetryMsMax);
     }
   }
 

@@ -3,10 +3,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
 import type { PgpKey } from '@lockstep/seal/pgp-keys';
-import { shamirKind, findShamirSeal } from '@lockstep/seal/seal-configuration';
+import { shamirSealType, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
-import { ceremonyIdleMs } from '../../limits.ts';
+import { keyCeremonyIdleTimeoutMs } from '../../limits.ts';
 import { changeSealConfiguration, type SealChangeDependencies, rotateKeyring } from './change-configuration.ts';
 import { recordFacts, type FactRecordingHost, recordRootToken } from './record-root-token.ts';
 import { RekeyOperation, type RekeySettings } from './rekey.ts';
@@ -168,7 +168,7 @@ export class KeyCeremonies {
   }
 
   #discardStale(): void {
-    const oldestMs = this.#deps.nowMs() - ceremonyIdleMs;
+    const oldestMs = this.#deps.nowMs() - keyCeremonyIdleTimeoutMs;
     const { configuration } = this.#deps.sealController;
     const setId = Buffer.from((configuration && findShamirSeal(configuration)?.setId) ?? []);
     // A rekey or generate-root operation is also stale if the key shares were replaced after it started.
@@ -195,7 +195,7 @@ export class KeyCeremonies {
     if (shares === undefined)
       throw new LockstepError(
         'failed-precondition',
-        `the cluster has no key shares to authorize this: create them with lockstep seal add ${shamirKind}`,
+        `the cluster has no key shares to authorize this: create them with lockstep seal add ${shamirSealType}`,
       );
     return shares;
   }

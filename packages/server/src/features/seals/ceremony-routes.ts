@@ -2,7 +2,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { readPgpKeys } from '@lockstep/seal/pgp-keys';
-import { shamirKind } from '@lockstep/seal/seal-configuration';
+import { shamirSealType } from '@lockstep/seal/seal-configuration';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import { generateRootRequestsPerMinute } from '../../limits.ts';
 import { runCeremonyStepOnLeader } from './ceremony-rpc.ts';
@@ -180,6 +180,6 @@ function parseShare(request: ApiRequest): { readonly key: string; readonly nonce
 }
 
 function requireRecoveryKeys({ sealController }: SealContext): void {
-  const hasAutoSeal = sealController.configuration?.seals.some(({ kind }) => kind !== shamirKind) === true;
+  const hasAutoSeal = sealController.configuration?.seals.some(({ kind }) => kind !== shamirSealType) === true;
   if (!hasAutoSeal) throw new LockstepError('failed-precondition', 'recovery rekeying not supported');
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isRotationDue } from '@lockstep/seal/key-rotation';
-import { rotationCheckMs } from '../../limits.ts';
+import { keyRotationCheckIntervalMs } from '../../limits.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
 import { rotateKeyring } from './change-configuration.ts';
 import { countKeyEncryptions } from './rotation-routes.ts';
@@ -35,7 +35,7 @@ export class KeyRotator {
 
   #scheduleCheck(): void {
     if (this.#isClosed) return;
-    this.#stopTimer = this.#setTimer(rotationCheckMs, () => {
+    this.#stopTimer = this.#setTimer(keyRotationCheckIntervalMs, () => {
       this.#inFlight = this.#rotateIfDue().finally(() => this.#scheduleCheck());
     });
   }

@@ -5,7 +5,7 @@ import { createRetryingSeal, type SealAttempt } from '@lockstep/seal/retrying-se
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 
 /** Creates this node's configured seals without contacting them. A cloud SDK is loaded only if a seal needs it. */
-export async function openSeals(
+export async function createAutoSeals(
   seals: readonly ConfiguredSeal[],
   options: { readonly wallMs: () => number; readonly onCall: (call: SealAttempt) => void },
 ): Promise<readonly AutoSeal[]> {

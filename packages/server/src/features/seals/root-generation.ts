@@ -5,14 +5,14 @@ import type { Random } from '@lockstep/seal/random';
 import type { KeyShareQuorum } from './share-quorum.ts';
 
 /** Length of the one-time password. Equals the length of a token, because the two are XORed. */
-export const otpLength = 36;
+export const rootTokenOtpLength = 36;
 
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
 /** Generates a uniformly random alphanumeric one-time password. */
 export function generateOtp(random: Random): string {
   let otp = '';
-  while (otp.length < otpLength) {
+  while (otp.length < rootTokenOtpLength) {
     const [byte = 255] = random(1);
     // Reject bytes from 248 (4 × 62) upward to avoid modulo bias.
     if (byte < 4 * alphabet.length) otp += alphabet.charAt(byte % alphabet.length);
@@ -88,7 +88,7 @@ export function buildGenerateRootStatus(options: {
     encoded_root_token: '',
     pgp_fingerprint: '',
     otp: '',
-    otp_length: otpLength,
+    otp_length: rootTokenOtpLength,
   };
 }
 

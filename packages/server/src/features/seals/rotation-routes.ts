@@ -3,13 +3,13 @@ import { formatGoDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { defaultRotation } from '@lockstep/seal/key-rotation';
+import { defaultKeyRotationPolicy } from '@lockstep/seal/key-rotation';
 import { generateSymmetricKey } from '@lockstep/seal/keyring';
 import { findShamirSeal } from '@lockstep/seal/seal-configuration';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import { changeSealConfiguration, rotateKeyring } from './change-configuration.ts';
 import { wrapRootKeyWithAutoSeals } from './wrap-with-auto-seals.ts';
-import { rotationFields } from '../../request/describe/seal-fields.ts';
+import { keyRotationFields } from '../../request/describe/seal-fields.ts';
 import { requireCapability } from '../../request/require-capability.ts';
 import type { SealContext } from './seal-context.ts';
 
@@ -63,7 +63,8 @@ async function rotateRoot(node: SealContext, request: ApiRequest): Promise<ApiRe
 
 async function readConfig(node: SealContext, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['read', 'sudo']);
-  const { isEnabled, intervalSeconds, operationsMax } = node.sealController.configuration?.rotation ?? defaultRotation;
+  const { isEnabled, intervalSeconds, operationsMax } =
+    node.sealController.configuration?.rotation ?? defaultKeyRotationPolicy;
   const interval = intervalSeconds === 0 ? 0 : formatGoDuration(intervalSeconds);
   return buildResponse(request, { enabled: isEnabled, interval, max_operations: operationsMax });
 }
@@ -96,12 +97,12 @@ const intervalSecondsMin = 86_400;
 
 async function configure(node: SealContext, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['update', 'sudo']);
-  const { enabled, interval, max_operations: operationsMax } = parseFields(rotationFields, request.data).values;
+  const { enabled, interval, max_operations: operationsMax } = parseFields(keyRotationFields, request.data).values;
   if (interval !== undefined && interval !== 0 && interval < intervalSecondsMin)
     throw fieldError('interval', `must be greater or equal to ${formatGoDuration(intervalSecondsMin)}`);
   const { sealController } = node;
   await changeSealConfiguration(node, () => {
-    const current = sealController.configuration?.rotation ?? defaultRotation;
+    const current = sealController.configuration?.rotation ?? defaultKeyRotationPolicy;
     return sealController.barrier.withRotation({
       isEnabled: enabled ?? current.isEnabled,
       intervalSeconds: interval ?? current.intervalSeconds,

@@ -2,17 +2,19 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { parseConfig, section } from '../../config-reader.ts';
-import { type Environment, sealsSchema } from './seal-config.ts';
+import { parseConfig, createSectionSchema } from '../../config-reader.ts';
+import { type EnvironmentVariables, createSealsSchema } from './seal-config.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-seal-config-'));
 const file = join(directory, 'node.json');
 writeFileSync(file, '{}');
 afterAll(() => rmSync(directory, { recursive: true }));
 
-const read = (seal: unknown, env: Environment = {}): readonly object[] =>
+const read = (seal: unknown, env: EnvironmentVariables = {}): readonly object[] =>
   parseConfig(
-    section({ seal: sealsSchema({ file, env, isDev: false, dataDirectory: join(directory, 'data') }) }),
+    createSectionSchema({
+      seal: createSealsSchema({ file, env, isDev: false, dataDirectory: join(directory, 'data') }),
+    }),
     seal === undefined ? {} : { seal },
     file,
   ).seal.map(({ type, settings }) => ({

@@ -1,27 +1,27 @@
 import { dirname, resolve } from 'node:path';
-import { sealsMax } from '@lockstep/seal/limits';
+import { sealsPerClusterMax } from '@lockstep/seal/limits';
 import { sealNamePattern } from '@lockstep/seal/seal-configuration';
-import type { ConfiguredSeal, SealConfigEntry, SealKind } from '@lockstep/seal/seal-kind';
+import type { ConfiguredSeal, SealConfigEntry, AutoSealDefinition } from '@lockstep/seal/seal-kind';
 import * as kinds from '@lockstep/seal/seals';
 import { z } from 'zod';
 import {
   areUnique,
-  checked,
-  list,
-  matching,
-  nonEmptyString,
+  withConfigErrors,
+  createListSchema,
+  createPatternSchema,
+  nonEmptyStringSchema,
   readReferencedFile,
-  reject,
-  section,
+  rejectConfigValue,
+  createSectionSchema,
 } from '../../config-reader.ts';
 
-export type Environment = SealConfigEntry['env'];
+export type EnvironmentVariables = SealConfigEntry['env'];
 
 /** Context needed to parse the configuration, such as its file path and the environment variables. */
 export interface ConfigContext {
   /** Path of the configuration file. Relative paths are resolved against its directory. */
   readonly file: string;
-  readonly env: Environment;
+  readonly env: EnvironmentVariables;
   readonly isDev: boolean;
   readonly dataDirectory: string;
 }
@@ -30,41 +30,44 @@ export interface ConfigContext {
  * Schema of `seal`: one entry or a list. Missing settings fall back to Vault's environment variables. A Shamir seal needs no
  * configuration, so it is left out of the result.
  */
-export function sealsSchema(context: ConfigContext): z.ZodType<readonly ConfiguredSeal[]> {
-  const all: readonly SealKind[] = Object.values(kinds);
+export function createSealsSchema(context: ConfigContext): z.ZodType<readonly ConfiguredSeal[]> {
+  const all: readonly AutoSealDefinition[] = Object.values(kinds);
   const entry = z.discriminatedUnion(
     'type',
     [
-      section({ type: z.literal('shamir').describe('Type of the seal.') }).transform(() => undefined),
+      createSectionSchema({ type: z.literal('shamir').describe('Type of the seal.') }).transform(() => undefined),
       ...all.map((kind) =>
-        section({
+        createSectionSchema({
           type: z.literal(kind.type).describe('Type of the seal.'),
-          name: matching(sealNamePattern, 'at most 32 lowercase letters, digits and dashes')
+          name: createPatternSchema(sealNamePattern, 'at most 32 lowercase letters, digits and dashes')
             .nullish()
             .describe('Unique name of the seal. Default: its type.'),
           ...Object.fromEntries(
             Object.entries(kind.keys).map(([key, description]) => [
               key,
-              nonEmptyString.optional().describe(description),
+              nonEmptyStringSchema.optional().describe(description),
             ]),
           ),
         }).transform(
-          checked(({ name, ...input }) => kind.configure(buildSealEntry(context, name ?? kind.type, input))),
+          withConfigErrors(({ name, ...input }) => kind.configure(buildSealEntry(context, name ?? kind.type, input))),
         ),
       ),
     ],
     `must be ${['shamir', ...all.map(({ type }) => type)].join(', ')}`,
   );
-  const countRule = `must be one seal, or a list of 1 to ${sealsMax}`;
+  const countRule = `must be one seal, or a list of 1 to ${sealsPerClusterMax}`;
   return z
-    .union([entry, list(entry).min(1, countRule).max(sealsMax, countRule)], 'must be an object or a list')
+    .union(
+      [entry, createListSchema(entry).min(1, countRule).max(sealsPerClusterMax, countRule)],
+      'must be an object or a list',
+    )
     .prefault({ type: context.env['LOCKSTEP_SEAL_TYPE'] ?? context.env['VAULT_SEAL_TYPE'] ?? 'shamir' })
     .transform(
-      checked((input) => {
+      withConfigErrors((input) => {
         const seals = [input].flat().filter((seal) => seal !== undefined);
         return areUnique(seals.map(({ name }) => name))
           ? seals
-          : reject([], 'must have a different name in each entry');
+          : rejectConfigValue([], 'must have a different name in each entry');
       }),
     );
 }
@@ -74,7 +77,7 @@ function buildSealEntry(
   name: string,
   input: { readonly [key: string]: string | undefined },
 ): SealConfigEntry {
-  const refuse = (key: string, rule: string): never => reject([key], rule);
+  const refuse = (key: string, rule: string): never => rejectConfigValue([key], rule);
   const setting: SealConfigEntry['setting'] = (key, ...variables) =>
     input[key] ?? variables.map((variable) => env[variable]).find(Boolean);
   return {

@@ -1,5 +1,5 @@
 import { findMatchingSeals } from '@lockstep/seal/open-root-key';
-import { unwrapWithSeal } from '@lockstep/seal/root-key';
+import { unwrapRootKeyWithAutoSeal } from '@lockstep/seal/root-key';
 import { sealCheckIntervalMs, unsealTimeoutMs } from '../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import type { SealController } from '../../apply/seal-controller.ts';
@@ -48,7 +48,7 @@ export class SealHealthMonitor {
     await Promise.all(
       findMatchingSeals(configuration, autoSeals).map(async ({ guarded, seal }) => {
         try {
-          (await unwrapWithSeal({ clusterId, guarded }, seal, signal)).wipe();
+          (await unwrapRootKeyWithAutoSeal({ clusterId, guarded }, seal, signal)).wipe();
         } catch (error) {
           if (!this.#closing.signal.aborted)
             this.#deps.log.error('seal-failing', { seal: seal.name, ...toErrorLogFields(error) });

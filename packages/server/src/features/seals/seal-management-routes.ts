@@ -7,7 +7,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import { generateSymmetricKey } from '@lockstep/seal/keyring';
 import { openRootKey } from '@lockstep/seal/open-root-key';
 import { wrapRootKey, splitRootKey } from '@lockstep/seal/root-key';
-import { type SealConfiguration, shamirKind, findShamirSeal } from '@lockstep/seal/seal-configuration';
+import { type SealConfiguration, shamirSealType, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { formatShare } from '@lockstep/seal/shamir/share';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
@@ -41,7 +41,7 @@ async function list(node: SealContext, request: ApiRequest): Promise<ApiResponse
     const isConfiguredLocally = node.sealController.autoSeals.some(
       (candidate) => candidate.name === name && candidate.kind === kind,
     );
-    return { name, type: kind, shares, threshold, on_this_node: kind === shamirKind || isConfiguredLocally };
+    return { name, type: kind, shares, threshold, on_this_node: kind === shamirSealType || isConfiguredLocally };
   });
   return {
     kind: 'reply',
@@ -68,7 +68,7 @@ const shareFields = {
  * Wraps the root key with a seal from this node's configuration. An existing seal is rewrapped with its current key.
  */
 async function add(node: SealContext, request: ApiRequest, name: string): Promise<Reply> {
-  if (name === shamirKind) return await addShares(node, request);
+  if (name === shamirSealType) return await addShares(node, request);
   const { sealController, log } = node;
   const seal = sealController.autoSeals.find((candidate) => candidate.name === name);
   if (seal === undefined)
@@ -90,7 +90,7 @@ async function add(node: SealContext, request: ApiRequest, name: string): Promis
 }
 
 function sharesLast(a: WrappedRootKey, b: WrappedRootKey): number {
-  return Number(a.kind === shamirKind) - Number(b.kind === shamirKind);
+  return Number(a.kind === shamirSealType) - Number(b.kind === shamirSealType);
 }
 
 async function addShares(node: SealContext, request: ApiRequest): Promise<Reply> {
@@ -106,7 +106,7 @@ async function addShares(node: SealContext, request: ApiRequest): Promise<Reply>
       return [...current.seals, guard.guarded];
     }),
   );
-  node.log.info('seal-added', { seal: shamirKind });
+  node.log.info('seal-added', { seal: shamirSealType });
   const texts = newShares.map(formatShare);
   return { data: { keys: texts.map(({ hex }) => hex), keys_base64: texts.map(({ base64 }) => base64) } };
 }
@@ -151,7 +151,7 @@ async function remove(node: SealContext, name: string): Promise<Reply> {
     await rotateKeyring(node, wallMs);
   }
   log.info('seal-removed', { seal: name });
-  if (!keepsShares || name === shamirKind) return {};
+  if (!keepsShares || name === shamirSealType) return {};
   const warning = `Anyone with access to "${name}" can still decrypt older copies of the log, and the root key in them. Rekey to replace it.`;
   return { warnings: [warning] };
 }

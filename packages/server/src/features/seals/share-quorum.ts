@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { Random } from '@lockstep/seal/random';
-import { unwrapWithKey } from '@lockstep/seal/root-key';
+import { unwrapRootKeyWithShamirKey } from '@lockstep/seal/root-key';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { ShareCollection } from '@lockstep/seal/shamir/share-collection';
 
@@ -39,7 +39,7 @@ export class KeyShareQuorum {
     if (outcome.kind === 'collecting') return false;
     try {
       // The shares are valid only if the reconstructed key unwraps the root key.
-      unwrapWithKey({ clusterId: this.#clusterId, guarded: this.guarded }, outcome.key).wipe();
+      unwrapRootKeyWithShamirKey({ clusterId: this.#clusterId, guarded: this.guarded }, outcome.key).wipe();
     } finally {
       outcome.key.wipe();
     }

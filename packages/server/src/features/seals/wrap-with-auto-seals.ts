@@ -2,9 +2,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import type { Random } from '@lockstep/seal/random';
 import { wrapRootKey } from '@lockstep/seal/root-key';
-import { type SealConfiguration, shamirKind } from '@lockstep/seal/seal-configuration';
+import { type SealConfiguration, shamirSealType } from '@lockstep/seal/seal-configuration';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
-import { ceremonySealMs } from '../../limits.ts';
+import { rootKeyWrapTimeoutMs } from '../../limits.ts';
 import type { SealController } from '../../apply/seal-controller.ts';
 
 /**
@@ -20,10 +20,10 @@ export async function wrapRootKeyWithAutoSeals(
   },
 ): Promise<readonly WrappedRootKey[]> {
   const { sealController, rootKey, random } = options;
-  const signal = AbortSignal.timeout(ceremonySealMs);
+  const signal = AbortSignal.timeout(rootKeyWrapTimeoutMs);
   return await Promise.all(
     seals
-      .filter(({ kind }) => kind !== shamirKind)
+      .filter(({ kind }) => kind !== shamirSealType)
       .map(async ({ name, kind }) => {
         const seal = sealController.autoSeals.find((candidate) => candidate.name === name && candidate.kind === kind);
         if (seal === undefined)

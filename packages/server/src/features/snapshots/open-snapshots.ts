@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ConsensusNode, DriverStatus } from '@lockstep/core/node';
-import type { PullSnapshot, SnapshotSource } from '@lockstep/core/peers/snapshot-transfer';
+import type { SnapshotDownloader, SnapshotSource } from '@lockstep/core/peers/snapshot-transfer';
 import type { Host } from '../../request/host.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import type { NodeStateMachine } from '../../apply/state-machine.ts';
@@ -86,7 +86,7 @@ export interface SnapshotDependencies extends RestoreServices {
   readonly pendingWrites: PendingWrites;
   readonly sealController: SealController;
   readonly consensus: ConsensusNode;
-  readonly pull: PullSnapshot;
+  readonly pull: SnapshotDownloader;
   readonly host: Host;
   readonly wallMs: () => number;
   readonly setTimer: (ms: number, run: () => void) => () => void;

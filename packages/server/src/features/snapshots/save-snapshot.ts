@@ -5,7 +5,7 @@ import type { LogIndex } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { encodeSealConfiguration } from '@lockstep/seal/seal-configuration';
 import type { SealController } from '../../apply/seal-controller.ts';
-import { readTrailerRecordCount, trailerBytes } from '@lockstep/storage/snapshot-file';
+import { readTrailerRecordCount, snapshotTrailerBytes } from '@lockstep/storage/snapshot-file';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { version } from '../../version.ts';
 import {
@@ -91,8 +91,8 @@ async function openStream(deps: SnapshotSaverDependencies): Promise<SavedSnapsho
     if (file === undefined || term === undefined)
       throw new LockstepError('unavailable', 'the snapshot was superseded before it could be read; try again');
     const { size: bytes } = await file.stat();
-    const trailer = Buffer.alloc(trailerBytes);
-    await file.read(trailer, 0, trailerBytes, bytes - trailerBytes);
+    const trailer = Buffer.alloc(snapshotTrailerBytes);
+    await file.read(trailer, 0, snapshotTrailerBytes, bytes - snapshotTrailerBytes);
     const { saved, keyVersion } = buildHeader(deps, {
       snapshotId: id,
       index,

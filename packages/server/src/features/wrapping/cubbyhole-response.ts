@@ -8,7 +8,7 @@ import { buildEnvelope } from '../../request/response-format.ts';
  * The older way to unwrap, which the Ruby gem uses: a wrapping token reads `cubbyhole/response` and expects the wrapped HTTP response as
  * JSON text. Every other reply is returned unchanged.
  */
-export function withCubbyholeResponse(request: ApiRequest, token: Token | undefined, reply: Reply): Reply {
+export function formatLegacyUnwrapReply(request: ApiRequest, token: Token | undefined, reply: Reply): Reply {
   const { operation, path, requestId } = request;
   // Treat a single-use token as a wrapping token: it cannot have written the value itself, because that would have
   // consumed its only use.

@@ -7,7 +7,7 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
-import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
+import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
 import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
@@ -20,7 +20,7 @@ export function parseWrapTtl(request: Pick<ApiRequest, 'wrapTtl'>): number | und
   const seconds = parseDuration('X-Vault-Wrap-TTL', request.wrapTtl);
   // Only an exact zero turns wrapping off. Rounding a fraction of a second down would return the plaintext.
   if (seconds === 0) return /[1-9]/.test(request.wrapTtl) ? 1 : undefined;
-  return Math.min(seconds, defaultTtlSeconds);
+  return Math.min(seconds, systemLeaseTtlSeconds);
 }
 
 /**
@@ -76,7 +76,7 @@ export async function wrapReply(
 }
 
 /** Wraps a non-empty reply if the request has a wrapping TTL. */
-export async function wrapIfRequested(
+export async function wrapReplyIfRequested(
   host: Host,
   { request, admitted, deadline }: RequestContext,
   reply: Reply,

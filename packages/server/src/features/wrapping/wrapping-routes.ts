@@ -18,7 +18,7 @@ import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cu
 import { requestDeadlineMs } from '../../limits.ts';
 import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
-import { invalidWrappingTokenError } from '../../request/no-wrapping-token.ts';
+import { createInvalidWrappingTokenError } from '../../request/no-wrapping-token.ts';
 import { wrapReply } from './wrap-reply.ts';
 
 const token = textField({
@@ -106,7 +106,7 @@ function requireWrapping(host: Host, call: Call, tokenText: string): WrappedResp
   const found = presented === undefined ? undefined : findValidToken(host, presented, call.now);
   const key = found === undefined ? '' : cubbyholePrefix(found.id) + wrappedResponsePath;
   const stored = host.state(host.mounts.cubbyhole).get(key);
-  if (found === undefined || stored === undefined || found.numUses !== 1) throw invalidWrappingTokenError();
+  if (found === undefined || stored === undefined || found.numUses !== 1) throw createInvalidWrappingTokenError();
   return { found, reply: JSON.parse(Buffer.from(stored).toString()) };
 }
 

@@ -1,7 +1,7 @@
 import { Metadata, type StatusObject, status } from '@grpc/grpc-js';
 import { type ErrorCode, errorTable } from '@lockstep/contract/errors';
 import { bytes, embed, message, repeatedEmbed, text, uint } from '@lockstep/contract/wire';
-import { statusMessageBytesMax } from '../limits.ts';
+import { grpcStatusMessageBytesMax } from '../limits.ts';
 import type { ErrorReply } from '../../request/response-format.ts';
 
 // The fields that we use from google/rpc/status.proto and google/rpc/error_details.proto.
@@ -57,9 +57,9 @@ function packAny(type: string, value: Buffer): { readonly type_url: string; read
 }
 
 function truncate(text: string): string {
-  if (Buffer.byteLength(text) <= statusMessageBytesMax) return text;
+  if (Buffer.byteLength(text) <= grpcStatusMessageBytesMax) return text;
   return `${Buffer.from(text)
-    .subarray(0, statusMessageBytesMax)
+    .subarray(0, grpcStatusMessageBytesMax)
     .toString('utf8')
     .replace(/\ufffd+$/, '')}…`;
 }

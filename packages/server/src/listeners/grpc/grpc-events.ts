@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ApiResponse } from '../../request/api-request.ts';
-import { eventsPingMs, slowSubscriberMs } from '../limits.ts';
+import { subscriberPingIntervalMs, slowSubscriberTimeoutMs } from '../limits.ts';
 import { toGrpcError } from './grpc-error.ts';
 import { parseCallContext, type GrpcMessage, type RouteRequest, createTypedRequestParser } from './grpc-request.ts';
-import { toStreamError, unexpectedResponseError, rejectCall, type GrpcStreamContext } from './grpc-streams.ts';
+import { toStreamError, unexpectedResponseError, rejectGrpcCall, type GrpcStreamContext } from './grpc-streams.ts';
 import { compilePathTemplate } from './path-template.ts';
 import { UndecodableMessage } from './strict-message.ts';
 import type { PublishedEvent, Subscription } from '../../request/subscription.ts';
@@ -18,7 +18,11 @@ const parseTarget = createTypedRequestParser('read', compilePathTemplate('sys/ev
  * Serves `EventService.Subscribe` through the same route as the WebSocket, so policies, limits and auditing are
  * identical. Never rejects.
  */
-export async function serveEvents(listener: GrpcStreamContext, call: Stream, closing: AbortSignal): Promise<void> {
+export async function serveGrpcEventStream(
+  listener: GrpcStreamContext,
+  call: Stream,
+  closing: AbortSignal,
+): Promise<void> {
   const requestId = listener.newRequestId();
   const abortController = new AbortController();
   call.once('cancelled', () => abortController.abort());
@@ -36,7 +40,7 @@ export async function serveEvents(listener: GrpcStreamContext, call: Stream, clo
       takesEvents: true,
     });
   } catch (error) {
-    call.emit('error', await rejectCall(listener, { call, target, requestId }, error));
+    call.emit('error', await rejectGrpcCall(listener, { call, target, requestId }, error));
     return;
   }
   if (reply.kind !== 'events') {
@@ -58,7 +62,7 @@ async function send(call: Stream, subscription: Subscription, ended: AbortSignal
   const sendPosition = (): void => {
     if (!call.writableNeedDrain) call.write({ position: subscription.position() });
   };
-  const timer = setInterval(sendPosition, eventsPingMs);
+  const timer = setInterval(sendPosition, subscriberPingIntervalMs);
   ended.addEventListener('abort', close);
   try {
     if (ended.aborted) return;
@@ -74,7 +78,7 @@ async function send(call: Stream, subscription: Subscription, ended: AbortSignal
 
 async function waitForDrain(call: Stream, ended: AbortSignal): Promise<void> {
   const slow = new AbortController();
-  const timer = setTimeout(() => slow.abort(), slowSubscriberMs);
+  const timer = setTimeout(() => slow.abort(), slowSubscriberTimeoutMs);
   try {
     await once(call, 'drain', { signal: AbortSignal.any([ended, slow.signal]) });
   } catch (cause) {

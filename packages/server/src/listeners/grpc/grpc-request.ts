@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { parseClientToken, validateHeaderValue, normalizeRemoteAddress } from '../credentials.ts';
 import type { ApiRequest, RejectedRequest } from '../../request/api-request.ts';
 import { parseJsonObject } from '../json-body.ts';
-import { deadlineMsMax, headerValueBytesMax, idempotencyKeyBytesMax } from '../limits.ts';
+import { clientTimeoutMsMax, headerValueBytesMax, idempotencyKeyBytesMax } from '../limits.ts';
 import { normalizeRequestPath } from '../request-path.ts';
 import type { PathTemplate } from './path-template.ts';
 
@@ -132,7 +132,7 @@ function getRemainingMs(deadline: Date | number, nowMs: number): number | undefi
   if (at === Number.POSITIVE_INFINITY) return undefined;
   const left = Math.floor(at - nowMs);
   if (left <= 0) throw new LockstepError('deadline-exceeded', 'the deadline passed before the request was started');
-  return Math.min(left, deadlineMsMax);
+  return Math.min(left, clientTimeoutMsMax);
 }
 
 /** Extracts the address from grpc-js's `address:port` peer string. */

@@ -17,8 +17,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { withErrorHandler } from '@lockstep/core/peers/with-error-handler';
 import type { RequestHandler, RejectionHandler } from '../../request/api-request.ts';
 import {
-  bodyBytesMax,
-  closeGraceMs,
+  requestBodyBytesMax,
+  listenerShutdownGraceMs,
   connectionsMax,
   grpcConnectionIdleMs,
   grpcKeepaliveMs,
@@ -30,7 +30,7 @@ import {
 import { type ErrorReply, toErrorReply, isEmptyReadResult } from '../../request/response-format.ts';
 import { type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
 import { toGrpcError } from './grpc-error.ts';
-import { serveEvents } from './grpc-events.ts';
+import { serveGrpcEventStream } from './grpc-events.ts';
 import { type GrpcAcceptor, startGrpcAcceptor } from './grpc-acceptor.ts';
 import { toGenericCallResponse, createTypedResponseMapper } from './grpc-reply.ts';
 import {
@@ -41,7 +41,7 @@ import {
   type RouteRequest,
   createTypedRequestParser,
 } from './grpc-request.ts';
-import { serveDownload, serveUpload } from './grpc-streams.ts';
+import { serveSnapshotDownload, serveSnapshotUpload } from './grpc-streams.ts';
 import { HealthService } from './health.ts';
 import { createMessageLimitInterceptor } from './message-limits.ts';
 import { compilePathTemplate } from './path-template.ts';
@@ -90,7 +90,7 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
   const unauthenticatedMax = options.unauthenticatedMax ?? unauthenticatedConnectionsMax;
   const connections = new ConnectionTracker(options.callers ?? rejectAllTokens, { connectionsMax, unauthenticatedMax });
   const server = new Server({
-    ...buildGrpcServerOptions(options.bodyBytesMax ?? bodyBytesMax),
+    ...buildGrpcServerOptions(options.bodyBytesMax ?? requestBodyBytesMax),
     interceptors: [createMessageLimitInterceptor(connections)],
   });
   const closing = new AbortController();
@@ -115,7 +115,7 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
     close: async () => {
       health.close();
       closing.abort();
-      await shutDown(server, acceptor, connections, options.closeGraceMs ?? closeGraceMs);
+      await shutDown(server, acceptor, connections, options.closeGraceMs ?? listenerShutdownGraceMs);
     },
   };
 }
@@ -199,19 +199,20 @@ function createStreamingHandler(listener: ListenerContext, name: string): Untype
   switch (name) {
     case 'lockstep.sys.v1.EventService.Subscribe':
       return withErrorHandler(
-        (call: ServerWritableStream<GrpcMessage, GrpcMessage>) => serveEvents(listener, call, listener.closing),
+        (call: ServerWritableStream<GrpcMessage, GrpcMessage>) =>
+          serveGrpcEventStream(listener, call, listener.closing),
         onFault,
       );
     case 'lockstep.sys.v1.SysService.SaveSnapshot':
       return withErrorHandler(
-        (call: ServerWritableStream<GrpcMessage, GrpcMessage>) => serveDownload(listener, call, path),
+        (call: ServerWritableStream<GrpcMessage, GrpcMessage>) => serveSnapshotDownload(listener, call, path),
         onFault,
       );
     case 'lockstep.sys.v1.SysService.RestoreSnapshot':
       return withErrorHandler(
         (call: ServerReadableStream<GrpcMessage, GrpcMessage>, callback: sendUnaryData<GrpcMessage>) => {
           const getPath = (first: GrpcMessage): string => (first['force'] === true ? `${path}-force` : path);
-          return serveUpload(listener, { call, callback, path: getPath });
+          return serveSnapshotUpload(listener, { call, callback, path: getPath });
         },
         (error, _call, callback) => {
           listener.onFault(error, '');

@@ -26,8 +26,12 @@ export interface GrpcStreamContext {
 type DownloadCall = ServerWritableStream<GrpcMessage, GrpcMessage>;
 type UploadCall = ServerReadableStream<GrpcMessage, GrpcMessage>;
 
-/** Serves `SaveSnapshot`, sending the response body in the `data` field of successive messages. Never rejects. */
-export async function serveDownload(listener: GrpcStreamContext, call: DownloadCall, path: string): Promise<void> {
+/** Serves `SaveSnapshotSection`, sending the response body in the `data` field of successive messages. Never rejects. */
+export async function serveSnapshotDownload(
+  listener: GrpcStreamContext,
+  call: DownloadCall,
+  path: string,
+): Promise<void> {
   const requestId = listener.newRequestId();
   const target: RouteRequest = { operation: 'read', path, data: {} };
   let reply: ApiResponse;
@@ -37,7 +41,7 @@ export async function serveDownload(listener: GrpcStreamContext, call: DownloadC
     const context = parseCallContext(call, listener.nowMs());
     reply = await listener.handle({ ...context, ...target, requestId, signal: abortController.signal });
   } catch (error) {
-    call.emit('error', await rejectCall(listener, { call, target, requestId }, error));
+    call.emit('error', await rejectGrpcCall(listener, { call, target, requestId }, error));
     return;
   }
   if (reply.kind !== 'stream') {
@@ -67,7 +71,7 @@ export const unexpectedResponseError = { kind: 'error', code: 'internal', messag
  * Serves `RestoreSnapshot`, streaming each message's `data` field to the handler. The first message determines the
  * path. Never rejects.
  */
-export async function serveUpload(
+export async function serveSnapshotUpload(
   listener: GrpcStreamContext,
   upload: {
     readonly call: UploadCall;
@@ -97,7 +101,7 @@ export async function serveUpload(
     if (reply.kind === 'reply') callback(null, { ...reply.reply.data });
     else callback(toGrpcError(reply.kind === 'error' ? reply : unexpectedResponseError, requestId));
   } catch (error) {
-    callback(await rejectCall(listener, { call, target, requestId }, error));
+    callback(await rejectGrpcCall(listener, { call, target, requestId }, error));
   }
   // Discard any data that a rejected client is still sending.
   call.resume();
@@ -138,7 +142,7 @@ async function* readChunks(
 }
 
 /** Audits a call that the listener rejected and returns its gRPC status. */
-export async function rejectCall(
+export async function rejectGrpcCall(
   listener: GrpcStreamContext,
   options: { readonly call: GrpcCall; readonly target: RouteRequest | undefined; readonly requestId: string },
   error: unknown,

@@ -6,7 +6,7 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
-import { healthWatchesMax, healthWatchMs } from '../limits.ts';
+import { healthWatchesMax, healthWatchIntervalMs } from '../limits.ts';
 import type { GrpcMessage } from './grpc-request.ts';
 
 type Status = 'SERVING' | 'NOT_SERVING' | 'SERVICE_UNKNOWN';
@@ -57,7 +57,7 @@ export class HealthService {
     this.#watches.set(call, first);
     call.write({ status: first });
     call.on('cancelled', () => this.#remove(call));
-    this.#timer ??= setInterval(() => this.#publishChanges(), healthWatchMs).unref();
+    this.#timer ??= setInterval(() => this.#publishChanges(), healthWatchIntervalMs).unref();
   }
 
   /** Ends the oldest watch of the network that has the most, so that one client cannot take every slot. */

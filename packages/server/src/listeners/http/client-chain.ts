@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { type DetailedPeerCertificate, TLSSocket } from 'node:tls';
-import { clientIntermediatesMax } from '../limits.ts';
+import { clientIntermediateCertificatesMax } from '../limits.ts';
 
 /**
  * Cached chains by socket. Reading a long chain costs as much as the handshake, and a connection's chain never changes.
@@ -22,7 +22,7 @@ function readChain(socket: TLSSocket): readonly Uint8Array[] {
   // Not `getPeerX509Certificate`: in Node 24 it removes the issuers from the connection and never frees them.
   let next: Partial<DetailedPeerCertificate> | undefined = socket.getPeerCertificate(true);
   // A self-signed certificate is its own issuer.
-  while (next?.raw !== undefined && next.raw !== chain.at(-1) && chain.length <= clientIntermediatesMax) {
+  while (next?.raw !== undefined && next.raw !== chain.at(-1) && chain.length <= clientIntermediateCertificatesMax) {
     chain.push(next.raw);
     next = next.issuerCertificate;
   }

@@ -5,11 +5,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { toCloudEvent } from '../../features/events/published-event.ts';
 import type { ApiResponse } from '../../request/api-request.ts';
 import {
-  closeReasonBytesMax,
+  webSocketCloseReasonBytesMax,
   eventBufferBytesMax,
-  eventsPingMs,
-  slowSubscriberMs,
-  subscriberBytesMax,
+  subscriberPingIntervalMs,
+  slowSubscriberTimeoutMs,
+  subscriberBytesPerPingIntervalMax,
   subscriberMessageBytesMax,
 } from '../limits.ts';
 import { hasBody } from './http-body.ts';
@@ -122,7 +122,7 @@ export class EventWebSocketServer {
     let receivedBytes = 0;
     request.socket.on('data', (data: Buffer) => {
       receivedBytes += data.length;
-      if (receivedBytes > subscriberBytesMax) webSocket.terminate();
+      if (receivedBytes > subscriberBytesPerPingIntervalMax) webSocket.terminate();
     });
     const timer = setInterval(() => {
       if (!isAlive) return webSocket.terminate();
@@ -131,7 +131,7 @@ export class EventWebSocketServer {
       // Send the position in the event history with each ping, so that the client can resume from there even if no
       // event matched its filter.
       webSocket.ping(position());
-    }, eventsPingMs);
+    }, subscriberPingIntervalMs);
     webSocket.on('pong', () => {
       isAlive = true;
       this.#onActivity(request);
@@ -169,7 +169,7 @@ async function sendEvents(webSocket: WebSocket, { subscription }: EventsReply): 
 async function waitForDrain(webSocket: WebSocket): Promise<void> {
   const startMs = performance.now();
   while (webSocket.bufferedAmount > eventBufferBytesMax && webSocket.readyState === webSocket.OPEN) {
-    if (performance.now() - startMs > slowSubscriberMs) throw new LockstepError('rate-limited', 'too slow');
+    if (performance.now() - startMs > slowSubscriberTimeoutMs) throw new LockstepError('rate-limited', 'too slow');
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
@@ -185,5 +185,5 @@ function getCloseCode({ code }: LockstepError): number {
 /** Formats a close reason from the error message and the position to resume from. */
 function formatCloseReason({ message }: LockstepError, position: string): string {
   const suffix = `; after=${position}`;
-  return `${message.slice(0, closeReasonBytesMax - suffix.length)}${suffix}`;
+  return `${message.slice(0, webSocketCloseReasonBytesMax - suffix.length)}${suffix}`;
 }

@@ -5,12 +5,12 @@ import { parseBoolean } from '@lockstep/contract/fields';
 import { parseClientToken, validateHeaderValue, normalizeRemoteAddress } from '../credentials.ts';
 import type { ApiRequest, RejectedRequest } from '../../request/api-request.ts';
 import { parseJsonObject } from '../json-body.ts';
-import { deadlineMsMax, headerValueBytesMax, idempotencyKeyBytesMax, targetBytesMax } from '../limits.ts';
+import { clientTimeoutMsMax, headerValueBytesMax, idempotencyKeyBytesMax, requestTargetBytesMax } from '../limits.ts';
 import { parseQuery } from '../query.ts';
 import { parseRequestPath } from '../request-path.ts';
 import { getClientCertificateChain } from './client-chain.ts';
 import { getRequestMethod, getNetworkSocket } from './list-verb.ts';
-import { pathBytesMax } from '../../limits.ts';
+import { requestPathBytesMax } from '../../limits.ts';
 
 /** The parsed request line and headers. */
 export interface RequestHead {
@@ -75,7 +75,7 @@ export function describeRejectedRequest(request: IncomingMessage): Omit<Rejected
   const operation = operationsByMethod[getRequestMethod(request)];
   return {
     operation,
-    path: (sent.startsWith('/v1/') ? sent.slice('/v1/'.length) : sent).slice(0, pathBytesMax),
+    path: (sent.startsWith('/v1/') ? sent.slice('/v1/'.length) : sent).slice(0, requestPathBytesMax),
     token: tryParseToken(request),
     remoteAddress: normalizeRemoteAddress(getNetworkSocket(request).remoteAddress),
     transport: 'http',
@@ -121,8 +121,8 @@ function firstByte(body: Buffer): number | undefined {
 
 function checkTarget(target: string): void {
   if (!target.startsWith('/')) throw new LockstepError('invalid-input', 'absolute request target not allowed');
-  if (target.length > targetBytesMax)
-    throw new LockstepError('invalid-input', `request target is longer than ${targetBytesMax} bytes`);
+  if (target.length > requestTargetBytesMax)
+    throw new LockstepError('invalid-input', `request target is longer than ${requestTargetBytesMax} bytes`);
   if (!/^[\u0021-\u007e]*$/.test(target))
     throw new LockstepError('invalid-input', 'path has bytes that must be percent-encoded');
 }
@@ -223,5 +223,5 @@ function parseTimeoutMs(value: string | readonly string[] | undefined): number |
   const found = typeof value === 'string' ? /^(\d{1,7})(ms|s)$/.exec(value) : null;
   const ms = found === null ? 0 : Number(found[1]) * (found[2] === 's' ? 1000 : 1);
   if (ms <= 0) throw new LockstepError('invalid-input', 'header x-lockstep-timeout must be like 1500ms or 5s');
-  return Math.min(ms, deadlineMsMax);
+  return Math.min(ms, clientTimeoutMsMax);
 }

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
-import { headerBytesMax, targetBytesMax, tokenBytesMax } from '../limits.ts';
+import { headerBytesMax, requestTargetBytesMax, tokenBytesMax } from '../limits.ts';
 import { type HttpListener, startHttpListener } from './http-server.ts';
 
 let listener: HttpListener;
@@ -80,7 +80,14 @@ const parseErrors = (received: RawResponse): unknown => JSON.parse(received.body
 describe('invalid requests', () => {
   test.each<[string, string, Record<string, string>, string, number, string]>([
     ['GET', 'http://evil/v1/sys', {}, '', 400, 'absolute request target not allowed'],
-    ['GET', `/v1/${'a'.repeat(targetBytesMax)}`, {}, '', 400, `request target is longer than ${targetBytesMax} bytes`],
+    [
+      'GET',
+      `/v1/${'a'.repeat(requestTargetBytesMax)}`,
+      {},
+      '',
+      400,
+      `request target is longer than ${requestTargetBytesMax} bytes`,
+    ],
     ['GET', '/v1/kv/%2e%2e/x', {}, '', 400, 'path contains relative segments'],
     ['GET', '/v1/a?list=maybe', {}, '', 400, 'list must be true or false'],
     ['GET', '/v1/a?list=true&list=false', {}, '', 400, 'list must be true or false'],

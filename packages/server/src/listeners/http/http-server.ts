@@ -11,9 +11,9 @@ import { formatRemoteAddress } from '@lockstep/net/bounded-connections';
 import { withErrorHandler } from '@lockstep/core/peers/with-error-handler';
 import type { ApiResponse, RequestHandler, RejectionHandler } from '../../request/api-request.ts';
 import {
-  bodyBytesMax,
-  closeGraceMs,
-  connectionsCheckMs,
+  requestBodyBytesMax,
+  listenerShutdownGraceMs,
+  connectionTimeoutCheckIntervalMs,
   connectionsMax,
   headerBytesMax,
   headersTimeoutMs,
@@ -21,7 +21,7 @@ import {
   requestOverheadBytes,
   requestsPerConnectionMax,
   requestTimeoutMs,
-  socketIdleMs,
+  socketIdleTimeoutMs,
   unauthenticatedBodyBytesMax,
   unauthenticatedConnectionsMax,
   tlsHandshakeTimeoutMs,
@@ -39,16 +39,16 @@ import {
   type RequestHead,
   parseRequestHead,
 } from './http-request.ts';
-import { isUpload, sendStream, UploadTracker } from './http-streams.ts';
+import { isStreamedUploadRequest, sendStream, UploadTracker } from './http-streams.ts';
 import {
-  recoverCustomVerbBytes,
+  recoverListOrScanRequestBytes,
   CustomVerbSocket,
   moveToCustomVerbSocket,
   getNetworkSocket,
   trackRequestStart,
 } from './list-verb.ts';
 import { rejectConnection } from './refused-connection.ts';
-import { enforceStateIndex, formatStateIndex, type StateIndex } from './state-index.ts';
+import { enforceVaultIndexHeader, formatVaultIndexHeader, type VaultIndexSource } from './state-index.ts';
 
 export interface HttpLimits {
   readonly bodyBytesMax: number;
@@ -80,7 +80,7 @@ export interface HttpListenerOptions {
   /** Handler for the web console. If omitted, only the API is served. */
   readonly pages?: ConsoleHandler | undefined;
   /** Source of `X-Vault-Index`. If omitted, the header is neither sent nor checked. */
-  readonly stateIndex?: StateIndex;
+  readonly stateIndex?: VaultIndexSource;
   readonly newRequestId?: () => string;
   /** Receives unexpected errors from `handle`. Their messages are never sent to the client. */
   readonly onFault: (error: unknown, requestId: string) => void;
@@ -98,12 +98,12 @@ export interface HttpListener {
 /** Starts the HTTP listener and resolves once it accepts connections. */
 export async function startHttpListener(options: HttpListenerOptions): Promise<HttpListener> {
   const limits: HttpLimits = {
-    bodyBytesMax,
+    bodyBytesMax: requestBodyBytesMax,
     connectionsMax,
     unauthenticatedMax: unauthenticatedConnectionsMax,
     headersTimeoutMs,
     requestTimeoutMs,
-    closeGraceMs,
+    closeGraceMs: listenerShutdownGraceMs,
     ...options.limits,
   };
   const server = createHttpServer(options, limits);
@@ -160,7 +160,7 @@ interface ListenerContext {
   readonly onRefused: RejectionHandler;
   readonly bodyBytesMax: number;
   readonly pages: ConsoleHandler | undefined;
-  readonly stateIndex: StateIndex | undefined;
+  readonly stateIndex: VaultIndexSource | undefined;
   readonly newRequestId: () => string;
   readonly onFault: (error: unknown, requestId: string) => void;
   readonly uploads: UploadTracker;
@@ -188,7 +188,7 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
     reservation.grow(requestOverheadBytes);
     const head = parseRequestHead(request);
     ({ known } = head);
-    if (isUpload(request)) {
+    if (isStreamedUploadRequest(request)) {
       using body = listener.uploads.open(request, response);
       apiResponse = await listener.handle({ ...head.known, data: {}, body, requestId, signal });
     } else {
@@ -236,11 +236,11 @@ function buildReply(
   const operation = known?.operation ?? 'read';
   const isRead = isReadOperation(operation);
   const checkedResponse =
-    isRead && stateIndex !== undefined ? enforceStateIndex(apiResponse, stateIndex, request) : apiResponse;
+    isRead && stateIndex !== undefined ? enforceVaultIndexHeader(apiResponse, stateIndex, request) : apiResponse;
   const reply = toHttpReply(operation, known?.path ?? '', checkedResponse);
   // Only responses to writes carry `X-Vault-Index`, which clients send back to read their own writes.
   const isWritten = !isRead && apiResponse.kind === 'reply';
-  const index = isWritten && stateIndex !== undefined ? ['X-Vault-Index', formatStateIndex(stateIndex)] : [];
+  const index = isWritten && stateIndex !== undefined ? ['X-Vault-Index', formatVaultIndexHeader(stateIndex)] : [];
   return { ...reply, headers: [...reply.headers, ...index] };
 }
 
@@ -295,7 +295,7 @@ function createHttpServer(options: HttpListenerOptions, limits: HttpLimits): Ser
     headersTimeout: limits.headersTimeoutMs,
     requestTimeout: limits.requestTimeoutMs,
     keepAliveTimeout: keepAliveTimeoutMs,
-    connectionsCheckingInterval: connectionsCheckMs,
+    connectionsCheckingInterval: connectionTimeoutCheckIntervalMs,
     noDelay: true,
     shouldUpgradeCallback: isEventUpgradeRequest,
   };
@@ -320,7 +320,7 @@ function createHttpServer(options: HttpListenerOptions, limits: HttpLimits): Ser
           ALPNProtocols: ['http/1.1'],
           ...(contextFor === undefined ? {} : { SNICallback: createSniCallback(contextFor) }),
         });
-  server.timeout = socketIdleMs;
+  server.timeout = socketIdleTimeoutMs;
   server.maxRequestsPerSocket = requestsPerConnectionMax;
   server.on('connect', (_request, socket) => {
     // Node removes its own error handler from a socket after a CONNECT request.
@@ -352,7 +352,8 @@ function enableCustomVerbs(server: Server, uploads: UploadTracker): void {
     // Ignore errors from the old parser of a connection that was moved for LIST or SCAN, and request timeouts of
     // uploads.
     if (moved.has(socket) || uploads.isUploadTimeout(error, socket)) return;
-    const bytes = socket instanceof Socket && socket.writable ? recoverCustomVerbBytes(error, socket) : undefined;
+    const bytes =
+      socket instanceof Socket && socket.writable ? recoverListOrScanRequestBytes(error, socket) : undefined;
     if (bytes === undefined || !(socket instanceof Socket)) {
       rejectConnection(error, socket);
       return;

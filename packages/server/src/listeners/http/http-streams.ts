@@ -7,7 +7,7 @@ import { parseRequestPath } from '../request-path.ts';
 import { drainBody, expectsContinue } from './http-body.ts';
 
 /** Returns whether the request's body is streamed to the handler. */
-export function isUpload(request: IncomingMessage): boolean {
+export function isStreamedUploadRequest(request: IncomingMessage): boolean {
   if (request.method !== 'POST' && request.method !== 'PUT') return false;
   const path = parseRequestPath(request.url ?? '');
   return path !== undefined && streamedWritePaths.has(path);

@@ -5,7 +5,7 @@ import type { UnaryResponse } from '../../request/api-request.ts';
  * The source of the `X-Vault-Index` header, which Vault clients echo to read their own writes on any node. Reads here
  * are always linearizable, so only an index that the cluster has never reached gets Vault's 412.
  */
-export interface StateIndex {
+export interface VaultIndexSource {
   readonly clusterId: string;
   /** Returns the last log index applied to this node's state. */
   readonly applied: () => number;
@@ -18,7 +18,7 @@ const valuesMax = 8;
  * Returns `v1:CLUSTER:INDEX:0:` in base64. Vault's trailing MAC is omitted, because a forged index affects only its
  * sender.
  */
-export function formatStateIndex({ clusterId, applied }: StateIndex): string {
+export function formatVaultIndexHeader({ clusterId, applied }: VaultIndexSource): string {
   return Buffer.from(`v1:${clusterId}:${applied()}:0:`).toString('base64');
 }
 
@@ -27,7 +27,11 @@ export function formatStateIndex({ clusterId, applied }: StateIndex): string {
  * reads are linearizable, such an index was never acknowledged. Node status responses, and those that issue a lease or
  * token, are returned unchanged.
  */
-export function enforceStateIndex(response: UnaryResponse, state: StateIndex, request: IncomingMessage): UnaryResponse {
+export function enforceVaultIndexHeader(
+  response: UnaryResponse,
+  state: VaultIndexSource,
+  request: IncomingMessage,
+): UnaryResponse {
   if (response.kind !== 'reply' || response.reply.lease !== undefined || response.reply.auth !== undefined)
     return response;
   const sent = (request.headersDistinct[header] ?? []).flatMap((value) => value.split(',')).slice(0, valuesMax);

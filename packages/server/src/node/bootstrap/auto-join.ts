@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { DynamicNodeConfig } from '../config.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { createBootstrapIdentity, generateClusterId } from './bootstrap-cluster.ts';
-import { loadOrCreateNodeClaim, joinCluster } from './join-cluster.ts';
+import { loadOrCreatePendingIdentity, joinCluster } from './join-cluster.ts';
 import type { JoinToken } from '../../features/cluster/join-token.ts';
 import { autoJoinPollIntervalMs } from '../../features/cluster/limits.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
@@ -13,7 +13,7 @@ import { postWithoutTlsVerification } from '../../features/cluster/pinned-reques
 import {
   type AutoJoinResponse,
   type AutoJoinConfig,
-  deriveInvitation,
+  deriveAutoJoinInvitation,
   openAutoJoinResponse,
   sealAutoJoinRequest,
 } from '../../features/cluster/auto-join/protocol.ts';
@@ -43,7 +43,7 @@ export async function runAutoJoin(options: AutoJoinOptions): Promise<NodeIdentit
   const { config, autoJoin, log, signal } = options;
   const folder = new NodeIdentityStore(config.dataDirectory);
   requireUnusedDirectory(config.dataDirectory);
-  const { claim } = await loadOrCreateNodeClaim(folder, config.name);
+  const { claim } = await loadOrCreatePendingIdentity(folder, config.name);
   const nonce = randomBytes(16).toString('hex');
   const others = autoJoin.nodes.filter((address) => address !== config.advertised.api);
   const isFirst = autoJoin.nodes[0] === config.advertised.api;
@@ -121,7 +121,7 @@ function buildJoinToken(autoJoin: AutoJoinConfig, nonce: string, results: readon
   const [first] = members;
   if (first === undefined) throw new LockstepError('unavailable', 'no member answered');
   const { clusterId, pin, expiresMs } = first;
-  const { id: inviteId, secret } = deriveInvitation(autoJoin.keys, nonce);
+  const { id: inviteId, secret } = deriveAutoJoinInvitation(autoJoin.keys, nonce);
   const addresses = members.filter((member) => member.clusterId === clusterId).map(({ address }) => address);
   return { clusterId, pin, inviteId, secret, addresses, expiresMs };
 }

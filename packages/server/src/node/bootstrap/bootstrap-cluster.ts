@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import { type DynamicNodeConfig, type ConfigSource, readStartConfig } from '../config.ts';
 import { issueNodeCertificate, generateClusterCa, generateNodeKey } from '../../features/cluster/cluster-ca.ts';
 import { listAdvertisedHosts } from '../../features/cluster/hosts.ts';
@@ -54,7 +54,7 @@ export async function createBootstrapIdentity(
   const random = (size: number): Buffer => randomBytes(size);
   const ca = await generateClusterCa({ clusterId, random, nowMs });
   const key = await generateNodeKey(random);
-  const claim = { node: generateNodeId(), incarnation: generateIncarnation() };
+  const claim = { node: generateNodeId(), incarnation: generateDataDirectoryId() };
   const certificate = issueNodeCertificate(ca, {
     publicKey: key.publicKey,
     name,
@@ -70,12 +70,12 @@ export async function createBootstrapIdentity(
     apiAddress: advertised.api,
     grpcAddress: advertised.grpc,
   };
-  await folder.writeClaim(claim, pem('PRIVATE KEY', key.pkcs8));
-  await folder.write('authority.key', pem('PRIVATE KEY', ca.pkcs8));
+  await folder.writeClaim(claim, encodePem('PRIVATE KEY', key.pkcs8));
+  await folder.write('authority.key', encodePem('PRIVATE KEY', ca.pkcs8));
   const identity = { clusterId, ...claim, isBootstrapNode: true, members: [self] };
   await folder.writeIdentity(identity, {
-    certificatePem: pem('CERTIFICATE', certificate),
-    authorityPem: pem('CERTIFICATE', ca.certificate),
+    certificatePem: encodePem('CERTIFICATE', certificate),
+    authorityPem: encodePem('CERTIFICATE', ca.certificate),
   });
   return identity;
 }
@@ -84,6 +84,6 @@ export function generateClusterId(): string {
   return randomBytes(16).toString('hex');
 }
 
-export function generateIncarnation(): number {
+export function generateDataDirectoryId(): number {
   return randomInt(1, 2 ** 47);
 }

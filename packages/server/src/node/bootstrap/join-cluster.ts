@@ -3,11 +3,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import type { DynamicNodeConfig, MemberConfig } from '../config.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { generateNodeKey, createNodeCsr } from '../../features/cluster/cluster-ca.ts';
-import { generateIncarnation } from './bootstrap-cluster.ts';
+import { generateDataDirectoryId } from './bootstrap-cluster.ts';
 import { type JoinClaim, deriveJoinKey, computeJoinProof, type JoinToken } from '../../features/cluster/join-token.ts';
 import { joinRetryMsMax, joinRetryMsMin } from '../../features/cluster/limits.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
@@ -33,7 +33,7 @@ export async function joinCluster(
 ): Promise<NodeIdentity> {
   const { config, log, wallMs } = options;
   const folder = new NodeIdentityStore(config.dataDirectory);
-  const { claim, csr } = await loadOrCreateNodeClaim(folder, config.name);
+  const { claim, csr } = await loadOrCreatePendingIdentity(folder, config.name);
   const joinClaim: JoinClaim = {
     inviteId: token.inviteId,
     csr,
@@ -75,7 +75,7 @@ function isRetryable({ code }: LockstepError): boolean {
  * Returns the node's id and CSR, generating the id and key on first use. Retries must reuse both, because an invitation
  * is bound to one node.
  */
-export async function loadOrCreateNodeClaim(
+export async function loadOrCreatePendingIdentity(
   folder: NodeIdentityStore,
   name: string,
 ): Promise<{ readonly claim: { readonly node: NodeId; readonly incarnation: number }; readonly csr: Buffer }> {
@@ -84,8 +84,8 @@ export async function loadOrCreateNodeClaim(
   if (storedClaim !== undefined && keyPem !== undefined)
     return { claim: storedClaim, csr: createNodeCsr(parseKeyPair(keyPem), name) };
   const key = await generateNodeKey((size) => randomBytes(size));
-  const claim = { node: generateNodeId(), incarnation: generateIncarnation() };
-  await folder.writeClaim(claim, pem('PRIVATE KEY', key.pkcs8));
+  const claim = { node: generateNodeId(), incarnation: generateDataDirectoryId() };
+  await folder.writeClaim(claim, encodePem('PRIVATE KEY', key.pkcs8));
   return { claim, csr: createNodeCsr({ spki: key.publicKey.spki, pkcs8: key.pkcs8 }, name) };
 }
 

@@ -28,7 +28,7 @@ export interface NodeIdentity {
 }
 
 /** Random ids that a node generates before it joins: one for itself, and one (`incarnation`) for its data directory. */
-export interface NodeClaim {
+export interface PendingNodeIdentity {
   readonly node: NodeId;
   readonly incarnation: number;
 }
@@ -53,7 +53,7 @@ export class NodeIdentityStore {
     return text === undefined ? undefined : parseIdentity(JSON.parse(text), this.path);
   }
 
-  readClaim(): NodeClaim | undefined {
+  readClaim(): PendingNodeIdentity | undefined {
     const text = this.#read('claim.json');
     if (text === undefined) return undefined;
     const fields = requireObject(JSON.parse(text), this.path);
@@ -84,7 +84,7 @@ export class NodeIdentityStore {
   }
 
   /** Durably stores the node's id and key, so that a joining node keeps them after a crash. */
-  async writeClaim(claim: NodeClaim, keyPem: string): Promise<void> {
+  async writeClaim(claim: PendingNodeIdentity, keyPem: string): Promise<void> {
     await mkdir(this.path, { recursive: true, mode: 0o700 });
     await this.write('node.key', withTrailingNewline(keyPem));
     await this.write('claim.json', `${JSON.stringify(claim)}\n`);

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, parseFields, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { pem } from '@lockstep/x509/pem';
+import { encodePem } from '@lockstep/x509/pem';
 import type { DynamicListenerConfig, DynamicNodeConfig } from '../config.ts';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import { startGrpcListener } from '../../listeners/grpc/grpc-server.ts';
@@ -81,7 +81,7 @@ async function createTemporaryTls({ name, advertised }: DynamicNodeConfig, nowMs
   const random = (size: number): Buffer => randomBytes(size);
   const key = await generateNodeKey(random);
   const certificate = createSelfSignedCertificate(key, { name, hosts: listAdvertisedHosts(advertised), nowMs, random });
-  return { cert: pem('CERTIFICATE', certificate), key: pem('PRIVATE KEY', key.pkcs8) };
+  return { cert: encodePem('CERTIFICATE', certificate), key: encodePem('PRIVATE KEY', key.pkcs8) };
 }
 
 function buildListenerOptions(

@@ -3,7 +3,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { ForceMembershipPlan } from '@lockstep/core/log/force-level-log';
 import type { ForcedMembership } from '@lockstep/core/members/force-membership';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { findRosterMember } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/roster';
 import type { Member, Membership } from '@lockstep/core/raft/types';
 import { decodeControlEntry } from '../../apply/control-entry.ts';
 import type { StateMetadata } from '@lockstep/storage/state-directory';
@@ -39,7 +39,7 @@ export function planRecovery(disk: RecoveryDiskState, surviving: readonly string
   const { forced, node, state, stored } = disk;
   const { before, lastIndex, commit } = forced;
   const survivors = surviving.map((idOrName) => resolveMember(before, idOrName));
-  const self = findRosterMember(before, node);
+  const self = findMemberById(before, node);
   const refusals = [
     self === undefined ? 'the log has no member list: give --config to read it from the configuration' : undefined,
     // A surviving quorum cannot elect a leader if the term is too high to increment.
@@ -63,7 +63,7 @@ export function planRecovery(disk: RecoveryDiskState, surviving: readonly string
 function resolveMember(membership: Membership, idOrName: string): NodeId {
   const members = listMemberIds(membership);
   const found = members.find(
-    (node) => String(node) === idOrName || findRosterMember(membership, node)?.name === idOrName,
+    (node) => String(node) === idOrName || findMemberById(membership, node)?.name === idOrName,
   );
   if (found !== undefined) return found;
   throw new LockstepError(

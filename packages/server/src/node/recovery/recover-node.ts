@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { forceSingleNodeMembership, type ForceMembershipPlan } from '@lockstep/core/log/force-level-log';
 import type { LogIdentity } from '@lockstep/core/log/log-records';
-import { markerFileName } from '@lockstep/core/log/marker';
+import { syncedLogStateFileName } from '@lockstep/core/log/marker';
 import { type MemberConfig, type NodeConfig, readStartConfig } from '../config.ts';
 import { encodeControlEntry } from '../../apply/control-entry.ts';
 import type { Recovery } from '@lockstep/contract/log.generated';
 import { DataDirectory } from '../../disk/data-directory.ts';
 import { getFreeDiskBytes } from '../../disk/node-disk.ts';
-import { readQuarantine } from '../../disk/quarantine-file.ts';
+import { readQuarantineReason } from '../../disk/quarantine-file.ts';
 import { NodeIdentityStore } from '../bootstrap/node-identity.ts';
 import { RestoreFileStore } from '../../features/snapshots/restore/restore-file-store.ts';
 import { CorruptionMarker } from '@lockstep/storage/corruption-marker';
@@ -80,7 +80,7 @@ export async function recoverNode(options: RecoverOptions): Promise<RecoveryResu
     },
   });
   if (found.plan === undefined) throw new Error('invariant broken: the log was opened without planning the recovery');
-  const lastWrittenMs = statSync(join(dataDirectory.logDirectory, markerFileName)).mtimeMs;
+  const lastWrittenMs = statSync(join(dataDirectory.logDirectory, syncedLogStateFileName)).mtimeMs;
   return { ...found.plan, clusterId, dataDirectory: directory, lastWrittenMs, isDone: isConfirmed };
 }
 
@@ -113,7 +113,7 @@ function requireMatchingIdentity(directory: string, { clusterId, node }: LogIden
 }
 
 function requireNotQuarantined(directory: string): void {
-  const quarantine = readQuarantine(directory);
+  const quarantine = readQuarantineReason(directory);
   if (quarantine !== undefined)
     throw new LockstepError(
       'failed-precondition',

@@ -7,7 +7,7 @@ import { filterYielding } from '@lockstep/contract/work-budget';
 import { version } from '../../version.ts';
 import type { Host } from '../host.ts';
 import { listMountedEngines } from '../resolve-mount.ts';
-import { nodePaths } from './node-paths.ts';
+import { nodeLocalRouteDescriptions } from './node-paths.ts';
 import { type DescribedMount, buildOpenApiDocument, serializeOpenApi } from './openapi.ts';
 import { formatMountHelp, formatPathHelp } from './path-help.ts';
 import { findUnsupportedRequests } from './unsupported-requests.ts';
@@ -70,7 +70,7 @@ export function apiDescriptionRoutes(host: Host): readonly Route<never>[] {
 
 function listVisibleMounts(host: Host, call: Call): Promise<readonly DescribedMount[]> {
   return filterYielding(
-    [nodePaths, ...listMountedEngines(host)],
+    [nodeLocalRouteDescriptions, ...listMountedEngines(host)],
     ({ path }) => call.caller?.hasAccessUnder(path) === true,
   );
 }

@@ -4,7 +4,7 @@ import {
   generateRootFields,
   initFields,
   rekeyFields,
-  rotationFields,
+  keyRotationFields,
   keyShareFields,
   unsealFields,
 } from './seal-fields.ts';
@@ -45,7 +45,7 @@ const rows: readonly Row[] = [
   ...['rotate', 'rotate/keyring'].flatMap((prefix): readonly Row[] => [
     ['write', prefix, 'Add a new encryption key; old keys still decrypt', 'sudo'],
     ['read', `${prefix}/config`, 'Read the settings of automatic key rotation', 'sudo'],
-    ['write', `${prefix}/config`, 'Configure automatic key rotation', 'sudo', rotationFields],
+    ['write', `${prefix}/config`, 'Configure automatic key rotation', 'sudo', keyRotationFields],
   ]),
   ['write', 'rotate/root', 'Replace the root key of a cluster without shares', 'sudo'],
   ['read', 'key-status', 'Read the version and installation time of the active encryption key', 'token'],
@@ -61,7 +61,7 @@ const rows: readonly Row[] = [
   ['write', 'storage/raft/compact', 'Compact the Raft log', 'sudo'],
 ];
 
-export const nodePaths: DescribedMount = {
+export const nodeLocalRouteDescriptions: DescribedMount = {
   path: 'sys/',
   engine: {
     class: 'secret',
@@ -84,6 +84,6 @@ export const nodePaths: DescribedMount = {
 };
 
 /** Whether a node serves this exact path itself, for any operation. */
-export function isNodePath(path: string): boolean {
+export function isNodeLocalPath(path: string): boolean {
   return rows.some(([, known]) => path === `sys/${known}`);
 }

@@ -7,7 +7,7 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
-import { defaultRotation } from '@lockstep/seal/key-rotation';
+import { defaultKeyRotationPolicy } from '@lockstep/seal/key-rotation';
 import { pgpKeyCharsMax } from '@lockstep/seal/limits';
 
 const shareCount = (description: string): ReturnType<typeof integerField> =>
@@ -95,7 +95,7 @@ export const keyShareFields: FieldSpecs<{ readonly key: string; readonly nonce: 
 /** Minimum value of `max_operations`, as in Vault. */
 const operationsMin = 1_000_000;
 
-export const rotationFields: FieldSpecs<{
+export const keyRotationFields: FieldSpecs<{
   readonly enabled: boolean | undefined;
   readonly interval: number | undefined;
   readonly max_operations: number | undefined;
@@ -105,6 +105,6 @@ export const rotationFields: FieldSpecs<{
   max_operations: integerField({
     description: 'Maximum number of log entries encrypted with one key version',
     min: operationsMin,
-    max: defaultRotation.operationsMax,
+    max: defaultKeyRotationPolicy.operationsMax,
   }),
 };

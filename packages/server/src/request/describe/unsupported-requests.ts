@@ -3,7 +3,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import { RouteTable } from '@lockstep/contract/route-table';
 import type { Host } from '../host.ts';
 import { listMountedEngines } from '../resolve-mount.ts';
-import { nodePaths } from './node-paths.ts';
+import { nodeLocalRouteDescriptions } from './node-paths.ts';
 import type { DescribedMount } from './openapi.ts';
 import { findEngine } from '../../apply/mount-engines.ts';
 
@@ -32,7 +32,7 @@ export function findUnsupportedRequests(host: Host, requests: readonly string[])
       throw fieldError('requests', `must be like "read database db/ creds/app", not "${request}"`);
     const fullPath = `${mount}${path}`;
     if (builtInMounts.test(mount))
-      return ![nodePaths, ...listMountedEngines(host)].some(
+      return ![nodeLocalRouteDescriptions, ...listMountedEngines(host)].some(
         (known) =>
           fullPath.startsWith(known.path) && serves(known.engine, parsedOperation, fullPath.slice(known.path.length)),
       );

@@ -1,7 +1,7 @@
 // Definitions of the node's unlabeled metrics, which are read at scrape time.
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import type { DriverStatus } from '@lockstep/core/node';
-import type { DiskLevel } from '@lockstep/core/peers/node-report';
+import type { FreeSpaceLevel } from '@lockstep/core/peers/node-report';
 
 export interface MetricsSource {
   readonly status: () => DriverStatus;
@@ -182,7 +182,7 @@ function raftGauges({ status }: MetricsSource): readonly MetricDefinition[] {
 }
 
 function diskGauges(source: MetricsSource): readonly MetricDefinition[] {
-  const levels: readonly DiskLevel[] = ['ok', 'low', 'full', 'exhausted'];
+  const levels: readonly FreeSpaceLevel[] = ['ok', 'low', 'full', 'exhausted'];
   const space = (): DiskSpace | undefined => source.status().diskSpace;
   return [
     ['lockstep_disk_free_bytes', 'Free space on the data disk', () => space()?.freeBytes ?? 0],

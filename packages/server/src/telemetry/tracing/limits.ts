@@ -9,6 +9,6 @@ export const traceExportTimeoutMs = 10_000;
 /** Maximum size of a collector's response. The body is ignored. */
 export const traceResponseBytesMax: number = 64 * 1024;
 /** Minimum interval between log lines about failed exports. */
-export const traceFailureLogMs = 60_000;
+export const traceFailureLogIntervalMs = 60_000;
 /** Maximum steps recorded per request. A request whose handler is retried several times has about twenty. */
 export const traceStepsMax = 32;

@@ -1,20 +1,26 @@
 import { Secret } from '@lockstep/contract/secret';
 import { z } from 'zod';
-import { checked, nonEmptyString, readReferencedFile, reject, section } from '../../config-reader.ts';
+import {
+  withConfigErrors,
+  nonEmptyStringSchema,
+  readReferencedFile,
+  rejectConfigValue,
+  createSectionSchema,
+} from '../../config-reader.ts';
 import type { OtlpAttributes } from './otlp.ts';
 import type { TracesConfig } from './traces.ts';
 
 type Environment = { readonly [name: string]: string | undefined };
 
 const ratioSchema = z.number('must be a number from 0 to 1').min(0).max(1);
-const settingsSchema = section({
-  endpoint: nonEmptyString.nullish().describe('Base URL of an OTLP/HTTP collector, such as `http://host:4318`.'),
+const settingsSchema = createSectionSchema({
+  endpoint: nonEmptyStringSchema.nullish().describe('Base URL of an OTLP/HTTP collector, such as `http://host:4318`.'),
   headers: z
     .record(z.string(), z.unknown(), 'must be an object of strings')
     .optional()
     .describe('HTTP headers to send to the collector, with string values.'),
-  ca_file: nonEmptyString.nullish().describe('PEM file with the CA certificates that verify the collector.'),
-  service_name: nonEmptyString.nullish().describe('The `service.name` resource attribute. Default: `lockstep`.'),
+  ca_file: nonEmptyStringSchema.nullish().describe('PEM file with the CA certificates that verify the collector.'),
+  service_name: nonEmptyStringSchema.nullish().describe('The `service.name` resource attribute. Default: `lockstep`.'),
   sample_ratio: ratioSchema.optional().describe('Fraction of requests to trace, unless the caller has decided.'),
 }).optional();
 
@@ -22,8 +28,8 @@ const settingsSchema = section({
  * Returns the schema of the `traces` setting, which yields undefined if tracing is disabled. Paths are relative to the
  * configuration file `file`.
  */
-export function tracesSchema(file: string, env: Environment): z.ZodType<TracesConfig | undefined> {
-  return settingsSchema.transform(checked((configured) => readTracesConfig(file, configured, env)));
+export function createTracesSchema(file: string, env: Environment): z.ZodType<TracesConfig | undefined> {
+  return settingsSchema.transform(withConfigErrors((configured) => readTracesConfig(file, configured, env)));
 }
 
 /**
@@ -38,12 +44,13 @@ function readTracesConfig(
   const configured = raw ?? {};
   const isOff = /^true$/i.test(env['OTEL_SDK_DISABLED'] ?? '') || env['OTEL_TRACES_EXPORTER'] === 'none';
   const url = readEndpoint(configured.endpoint, env);
-  if (url === undefined && raw !== undefined) reject(['endpoint'], 'must name the collector, as http://host:4318');
+  if (url === undefined && raw !== undefined)
+    rejectConfigValue(['endpoint'], 'must name the collector, as http://host:4318');
   if (url === undefined || (raw === undefined && isOff)) return undefined;
   const getOtlpVariable = (name: string): string | undefined =>
     env[`OTEL_EXPORTER_OTLP_TRACES_${name}`] || env[`OTEL_EXPORTER_OTLP_${name}`] || undefined;
   if (configured.endpoint === undefined && getOtlpVariable('PROTOCOL') === 'grpc')
-    reject(
+    rejectConfigValue(
       [],
       'support only HTTP: set OTEL_EXPORTER_OTLP_PROTOCOL=http/json and the port for it (4318), or OTEL_TRACES_EXPORTER=none',
     );
@@ -68,7 +75,7 @@ function readEndpoint(configured: string | null | undefined, env: Environment): 
   const baseUrl = configured ?? (env['OTEL_EXPORTER_OTLP_ENDPOINT'] || undefined);
   const text = tracesUrl ?? baseUrl;
   if (text === undefined) return undefined;
-  if (!/^https?:\/\/[^\s@]+$/.test(text)) reject(['endpoint'], 'must be a URL such as http://host:4318');
+  if (!/^https?:\/\/[^\s@]+$/.test(text)) rejectConfigValue(['endpoint'], 'must be a URL such as http://host:4318');
   return tracesUrl === undefined ? `${text.replace(/\/+$/, '')}/v1/traces` : text;
 }
 
@@ -80,7 +87,7 @@ function readHeaders(configured: object | undefined, fromEnv: string | undefined
         /^[\w!#$%&'*+.^`|~-]+$/.test(name) && typeof value === 'string' && /^[\t\x20-\x7e]*$/.test(value);
       return isSendable
         ? [name, Secret.fromText(value)]
-        : reject(['headers'], 'contains an invalid header name or value');
+        : rejectConfigValue(['headers'], 'contains an invalid header name or value');
     }),
   );
 }
@@ -96,7 +103,7 @@ function parsePairs(name: string, text: string | undefined): OtlpAttributes {
       } catch {
         // Invalid percent-encoding is rejected below, without quoting the value.
       }
-      return reject([], `variable ${name} must be of the form name=value,name=value`);
+      return rejectConfigValue([], `variable ${name} must be of the form name=value,name=value`);
     }),
   );
 }
@@ -117,9 +124,9 @@ function readSampler(configured: number | undefined, env: Environment): Pick<Tra
   const name = env['OTEL_TRACES_SAMPLER'] || 'parentbased_always_on';
   const sampler = Object.hasOwn(samplers, name) ? samplers[name] : undefined;
   if (sampler === undefined)
-    return reject([], `variable OTEL_TRACES_SAMPLER must be one of ${Object.keys(samplers).join(', ')}`);
+    return rejectConfigValue([], `variable OTEL_TRACES_SAMPLER must be one of ${Object.keys(samplers).join(', ')}`);
   const ratio = sampler.ratio ?? Number(env['OTEL_TRACES_SAMPLER_ARG'] || 1);
   return ratioSchema.safeParse(ratio).success
     ? { ...sampler, ratio }
-    : reject([], 'variable OTEL_TRACES_SAMPLER_ARG must be a number from 0 to 1');
+    : rejectConfigValue([], 'variable OTEL_TRACES_SAMPLER_ARG must be a number from 0 to 1');
 }

@@ -7,7 +7,7 @@ import { outboundFetch } from '../../outbound-fetch.ts';
 import {
   traceResponseBytesMax,
   traceBatchDelayMs,
-  traceFailureLogMs,
+  traceFailureLogIntervalMs,
   traceBatchSizeMax,
   traceExportTimeoutMs,
   queuedTracesMax,
@@ -149,7 +149,7 @@ export class TraceExporter {
 
   #logFailure(error: unknown): void {
     const nowMs = performance.now();
-    if (nowMs - this.#failureLoggedMs < traceFailureLogMs || this.#stopping.signal.aborted) return;
+    if (nowMs - this.#failureLoggedMs < traceFailureLogIntervalMs || this.#stopping.signal.aborted) return;
     this.#failureLoggedMs = nowMs;
     this.#options.log.error('traces-not-sent', { dropped: this.#dropped, ...toErrorLogFields(error) });
   }

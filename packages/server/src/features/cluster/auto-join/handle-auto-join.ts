@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { findRosterMember } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/roster';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state';
 import type { SystemFact } from '@lockstep/engine-system/facts.generated';
@@ -12,7 +12,7 @@ import { deriveJoinKey } from '../join-token.ts';
 import { autoJoinInviteTtlMs, autoJoinRequestLengthMax } from '../limits.ts';
 import {
   type AutoJoinConfig,
-  deriveInvitation,
+  deriveAutoJoinInvitation,
   openAutoJoinRequest,
   type AutoJoinRequest,
   sealAutoJoinResponse,
@@ -55,7 +55,7 @@ export async function handleAutoJoinRequest(
       }),
     },
   });
-  const { id, secret } = deriveInvitation(autoJoin.keys, request.nonce);
+  const { id, secret } = deriveAutoJoinInvitation(autoJoin.keys, request.nonce);
   const existing = readInvite(call.state, id);
   const authority = readClusterCa(call.state);
   if (existing !== undefined && authority !== undefined)
@@ -91,7 +91,7 @@ function countFailures(call: Call, failedJoins: JoinRateLimiter, open: () => Aut
  */
 function requireNewAddress({ view: { membership } }: InviteDependencies, { address, node }: AutoJoinRequest): void {
   const conflicting = listMemberIds(membership)
-    .map((member) => findRosterMember(membership, member))
+    .map((member) => findMemberById(membership, member))
     .find((member) => member !== undefined && member.apiAddress === address && member.node !== node);
   if (conflicting === undefined) return;
   throw new LockstepError(

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { deriveInitialRootToken } from './initial-root-token.ts';
 import {
   deriveAutoJoinKeys,
-  deriveInvitation,
+  deriveAutoJoinInvitation,
   openAutoJoinResponse,
   openAutoJoinRequest,
   sealAutoJoinResponse,
@@ -38,9 +38,9 @@ test('a response is bound to its request and cannot be used as a request', () =>
 });
 
 test('derives invitations and root tokens that are deterministic and differ between clusters', () => {
-  expect(deriveInvitation(keys, nonce).secret.equals(deriveInvitation(keys, nonce).secret)).toBe(true);
-  expect(deriveInvitation(keys, nonce).id).toMatch(/^[0-9a-f]{16}$/);
-  expect(deriveInvitation(keys, nonce).id).not.toBe(deriveInvitation(otherKeys, nonce).id);
+  expect(deriveAutoJoinInvitation(keys, nonce).secret.equals(deriveAutoJoinInvitation(keys, nonce).secret)).toBe(true);
+  expect(deriveAutoJoinInvitation(keys, nonce).id).toMatch(/^[0-9a-f]{16}$/);
+  expect(deriveAutoJoinInvitation(keys, nonce).id).not.toBe(deriveAutoJoinInvitation(otherKeys, nonce).id);
   const token = (keySet: typeof keys, cluster: string): string =>
     deriveInitialRootToken({ nodes: [], keys: keySet }, cluster).revealText();
   expect(token(keys, 'a')).toMatch(/^hvs\.[\w-]{24,}$/);

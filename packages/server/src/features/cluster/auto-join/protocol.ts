@@ -52,7 +52,10 @@ export type AutoJoinResponse =
  * Derives the id and secret of a join invitation from the request nonce. The joining node and the member compute the
  * same values, so a repeated request creates only one invitation.
  */
-export function deriveInvitation(keys: AutoJoinKeys, nonce: string): { readonly id: string; readonly secret: Secret } {
+export function deriveAutoJoinInvitation(
+  keys: AutoJoinKeys,
+  nonce: string,
+): { readonly id: string; readonly secret: Secret } {
   const derive = (purpose: string): Buffer =>
     createHmac('sha256', keys.invitations).update(`${purpose} ${nonce}`).digest();
   return { id: derive('id').toString('hex').slice(0, 16), secret: new Secret(derive('secret')) };

@@ -1,17 +1,23 @@
 import { Secret } from '@lockstep/contract/secret';
 import type { z } from 'zod';
-import { areUnique, fileContent, list, matching, section } from '../../../config-reader.ts';
+import {
+  areUnique,
+  createFileContentSchema,
+  createListSchema,
+  createPatternSchema,
+  createSectionSchema,
+} from '../../../config-reader.ts';
 import { autoJoinNodesMax, autoJoinSecretLengthMin } from '../limits.ts';
 import { type AutoJoinConfig, deriveAutoJoinKeys } from './protocol.ts';
 
 /** Returns the schema of the `auto_join` setting. Paths are relative to the configuration file `file`. */
-export function autoJoinSchema(file: string): z.ZodType<AutoJoinConfig> {
-  return section({
-    nodes: list(matching(/^https?:\/\/[^\s/]+:\d{1,5}$/, 'a URL such as https://node-1:8200'))
+export function createAutoJoinSchema(file: string): z.ZodType<AutoJoinConfig> {
+  return createSectionSchema({
+    nodes: createListSchema(createPatternSchema(/^https?:\/\/[^\s/]+:\d{1,5}$/, 'a URL such as https://node-1:8200'))
       .max(autoJoinNodesMax, `must be at most ${autoJoinNodesMax}`)
       .refine(areUnique, 'must be different')
       .describe('Advertised HTTP URLs of all nodes, including this one.'),
-    secret_file: fileContent(file)
+    secret_file: createFileContentSchema(file)
       .refine(
         (secret) => secret.trim().length >= autoJoinSecretLengthMin,
         `must hold at least ${autoJoinSecretLengthMin} characters: openssl rand -base64 32`,

@@ -3,14 +3,14 @@ import { expectUnchanged } from '@lockstep/contract/engine';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { Host } from '../../../request/host.ts';
-import { findEventBlockAfter, isPositionBefore, getOldestPosition } from '../../../apply/event-history.ts';
+import { findEventBlockAfter, isEventPositionBefore, getOldestEventPosition } from '../../../apply/event-history.ts';
 import { matchesEventFilter } from '../subscriptions.ts';
 import { getEventDataPath, toPublishedEvent } from '../published-event.ts';
 import { type Progress, type Webhook, webhookFacts } from '../../../apply/webhooks/facts.generated.ts';
 import type { EventBlock } from '../../../apply/facts.generated.ts';
-import { retryMsMax, retryMsMin, deliveryRoundMs } from './limits.ts';
-import { postEvent } from './post-event.ts';
-import { progressKey, readWebhookProgress, readWebhook } from '../../../apply/webhooks/records.ts';
+import { webhookRetryDelayMsMax, webhookRetryDelayMsMin, webhookDeliveryRoundMs } from './limits.ts';
+import { postWebhookEvent } from './post-event.ts';
+import { webhookProgressKey, readWebhookProgress, readWebhook } from '../../../apply/webhooks/records.ts';
 import { resolveWebhookAcl } from './webhook-acl.ts';
 import type { PublishedEvent } from '../../../request/subscription.ts';
 
@@ -45,13 +45,14 @@ export async function deliverWebhookRound(context: WebhookDeliveryContext, name:
   const before = readWebhookProgress(host.state(mount), name);
   if (webhook === undefined || before.retryAtMs > now) return false;
   const { restoredIndex } = host;
-  const expects = [{ ...expectUnchanged(host.state(mount), progressKey(name)), mount }];
+  const expects = [{ ...expectUnchanged(host.state(mount), webhookProgressKey(name)), mount }];
   const isCurrent = (): boolean =>
     !signal.aborted && isDue() && host.restoredIndex === restoredIndex && host.areExpectationsMet(expects, now);
-  const mayContinue = (): boolean => elapsedMs() < deliveryRoundMs && isCurrent() && host.areExternalCallsAllowed();
+  const mayContinue = (): boolean =>
+    elapsedMs() < webhookDeliveryRoundMs && isCurrent() && host.areExternalCallsAllowed();
   const progress = await deliver({ ...context, webhook, nowMs: () => now + elapsedMs(), mayContinue }, before);
   if (progress === before || !isCurrent()) return false;
-  const isOutOfTime = elapsedMs() >= deliveryRoundMs;
+  const isOutOfTime = elapsedMs() >= webhookDeliveryRoundMs;
   const fact = webhookFacts.encode({ type: 'webhookAdvanced', name, progress });
   const facts = [{ mount, factVersion: host.factVersion, fact }];
   await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);
@@ -65,8 +66,8 @@ function hasWork(host: Host, progress: Progress): boolean {
 /** Skips events that are no longer stored. Returns its argument if none are missing. */
 function skipGap(host: Host, progress: Progress): Progress {
   const { restoredMs } = host;
-  const oldest = getOldestPosition(host.state(host.mounts.event), host);
-  if (progress.restoredMs === restoredMs && !isPositionBefore(progress, oldest)) return progress;
+  const oldest = getOldestEventPosition(host.state(host.mounts.event), host);
+  if (progress.restoredMs === restoredMs && !isEventPositionBefore(progress, oldest)) return progress;
   return { ...progress, ...oldest, restoredMs, gaps: progress.gaps + 1 };
 }
 
@@ -108,11 +109,11 @@ async function deliver(round: Round, before: Progress): Promise<Progress> {
 /** Posts one event and returns the updated progress. `progress` is the position just before the event. */
 async function attemptDelivery(round: Round, event: PublishedEvent, progress: Progress): Promise<Progress> {
   const { host, webhook, signal } = round;
-  const error = await postEvent(webhook, event, { clusterId: host.clusterId, nowMs: round.nowMs(), signal });
+  const error = await postWebhookEvent(webhook, event, { clusterId: host.clusterId, nowMs: round.nowMs(), signal });
   const nowMs = round.nowMs();
   const done = { ...progress, count: progress.count + 1, attempts: 0 };
   if (error === undefined) return { ...done, delivered: progress.delivered + 1, deliveredMs: nowMs, retryAtMs: 0 };
-  const waitMs = Math.min(retryMsMax, retryMsMin * 2 ** progress.attempts);
+  const waitMs = Math.min(webhookRetryDelayMsMax, webhookRetryDelayMsMin * 2 ** progress.attempts);
   const failure = { error, failedMs: nowMs, retryAtMs: nowMs + waitMs };
   const attempts = progress.attempts + 1;
   if (attempts < webhook.attemptsMax) return { ...progress, ...failure, attempts };

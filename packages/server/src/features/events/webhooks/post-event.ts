@@ -3,14 +3,14 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { outboundFetch } from '../../../outbound-fetch.ts';
 import { toCloudEvent } from '../published-event.ts';
 import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
-import { responseBytesMax } from './limits.ts';
+import { webhookResponseBytesMax } from './limits.ts';
 import type { PublishedEvent } from '../../../request/subscription.ts';
 
 /**
  * Posts an event once, signed as Standard Webhooks specifies. Returns the failure reason, or undefined for a 2xx
  * response.
  */
-export async function postEvent(
+export async function postWebhookEvent(
   webhook: Webhook,
   event: PublishedEvent,
   at: { readonly clusterId: string; readonly nowMs: number; readonly signal: AbortSignal },
@@ -26,7 +26,7 @@ export async function postEvent(
     'webhook-timestamp': timestamp,
     'webhook-signature': `v1,${signature}`,
   };
-  const bounds = { timeoutMs: webhook.timeoutSeconds * 1000, responseBytesMax };
+  const bounds = { timeoutMs: webhook.timeoutSeconds * 1000, responseBytesMax: webhookResponseBytesMax };
   const trust = webhook.ca === '' ? {} : { ca: webhook.ca };
   try {
     const response = await outboundFetch(

@@ -6,13 +6,13 @@ import type { Progress, Webhook, WebhookFact } from '../../../apply/webhooks/fac
 import { readWebhookNames, readWebhookProgress, readWebhook } from '../../../apply/webhooks/records.ts';
 import { resolveWebhookAcl } from './webhook-acl.ts';
 import { webhookFields, writeWebhook } from './write-webhook.ts';
-import { webhookSpec } from '../../../apply/webhooks/engine.ts';
+import { webhookEngineSpec } from '../../../apply/webhooks/engine.ts';
 
 const route = createRouteFactory<WebhookFact>();
 
 /** Creates the routes under `sys/events/webhooks`. */
 export function createWebhookRoutes(host: Host): Engine {
-  return defineEngine<WebhookFact>({ ...webhookSpec, routes: buildRoutes(host) });
+  return defineEngine<WebhookFact>({ ...webhookEngineSpec, routes: buildRoutes(host) });
 }
 
 function buildRoutes(host: Host): readonly Route<WebhookFact>[] {

@@ -5,12 +5,12 @@ import { durationField, type FieldSpecs, integerField, textField } from '@lockst
 import { Secret } from '@lockstep/contract/secret';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import type { Host } from '../../../request/host.ts';
-import { pathLengthMax, eventTypesLengthMax } from '../limits.ts';
+import { eventPathFilterLengthMax, eventTypeFilterLengthMax } from '../limits.ts';
 import type { Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
 import * as limits from './limits.ts';
 import { webhookNamesKey, readWebhookNames, readWebhook, webhookKey } from '../../../apply/webhooks/records.ts';
 import { resolveWebhookAcl } from './webhook-acl.ts';
-import { oldTokenPrefix } from '../../../request/old-identity.ts';
+import { sourceVaultTokenIdPrefix } from '../../../request/old-identity.ts';
 
 interface Values {
   readonly name: string;
@@ -24,14 +24,21 @@ interface Values {
 }
 
 export const webhookFields: FieldSpecs<Values> = {
-  name: textField({ description: 'The name of the webhook', required: true, max: limits.nameLengthMax }),
+  name: textField({ description: 'The name of the webhook', required: true, max: limits.webhookNameLengthMax }),
   url: textField({ description: 'Webhook URL: HTTPS, or HTTP to a loopback address' }),
   secret: textField({ description: 'The signing key: whsec_ and 24 to 64 bytes in base64. Never returned' }),
-  event_types: textField({ description: 'The event types to send; * matches any text', max: eventTypesLengthMax }),
-  path: textField({ description: 'Send only events at or below this path', max: pathLengthMax }),
-  ca_cert: textField({ description: "PEM CA certificates to trust instead of the system's", max: limits.caLengthMax }),
+  event_types: textField({ description: 'The event types to send; * matches any text', max: eventTypeFilterLengthMax }),
+  path: textField({ description: 'Send only events at or below this path', max: eventPathFilterLengthMax }),
+  ca_cert: textField({
+    description: "PEM CA certificates to trust instead of the system's",
+    max: limits.webhookCaPemLengthMax,
+  }),
   timeout: durationField({ description: 'How long one attempt may take' }),
-  max_attempts: integerField({ description: 'Attempts before an event is dropped', min: 1, max: limits.attemptsMax }),
+  max_attempts: integerField({
+    description: 'Attempts before an event is dropped',
+    min: 1,
+    max: limits.webhookDeliveryAttemptsMax,
+  }),
 };
 
 const defaults = {
@@ -40,8 +47,8 @@ const defaults = {
   ca: '',
   types: '*',
   pathPrefix: '',
-  timeoutSeconds: limits.timeoutSecondsDefault,
-  attemptsMax: limits.attemptsDefault,
+  timeoutSeconds: limits.webhookTimeoutSecondsDefault,
+  attemptsMax: limits.webhookDeliveryAttemptsDefault,
 };
 
 /** Creates or changes a webhook. Omitted fields keep their values. */
@@ -51,7 +58,7 @@ export function writeWebhook(host: Host, call: Call, values: Values): Decision<W
   assert(caller !== undefined, 'a route that needs sudo has a caller');
   // Reject tokens issued by the Vault server being migrated from. Their entities do not exist here, so templated deny
   // rules would not apply to the webhook.
-  if (caller.tokenId.startsWith(oldTokenPrefix))
+  if (caller.tokenId.startsWith(sourceVaultTokenIdPrefix))
     throw new LockstepError('invalid-input', "a token of the old Vault can't write a webhook: log in to this cluster");
   const { name } = values;
   if (!/^[\w.-]+$/.test(name)) throw fieldError('name', 'may contain only letters, digits, "_", "." and "-"');
@@ -77,8 +84,8 @@ function mergeSettings(values: Values, before: Webhook | undefined): Omit<Webhoo
   const key = values.secret === undefined ? current.key : parseSigningKey(values.secret);
   if (key === undefined) throw fieldError('secret', 'is required');
   const timeoutSeconds = values.timeout ?? current.timeoutSeconds;
-  if (timeoutSeconds < 1 || timeoutSeconds > limits.timeoutSecondsMax)
-    throw fieldError('timeout', `must be from 1s to ${limits.timeoutSecondsMax}s`);
+  if (timeoutSeconds < 1 || timeoutSeconds > limits.webhookTimeoutSecondsMax)
+    throw fieldError('timeout', `must be from 1s to ${limits.webhookTimeoutSecondsMax}s`);
   const types = values.event_types ?? current.types;
   if (!/^[\w*/-]+$/.test(types)) throw fieldError('event_types', 'must be one pattern, such as kv-v2/*');
   const pathPrefix = values.path ?? current.pathPrefix;
@@ -96,8 +103,12 @@ function mergeSettings(values: Values, before: Webhook | undefined): Omit<Webhoo
 
 function parseSigningKey(secret: string): Secret {
   const key = Buffer.from(/^whsec_([A-Za-z0-9+/]+={0,2})$/.exec(secret.trim())?.[1] ?? '', 'base64');
-  if (key.length >= limits.keyBytesMin && key.length <= limits.keyBytesMax) return new Secret(key);
-  throw fieldError('secret', `must be whsec_ and ${limits.keyBytesMin} to ${limits.keyBytesMax} bytes in base64`);
+  if (key.length >= limits.webhookSigningKeyBytesMin && key.length <= limits.webhookSigningKeyBytesMax)
+    return new Secret(key);
+  throw fieldError(
+    'secret',
+    `must be whsec_ and ${limits.webhookSigningKeyBytesMin} to ${limits.webhookSigningKeyBytesMax} bytes in base64`,
+  );
 }
 
 function validateUrl(text: string): string {

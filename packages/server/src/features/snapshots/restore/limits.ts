@@ -5,7 +5,7 @@ const MiB = 1024 * KiB;
 export const restoreFileBytesMax: number = 1024 * 1024 * MiB;
 
 /** Disk space that a restore must leave free, because a full disk stops the node. */
-export const restoreReserveBytes: number = 256 * MiB;
+export const restoreDiskReserveBytes: number = 256 * MiB;
 
 /** Number of copies of a snapshot on disk during a restore: encrypted, decrypted, and as a database. */
 export const restoreDiskSpaceFactor = 3;
@@ -17,7 +17,7 @@ export const freeSpaceCheckIntervalBytes: number = 64 * MiB;
 export const restoreReplicationTimeoutMs: number = 20 * 60_000;
 
 /** Delay before retrying a peer that failed to confirm that it stored a restore file. */
-export const restoreReceiptRetryMs = 1_000;
+export const restoreReplicationRetryMs = 1_000;
 
 /** Timeout for replacing the state, which verifies, copies and syncs several gigabytes. */
 export const restoreInstallTimeoutMs: number = 20 * 60_000;

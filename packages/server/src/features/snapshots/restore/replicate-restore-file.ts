@@ -1,15 +1,15 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
+import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import type { Membership } from '@lockstep/core/raft/types';
-import { restoreReceiptRetryMs } from './limits.ts';
-import { restoreReceiptResourceName } from './restore-installer.ts';
+import { restoreReplicationRetryMs } from './limits.ts';
+import { formatRestoreAckResourceName } from './restore-installer.ts';
 
 export interface RestoreReplicationOptions {
   readonly id: string;
   /** Id of the local node, which already has the file. */
   readonly self: NodeId;
   readonly membership: () => Membership;
-  readonly pull: PullSnapshot;
+  readonly pull: SnapshotDownloader;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   /** Cancels the replication. */
   readonly signal: AbortSignal;
@@ -32,7 +32,7 @@ export function replicateRestoreFile(options: RestoreReplicationOptions): Promis
     if (signal.aborted) return end(false);
     signal.addEventListener('abort', () => end(false), { once: true });
     const requestReceipt = (node: NodeId): void => {
-      const { cancel } = pull(node, restoreReceiptResourceName(id), 0, {
+      const { cancel } = pull(node, formatRestoreAckResourceName(id), 0, {
         onChunk: (_data, _offset, _total, next) => {
           holders.add(node);
           next();
@@ -40,7 +40,7 @@ export function replicateRestoreFile(options: RestoreReplicationOptions): Promis
         },
         onEnd: () => {
           if (!holders.has(node) && !signal.aborted)
-            cleanups.push(setTimer(restoreReceiptRetryMs, () => requestReceipt(node)));
+            cleanups.push(setTimer(restoreReplicationRetryMs, () => requestReceipt(node)));
         },
       });
       cleanups.push(cancel);

@@ -5,7 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { SavedSnapshotParser } from '@lockstep/storage/snapshot-archive/saved-file';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import { syncPath } from '@lockstep/storage/state-directory';
-import { restoreReserveBytes, restoreFileBytesMax, freeSpaceCheckIntervalBytes } from './limits.ts';
+import { restoreDiskReserveBytes, restoreFileBytesMax, freeSpaceCheckIntervalBytes } from './limits.ts';
 
 // Files in the restore directory:
 // - `<id>.saved`: a complete, verified file, whose id is its hash.
@@ -101,10 +101,10 @@ export class RestoreFileStore {
   /** Throws `disk-full` if writing `bytes` more would leave less than the reserve. */
   async requireSpace(bytes: number): Promise<void> {
     const free = await this.#freeBytes(this.#path);
-    if (free < bytes + restoreReserveBytes)
+    if (free < bytes + restoreDiskReserveBytes)
       throw new LockstepError(
         'disk-full',
-        `the disk has ${free} bytes free, the restore needs ${bytes} and leaves ${restoreReserveBytes}; nothing was changed`,
+        `the disk has ${free} bytes free, the restore needs ${bytes} and leaves ${restoreDiskReserveBytes}; nothing was changed`,
       );
   }
 

@@ -1,9 +1,13 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
+import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import { startSnapshotPull } from '@lockstep/core/snapshot/snapshot-pull';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
-import { encodeControlEntry, decodeActiveSeal, type PendingRestore } from '../../../apply/control-entry.ts';
+import {
+  encodeControlEntry,
+  decodeActiveSealConfiguration,
+  type PendingRestore,
+} from '../../../apply/control-entry.ts';
 import { decryptSnapshotFile } from '@lockstep/storage/snapshot-archive/decrypt-snapshot';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { restoreFileRetentionMs, restoreRetryMs } from './limits.ts';
@@ -25,7 +29,7 @@ export interface RestoreInstallerOptions {
 
 /** Access to the peers from which restore files are downloaded. */
 export interface RestorePeers {
-  readonly pull: PullSnapshot;
+  readonly pull: SnapshotDownloader;
   /** Lists the other members, leader first, because it is the most likely to have the file. */
   readonly others: () => readonly NodeId[];
 }
@@ -91,7 +95,7 @@ export class RestoreInstaller {
    * undefined if the file is unavailable.
    */
   async read(
-    resource: RestoreResource,
+    resource: RestoreTransferResource,
     range: { readonly offset: number; readonly bytesMax: number },
   ): Promise<Chunk | undefined> {
     if (resource.kind === 'file') return await this.#options.folder.read({ id: resource.id, ...range });
@@ -171,7 +175,7 @@ export class RestoreInstaller {
    */
   #controlRecord({ seal }: PendingRestore): Uint8Array {
     const before = this.#options.state.controlRecord;
-    const activeSeal = seal ?? (before === undefined ? undefined : decodeActiveSeal(before));
+    const activeSeal = seal ?? (before === undefined ? undefined : decodeActiveSealConfiguration(before));
     if (activeSeal === undefined)
       throw new LockstepError('failed-precondition', 'a restore without keys needs a cluster that is initialized');
     return encodeControlEntry({ seal: activeSeal, bootstrap: new Uint8Array(0), restore: undefined });
@@ -213,7 +217,11 @@ export class RestoreInstaller {
       },
     };
     return new Promise((resolve) => {
-      startSnapshotPull({ pull: peers.pull, machine, setTimer }, { from, id: restoreFileResourceName(id) }, resolve);
+      startSnapshotPull(
+        { pull: peers.pull, machine, setTimer },
+        { from, id: formatRestoreFileResourceName(id) },
+        resolve,
+      );
     });
   }
 
@@ -232,7 +240,7 @@ const filePrefix = 'saved/';
 const receiptPrefix = 'held/';
 
 /** Returns the resource name for downloading a restore file from a peer. */
-export function restoreFileResourceName(id: string): string {
+export function formatRestoreFileResourceName(id: string): string {
   return `${filePrefix}${id}`;
 }
 
@@ -240,11 +248,11 @@ export function restoreFileResourceName(id: string): string {
  * Returns the resource name to request from a peer so that it downloads a snapshot file. The peer responds with a
  * one-byte acknowledgment once the file is stored.
  */
-export function restoreReceiptResourceName(id: string): string {
+export function formatRestoreAckResourceName(id: string): string {
   return `${receiptPrefix}${id}`;
 }
 
-export interface RestoreResource {
+export interface RestoreTransferResource {
   readonly kind: 'file' | 'receipt';
   readonly id: string;
 }
@@ -257,7 +265,7 @@ interface Chunk {
 const receipt: Uint8Array = Uint8Array.of(1);
 
 /** Parses a restore resource name. Returns undefined for other names, such as Raft snapshot ids. */
-export function parseRestoreResource(name: string): RestoreResource | undefined {
+export function parseRestoreResource(name: string): RestoreTransferResource | undefined {
   const match = /^(saved|held)\/([0-9a-f]{64})$/.exec(name);
   return match === null ? undefined : { kind: match[1] === 'saved' ? 'file' : 'receipt', id: match[2] ?? '' };
 }

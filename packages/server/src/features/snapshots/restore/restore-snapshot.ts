@@ -4,13 +4,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { LogIndex, rootNamespace } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
-import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
+import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { Barrier } from '@lockstep/seal/barrier';
 import { openRootKey } from '@lockstep/seal/open-root-key';
 import { decodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry } from '../../../apply/control-entry.ts';
-import { rootMounts } from '@lockstep/storage/mounts';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { PendingWrites } from '../../../apply/pending-writes.ts';
 import { decryptSnapshotFile } from '@lockstep/storage/snapshot-archive/decrypt-snapshot';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
@@ -30,7 +30,7 @@ export interface SnapshotRestorerDependencies {
   readonly pendingWrites: PendingWrites;
   readonly folder: RestoreFileStore;
   readonly restores: RestoreInstaller;
-  readonly pull: PullSnapshot;
+  readonly pull: SnapshotDownloader;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   /** Returns the leader's API address, or undefined if there is no leader. */
   readonly leaderAddress: () => string | undefined;
@@ -190,7 +190,7 @@ export class SnapshotRestorer {
    */
   async #verifyWithoutShares(id: string, saved: SavedSnapshot): Promise<void> {
     const { state, sealController, clusterId } = this.#deps;
-    const { mounts } = readMountTable(state.mountState(rootNamespace, rootMounts.system));
+    const { mounts } = readMountTable(state.mountState(rootNamespace, rootNamespaceMounts.system));
     if (mounts.length === 0 && saved.clusterId !== clusterId) return;
     try {
       await this.#requireDecrypts(id, sealController.barrier);
