@@ -83,9 +83,9 @@ const validHistory = fc
     }),
     { maxLength: 60 },
   )
-  .map((drawn): readonly Step[] => {
+  .map((generated): readonly Step[] => {
     let state: RegisterState = versionedRegisterModel.initial;
-    return drawn
+    return generated
       .toSorted((a, b) => a.effectAt - b.effectAt)
       .map(({ effectAt, before, after, what }, number): Step => {
         const [calledAt, returnedAt] = [effectAt - before, effectAt + after];

@@ -62,27 +62,26 @@ async function measure(
   for (let ranMs = 0; ranMs < options.minutes * 60_000; ranMs = performance.now() - startMs) {
     await pause(sampleMs);
     const usages = await cluster.usages();
-    for (const [at, { rssBytes, heapBytes, externalBytes: outsideHeapBytes }] of usages.entries()) {
+    for (const [at, { rssBytes, heapBytes, externalBytes }] of usages.entries()) {
       samples[at]?.push({
         minute: (performance.now() - startMs) / 60_000,
         rssMiB: rssBytes / MiB,
         heapMiB: heapBytes / MiB,
-        externalMiB: outsideHeapBytes / MiB,
+        externalMiB: externalBytes / MiB,
         diskMiB: folderBytes(join(directory, `node-${at + 1}`, 'log')) / MiB,
       });
     }
     if (ranMs < nextReportMs) continue;
     nextReportMs += 60_000;
-    report(
-      `${Math.round(ranMs / 60_000)} min: ${usages.map(({ rssBytes }) => Math.round(rssBytes / MiB)).join(', ')} MiB`,
-    );
+    const sizes = usages.map(({ rssBytes }) => Math.round(rssBytes / MiB));
+    report(`${Math.round(ranMs / 60_000)} min: ${sizes.join(', ')} MiB`);
   }
   const ended = await leader.child.usage();
   const seen = await leader.child.endLoad();
   await cluster.requireEqualStates();
   const usages = await cluster.usages();
-  const sum = (input: (usage: BenchNodeStats) => number): number =>
-    usages.reduce((total, usage) => total + input(usage), 0);
+  const sum = (get: (usage: BenchNodeStats) => number): number =>
+    usages.reduce((total, usage) => total + get(usage), 0);
   // Exclude the initial election.
   const elections = sum(({ electionsStarted }) => electionsStarted) - 1;
   const lostToDisk = sum(({ stallsThatCostLeadership }) => stallsThatCostLeadership);
@@ -105,7 +104,7 @@ async function measure(
     disk_stalls_that_cost_leadership: lostToDisk,
     unprovoked_elections: Math.max(0, elections - lostToDisk),
     compactions: usages.map(({ compactions }) => compactions),
-    processes: samples.map((input, at) => ({ node: at + 1, is_leader: at + 1 === leader.id, ...computeTrends(input) })),
+    processes: samples.map((rows, at) => ({ node: at + 1, is_leader: at + 1 === leader.id, ...computeTrends(rows) })),
   };
 }
 

@@ -116,12 +116,12 @@ describe('audit entry for an unauthenticated client', () => {
     const json = JSON.stringify(data);
     const summary = { fingerprint: hmac(json), length: json.length };
     expect(JSON.parse(formatUnauthenticated({ data })).request.data).toEqual(summary);
-    const answer = formatAuditResponse(
+    const response = formatAuditResponse(
       fingerprints,
       { kind: 'succeeded', data, auth: undefined },
       { isUnauthenticated: true },
     );
-    expect(JSON.parse(`{${answer}}`)).toEqual({ response: { data: summary } });
+    expect(JSON.parse(`{${response}}`)).toEqual({ response: { data: summary } });
   });
 
   it('truncates the path and the error', () => {

@@ -94,8 +94,8 @@ export class QueuedSink implements AuditSink {
 
   #fail(lines: readonly PendingLine[], cause: unknown): void {
     this.#backoffUntilMs = this.#nowMs() + failedDeviceBackoffMs;
-    const why = cause instanceof Error ? cause.message : 'unknown error';
-    const error = new LockstepError('unavailable', `cannot write to ${this.#options.label}: ${why}`, { cause });
+    const reason = cause instanceof Error ? cause.message : 'unknown error';
+    const error = new LockstepError('unavailable', `cannot write to ${this.#options.label}: ${reason}`, { cause });
     for (const { text, reject } of lines) {
       this.#waitingChars -= text.length;
       reject(error);

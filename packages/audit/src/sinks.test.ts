@@ -42,10 +42,10 @@ async function startCollector(endpoint: { readonly port: number } | { readonly p
   readonly sockets: Set<Socket>;
   readonly address: string;
 }> {
-  let heard = '';
+  let received = '';
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
-    sockets.add(socket.on('data', (chunk) => (heard += String(chunk))).on('error', () => undefined));
+    sockets.add(socket.on('data', (chunk) => (received += String(chunk))).on('error', () => undefined));
   });
   await new Promise<void>((resolve) => server.listen({ host: '127.0.0.1', ...endpoint }, resolve));
   const close = async (): Promise<void> => {
@@ -54,7 +54,7 @@ async function startCollector(endpoint: { readonly port: number } | { readonly p
   };
   cleanups.push(close);
   const address = 'path' in endpoint ? endpoint.path : `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { server, sockets, received: () => heard, address };
+  return { server, sockets, received: () => received, address };
 }
 
 it.each([
@@ -82,24 +82,24 @@ it('rejects invalid headers', async () => {
 describe('socket device', () => {
   it.each(['tcp', 'unix'])('delivers lines over %s and reconnects after the peer closes', async (type) => {
     const endpoint = type === 'unix' ? { path: join(folder, 'socket') } : { port: 0 };
-    const { received: heard, sockets, address } = await startCollector(endpoint);
+    const { received, sockets, address } = await startCollector(endpoint);
     const sink = await open(socketDevice, { address, socket_type: type });
     await writeAll(sink);
-    await vi.waitFor(() => expect(heard()).toBe(lines.join('')));
+    await vi.waitFor(() => expect(received()).toBe(lines.join('')));
     for (const socket of sockets) await new Promise((resolve) => socket.on('close', resolve).end());
     await sink.write('{"n":4}\n');
-    await vi.waitFor(() => expect(heard()).toBe(`${lines.join('')}{"n":4}\n`));
+    await vi.waitFor(() => expect(received()).toBe(`${lines.join('')}{"n":4}\n`));
   });
 
   it('sends one UDP datagram per line and rejects only oversized lines', async () => {
-    const heard: string[] = [];
-    const socket = createSocket('udp4').on('message', (message) => heard.push(String(message)));
+    const received: string[] = [];
+    const socket = createSocket('udp4').on('message', (message) => received.push(String(message)));
     await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve));
     cleanups.push(() => socket.close());
     const sink = await open(socketDevice, { address: `127.0.0.1:${socket.address().port}`, socket_type: 'udp' });
     await expect(sink.write('x'.repeat(70_000))).rejects.toThrow(/does not accept lines longer than 65000 bytes/);
     await writeAll(sink);
-    await vi.waitFor(() => expect(heard).toEqual(lines));
+    await vi.waitFor(() => expect(received).toEqual(lines));
   });
 
   it('times out if the peer stops reading, backs off, then recovers', async () => {
@@ -135,25 +135,25 @@ describe('HTTP device', () => {
   async function startHttpServer(
     status: number,
   ): Promise<{ server: HttpServer; uri: string; received: (readonly [string, IncomingHttpHeaders])[] }> {
-    const heard: (readonly [string, IncomingHttpHeaders])[] = [];
+    const received: (readonly [string, IncomingHttpHeaders])[] = [];
     const server = createHttpServer((request, response) => {
       let body = '';
       request.on('data', (chunk) => (body += String(chunk)));
       request.on('end', () => {
-        heard.push([body, request.headers]);
+        received.push([body, request.headers]);
         response.writeHead(status, { location: 'http://127.0.0.1:1/' }).end('{}');
       });
     });
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     cleanups.push(() => new Promise((resolve) => server.close(resolve)));
-    return { server, received: heard, uri: `http://127.0.0.1:${(server.address() as AddressInfo).port}/in` };
+    return { server, received, uri: `http://127.0.0.1:${(server.address() as AddressInfo).port}/in` };
   }
 
   it('sends one request per line with the configured headers', async () => {
-    const { uri, received: heard } = await startHttpServer(204);
+    const { uri, received } = await startHttpServer(204);
     await writeAll(await open(httpDevice, { uri, headers: '{"Authorization":["Bearer x"]}' }));
-    expect(heard.map(([body]) => body).sort()).toEqual(lines);
-    expect(heard[0]?.[1]).toMatchObject({ authorization: 'Bearer x', 'content-type': 'application/json' });
+    expect(received.map(([body]) => body).sort()).toEqual(lines);
+    expect(received[0]?.[1]).toMatchObject({ authorization: 'Bearer x', 'content-type': 'application/json' });
   });
 
   it.each([302, 500])('treats status %i as a failure', async (status) => {
@@ -164,23 +164,23 @@ describe('HTTP device', () => {
 
 describe('syslog', () => {
   it('sends length-prefixed RFC 5424 messages over TCP', async () => {
-    const { received: heard, address } = await startCollector({ port: 0 });
+    const { received, address } = await startCollector({ port: 0 });
     await writeAll(await open(syslogDevice, { address: `tcp://${address}`, facility: 'local0', tag: 'vault' }));
     const message = /(\d+) (<134>1 1970-01-01T00:00:00\.000Z \S+ vault \d+ - - \{"n":\d\})/g;
-    await vi.waitFor(() => expect([...heard().matchAll(message)]).toHaveLength(3));
-    for (const [, length, text = ''] of heard().matchAll(message)) expect(text).toHaveLength(Number(length));
+    await vi.waitFor(() => expect([...received().matchAll(message)]).toHaveLength(3));
+    for (const [, length, text = ''] of received().matchAll(message)) expect(text).toHaveLength(Number(length));
   });
 
   it('writes to the local syslog through logger', async (context) => {
     if (spawnSync('logger', ['--version']).status !== 0) return context.skip("util-linux's logger is not installed");
-    const [socket, heard] = [join(folder, 'log'), join(folder, 'heard')];
-    const listener = listenForDatagrams(socket, heard);
+    const [socket, received] = [join(folder, 'log'), join(folder, 'heard')];
+    const listener = listenForDatagrams(socket, received);
     if (listener === undefined) return context.skip('python3, needed for the fake syslog, is not installed');
     await vi.waitFor(() => expect(existsSync(socket)).toBe(true), { timeout: 20_000 });
     const { send, drop } = createLocalSyslogSender({ facility: 'AUTH', tag: 'vault', socket }, 5_000);
     await send(lines);
     await drop();
-    await vi.waitFor(() => expect(readFileSync(heard, 'utf8').match(/<38>.*vault: \{"n":\d\}/g)).toHaveLength(3));
+    await vi.waitFor(() => expect(readFileSync(received, 'utf8').match(/<38>.*vault: \{"n":\d\}/g)).toHaveLength(3));
   });
 
   it('fails if there is no local syslog socket', async () => {

@@ -28,7 +28,7 @@ test.each(Object.keys(errorTable) as readonly ErrorCode[])(
       print: (text) => void (out += text),
       printError: (text) => void (err += text),
       readStdin: async () => '',
-      askHidden: undefined,
+      promptHidden: undefined,
       environment: { VAULT_ADDR: `http://127.0.0.1:${listener.port}`, VAULT_TOKEN: 'hvs.x', VAULT_FORMAT: '' },
       homeDirectory: '/',
     });

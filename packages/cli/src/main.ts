@@ -11,7 +11,7 @@ const terminal: Terminal = {
   print: (line) => process.stdout.write(line),
   printError: (line) => process.stderr.write(line),
   readStdin: () => text(stdin),
-  askHidden: stdin.isTTY ? promptHidden : undefined,
+  promptHidden: stdin.isTTY ? promptHidden : undefined,
   openUrl,
   environment: process.env,
   homeDirectory: homedir(),

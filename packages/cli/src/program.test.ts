@@ -72,7 +72,7 @@ async function lockstep(
     print: (text) => (out += text),
     printError: (text) => (err += text),
     readStdin: async () => stdin,
-    askHidden: hidden === undefined ? undefined : async () => hidden,
+    promptHidden: hidden === undefined ? undefined : async () => hidden,
     ...(openUrl === undefined ? {} : { openUrl }),
     environment: { VAULT_ADDR: `http://${node.address}`, VAULT_TOKEN: 'hvs.x', ...environment },
     homeDirectory: home,

@@ -93,7 +93,7 @@ async function runOn(node: DevNodeFiles, line: string, stdin = ''): Promise<Comm
     print: (printed) => void (out += printed),
     printError: (printed) => void (err += printed),
     readStdin: async () => stdin,
-    askHidden: undefined,
+    promptHidden: undefined,
     environment: { LOCKSTEP_ADDR: node.http, LOCKSTEP_CACERT: cluster.caFile },
     homeDirectory: home,
   });

@@ -4,7 +4,7 @@ export interface Terminal {
   readonly printError: (text: string) => void;
   readonly readStdin: () => Promise<string>;
   /** Prompts without echoing the input. Undefined if stdin is not a terminal. */
-  readonly askHidden: ((question: string) => Promise<string>) | undefined;
+  readonly promptHidden: ((question: string) => Promise<string>) | undefined;
   /** Opens a URL in the user's browser. */
   readonly openUrl?: (url: string) => void | Promise<void>;
   readonly environment: { readonly [name: string]: string | undefined };

@@ -30,7 +30,7 @@ test('satisfies the length, charsets and minimum counts of the policy', () => {
 test('distributes characters uniformly at every position', () => {
   const policy = { length: 4, charsets: [{ characters: 'abc', minCount: 1 }] };
   const counts = new Map<string, number>();
-  for (let drawn = 0; drawn < 30_000; drawn++) {
+  for (let generated = 0; generated < 30_000; generated++) {
     for (const [position, character] of Array.from(generatePassword(randomBytes, policy)).entries())
       counts.set(`${position}${character}`, (counts.get(`${position}${character}`) ?? 0) + 1);
   }

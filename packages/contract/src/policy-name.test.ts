@@ -33,6 +33,6 @@ test.each([
   ['ROOT', 'root'],
   ['team/App-1.x', 'team/app-1.x'],
   ['_a', '_a'],
-])('normalizes %s to %s', (name, kept) => {
-  expect(parsePolicyName('name', name)).toBe(kept);
+])('normalizes %s to %s', (name, retained) => {
+  expect(parsePolicyName('name', name)).toBe(retained);
 });

@@ -224,8 +224,8 @@ class EngineRunner {
     if (decision.refusal !== undefined) throw decision.refusal;
     const lease = decision.lease === undefined ? undefined : this.#lease(decision.lease);
     if (decision.effect === undefined) return recorded.reply;
-    const made = lease === undefined ? undefined : { id: lease.id, expiresMs: TimeMs(lease.expiresMs) };
-    return await this.settle(await decision.effect(this.call(made)));
+    const created = lease === undefined ? undefined : { id: lease.id, expiresMs: TimeMs(lease.expiresMs) };
+    return await this.settle(await decision.effect(this.call(created)));
   }
 
   #lease(grant: LeaseGrant): HarnessLease {
@@ -313,9 +313,9 @@ class EngineRunner {
   #getResource: Call['keep'] = (name, make) => {
     const cached = this.#resources.get(name);
     if (cached !== undefined) return cached as ReturnType<typeof make>;
-    const made = make();
-    this.#resources.set(name, made);
-    return made;
+    const created = make();
+    this.#resources.set(name, created);
+    return created;
   };
 }
 

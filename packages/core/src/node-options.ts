@@ -75,7 +75,7 @@ export interface NodeOptions {
    * Handles application-level requests that nodes send to the leader with `Consensus.callLeaderHost`. Must call `done`
    * once and must not throw.
    */
-  readonly onHostAsked?: (request: Uint8Array, done: (response: Uint8Array) => void) => void;
+  readonly onHostRequest?: (request: Uint8Array, done: (response: Uint8Array) => void) => void;
   /** Schedules a loop iteration after pending I/O. Defaults to `setImmediate`. */
   readonly schedule?: (turn: () => void) => void;
 }

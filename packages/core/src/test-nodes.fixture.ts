@@ -297,7 +297,7 @@ export class TestNodes {
       members: members.map((member) => ({ node: member, address: `${member}:1` })),
       log: (event) => events.push(event),
       onFatal: (error) => errors.push(error),
-      onHostAsked: (request, done) => done(Buffer.from(`${id} received ${decodeText(request)}`)),
+      onHostRequest: (request, done) => done(Buffer.from(`${id} received ${decodeText(request)}`)),
       schedule: (turn) => void time.after(0, turn),
       ...overrides,
     });

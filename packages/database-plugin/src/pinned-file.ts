@@ -34,8 +34,8 @@ async function readVerified(
   { name, path, sha256 }: PinnedFile,
   onChunk: (piece: Uint8Array) => Promise<void>,
 ): Promise<void> {
-  const pluginError = (why: string, cause?: unknown): LockstepError =>
-    new LockstepError('failed-precondition', `the plugin "${name}" ${why}`, { cause });
+  const pluginError = (reason: string, cause?: unknown): LockstepError =>
+    new LockstepError('failed-precondition', `the plugin "${name}" ${reason}`, { cause });
   let actualHash: string;
   try {
     await using source = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);

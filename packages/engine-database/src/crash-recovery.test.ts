@@ -65,8 +65,8 @@ test.each(steps)('a request interrupted %s leaves no account after lease revocat
   const decide = engine.decide;
   engine = {
     ...engine,
-    decide: async (...asked) => {
-      const decision = await decide(...asked);
+    decide: async (...request) => {
+      const decision = await decide(...request);
       if (decision.lease !== undefined) payloads.push(decision.lease.payload);
       return decision;
     },
@@ -98,8 +98,8 @@ test('a revocation that does not reach the database can be retried', async () =>
 test('an interrupted renewal leaves the account intact', async () => {
   await engine.request('read', 'creds/app');
   const [activeLease = expect.unreachable()] = engine.leases();
-  const asked = { ...activeLease, incrementSeconds: 60 };
-  await expect(database.renew?.(engine.call(aborted), asked)).rejects.toMatchObject({ code: 'unavailable' });
+  const request = { ...activeLease, incrementSeconds: 60 };
+  await expect(database.renew?.(engine.call(aborted), request)).rejects.toMatchObject({ code: 'unavailable' });
   expect(await listAccounts()).toHaveLength(1);
   await engine.revoke(activeLease);
 });

@@ -236,8 +236,8 @@ test('drops orphaned accounts and no others', async () => {
   const leased = await issue(engine);
   // Simulate a create call that reaches the database after its lease has ended.
   const late = await engine.decide('read', 'creds/app');
-  const made = late.effect?.(engine.call({ lease: { id: 'gone', expiresMs: engine.call().now } }));
-  const orphan = extractLogin(((await made) ?? expect.unreachable()).reply as Reply);
+  const created = late.effect?.(engine.call({ lease: { id: 'gone', expiresMs: engine.call().now } }));
+  const orphan = extractLogin(((await created) ?? expect.unreachable()).reply as Reply);
   await server.query(`CREATE ROLE "v-token-app-aaaaaaaaaaaaaaaaaaaa-1797523900"`);
   // A second connection to the same server must not treat leased accounts as orphans.
   const other = { plugin_name: 'postgresql-database-plugin', connection_url: server.connectionUrl, ...server.admin };
@@ -252,12 +252,12 @@ test('drops orphaned accounts and no others', async () => {
 
 test('rejects a static role for a nonexistent account and does not store it', async () => {
   const engine = await setUpEngine();
-  const asked = engine.request('write', 'static-roles/static2', {
+  const request = engine.request('write', 'static-roles/static2', {
     db_name: 'pg',
     username: 'noone',
     rotation_period: 60,
   });
-  await expect(asked).rejects.toThrow(/error setting credentials: .*"noone"/);
+  await expect(request).rejects.toThrow(/error setting credentials: .*"noone"/);
   await expect(engine.request('read', 'static-roles/static2')).rejects.toMatchObject({ code: 'not-found' });
 });
 

@@ -19,9 +19,9 @@ import {
 type Body = { readonly [name: string]: unknown };
 const engine = (): EngineHarness => tryEngine(kv, { random: randomBytes, mountPath: 'secret/' });
 
-async function captureError(asked: Promise<Reply>): Promise<{ readonly code: string; readonly message: string }> {
+async function captureError(request: Promise<Reply>): Promise<{ readonly code: string; readonly message: string }> {
   try {
-    await asked;
+    await request;
   } catch (error) {
     if (error instanceof LockstepError) return { code: error.code, message: error.message };
     throw error;

@@ -19,8 +19,8 @@ async function createWithVersions(...versions: JsonObject[]): Promise<EngineHarn
 }
 
 /** Expects a 404 and returns its body, if any. */
-async function expectNotFound(asked: Promise<Reply>): Promise<unknown> {
-  const error: unknown = await asked.then(
+async function expectNotFound(request: Promise<Reply>): Promise<unknown> {
+  const error: unknown = await request.then(
     () => undefined,
     (reason: unknown) => reason,
   );

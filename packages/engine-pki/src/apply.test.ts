@@ -154,8 +154,8 @@ describe('apply', () => {
     };
     await request('write', 'root/generate/internal', { common_name: 'Root', issuer_name: 'root', key_type: 'ec' });
     await request('write', 'roles/web', { allowed_domains: 'example.com', allow_subdomains: true, key_type: 'ec' });
-    const made = await request('write', 'issue/web', { common_name: 'a.example.com' });
-    await request('write', 'revoke', { serial_number: made['serial_number'] });
+    const created = await request('write', 'issue/web', { common_name: 'a.example.com' });
+    await request('write', 'revoke', { serial_number: created['serial_number'] });
     await request('write', 'config/urls', { ocsp_servers: 'http://a/' });
     await request('write', 'config/crl', { expiry: '1h' });
     await request('write', 'issuer/root', { issuer_name: 'renamed' });

@@ -32,14 +32,14 @@ export async function createTestPkiMount({
     ...(startMs === undefined ? {} : { startMs }),
     ...(caller === undefined ? {} : { caller }),
   });
-  const made = await engine.request('write', 'root/generate/internal', {
+  const created = await engine.request('write', 'root/generate/internal', {
     common_name: 'Trial Root',
     key_type: 'ec',
     ttl: '720h',
     ...root,
   });
   await engine.request('write', 'roles/web', buildWebRole(role));
-  return { ...engine, root: getReplyData(made) };
+  return { ...engine, root: getReplyData(created) };
 }
 
 export function buildWebRole(changes: RawFields): RawFields {

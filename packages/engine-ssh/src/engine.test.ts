@@ -91,10 +91,10 @@ it.each<[Operation, string, Body, string]>([
   ['write', 'creds/people', { ip: '10.1.1.1' }, 'IP does not belong to role'],
   ['write', 'verify', { otp: 'x' }, 'OTP not found'],
   ['write', 'config/zeroaddress', { roles: ['people'] }, 'does not exist for OTP'],
-])('rejects %s %s %j without changing state: %s', async (operation, path, body, says) => {
+])('rejects %s %s %j without changing state: %s', async (operation, path, body, expectedMessage) => {
   const engine = await mount();
   const before = engine.state.entries();
-  const refused = { code: 'invalid-input', message: expect.stringContaining(says) };
+  const refused = { code: 'invalid-input', message: expect.stringContaining(expectedMessage) };
   await expect(engine.request(operation, path, body)).rejects.toMatchObject(refused);
   expect(engine.state.entries()).toEqual(before);
 });

@@ -64,7 +64,7 @@ test.for([
   ['ecdsa', ['-t', 'ecdsa', '-b', '384'], 'ecdsa-sha2-nistp521', 'ECDSA-CERT'],
 ] as const)(
   'ssh-keygen parses every field of a certificate for a %s key',
-  async ([name, options, type, says], context) => {
+  async ([name, options, type, expectedMessage], context) => {
     if (!hasKeygen) return context.skip('ssh-keygen is not installed');
     const engine = await mount({ key_type: type, key_bits: type === 'ssh-rsa' ? 3072 : 0 });
     const public_key = await keyPair(`for-${name}`, ...options);
@@ -76,7 +76,7 @@ test.for([
     });
     const text = await inspectCertificate(signed_key);
     for (const part of [
-      says,
+      expectedMessage,
       'user certificate',
       'ada',
       'grace',

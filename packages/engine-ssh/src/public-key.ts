@@ -70,21 +70,21 @@ function readKeyParameters(
 export function toSshPublicKey(key: KeyObject): SshPublicKey {
   const { kty, crv, n, e, x, y } = key.export({ format: 'jwk' });
   const part = (text: string | undefined): Buffer => Buffer.from(text ?? '', 'base64url');
-  const made = (algorithm: string, ...parts: readonly Buffer[]): Pick<SshPublicKey, 'algorithm' | 'blob'> => ({
+  const created = (algorithm: string, ...parts: readonly Buffer[]): Pick<SshPublicKey, 'algorithm' | 'blob'> => ({
     algorithm,
     blob: Buffer.concat([encodeSshString(algorithm), ...parts]),
   });
   if (kty === 'RSA')
     return {
-      ...made('ssh-rsa', encodeMpint(part(e)), encodeMpint(part(n))),
+      ...created('ssh-rsa', encodeMpint(part(e)), encodeMpint(part(n))),
       family: 'rsa',
       bits: key.asymmetricKeyDetails?.modulusLength ?? 0,
     };
-  if (kty === 'OKP') return { ...made('ssh-ed25519', encodeSshString(part(x))), family: 'ed25519', bits: 0 };
+  if (kty === 'OKP') return { ...created('ssh-ed25519', encodeSshString(part(x))), family: 'ed25519', bits: 0 };
   const bits = Number(crv?.slice('P-'.length));
   const curve = `nistp${bits}`;
   const point = Buffer.concat([Buffer.from([4]), part(x), part(y)]);
-  return { ...made(`ecdsa-sha2-${curve}`, encodeSshString(curve), encodeSshString(point)), family: 'ecdsa', bits };
+  return { ...created(`ecdsa-sha2-${curve}`, encodeSshString(curve), encodeSshString(point)), family: 'ecdsa', bits };
 }
 
 /** Formats a public key as a newline-terminated line for `authorized_keys` or `TrustedUserCAKeys`. */

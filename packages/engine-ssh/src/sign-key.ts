@@ -65,24 +65,24 @@ export const issueFields: FieldSpecs<IssueRequest> = {
   key_bits: integerField({ description: 'Key size in bits; 0 selects 4096 for RSA and 256 for EC', default: 0 }),
 };
 
-export async function signKey(call: Call, asked: SignRequest): Promise<Decision<SshFact>> {
-  const role = requireRole(call, asked.role);
-  if (asked.public_key === '') throw new LockstepError('invalid-input', 'missing public_key');
-  const key = parsePublicKey(asked.public_key, 'public_key');
-  return { reply: { data: await issueCertificate(call, role, { ...asked, key }) } };
+export async function signKey(call: Call, request: SignRequest): Promise<Decision<SshFact>> {
+  const role = requireRole(call, request.role);
+  if (request.public_key === '') throw new LockstepError('invalid-input', 'missing public_key');
+  const key = parsePublicKey(request.public_key, 'public_key');
+  return { reply: { data: await issueCertificate(call, role, { ...request, key }) } };
 }
 
 /** Generates a key pair and signs its public key. The private key is returned but never stored. */
-export async function generateAndSignKey(call: Call, asked: IssueRequest): Promise<Decision<SshFact>> {
-  const role = requireRole(call, asked.role);
+export async function generateAndSignKey(call: Call, request: IssueRequest): Promise<Decision<SshFact>> {
+  const role = requireRole(call, request.role);
   // Validate the request first, because key generation is slow.
-  buildCertificateFields(call, role, { ...asked, key: undefined });
-  const pair = await generateSshKeyPair(call, asked);
+  buildCertificateFields(call, role, { ...request, key: undefined });
+  const pair = await generateSshKeyPair(call, request);
   const key = toSshPublicKey(extractPublicKey(pair));
   const data = {
-    ...(await issueCertificate(call, role, { ...asked, key })),
+    ...(await issueCertificate(call, role, { ...request, key })),
     private_key: formatPrivateKey(pair, { publicBlob: key.blob, check: call.random(4) }),
-    private_key_type: asked.key_type,
+    private_key_type: request.key_type,
   };
   return { reply: { data }, isSecret: true, isUntracked: true };
 }
@@ -97,11 +97,11 @@ function requireRole(call: Call, name: string): Role {
 
 type ParsedSignRequest = CertificateRequest & { readonly key: SshPublicKey };
 
-async function issueCertificate(call: Call, role: Role, asked: ParsedSignRequest): Promise<JsonObject> {
-  requireKeyLength(role, asked.key);
-  const fields = buildCertificateFields(call, role, asked);
+async function issueCertificate(call: Call, role: Role, request: ParsedSignRequest): Promise<JsonObject> {
+  requireKeyLength(role, request.key);
+  const fields = buildCertificateFields(call, role, request);
   const issuer = requireIssuer(call, role.issuerRef);
-  const signedKey = await signCertificate(call, asked.key, fields, createSigner(issuer, role.algorithmSigner));
+  const signedKey = await signCertificate(call, request.key, fields, createSigner(issuer, role.algorithmSigner));
   return { issuer_id: issuer.id, serial_number: fields.serial.toString(16), signed_key: signedKey };
 }
 
@@ -117,9 +117,9 @@ function createSigner({ pkcs8 }: Issuer, signer: string): CaSigner {
 function buildCertificateFields(
   call: Call,
   role: Role,
-  asked: CertificateRequest & { readonly key: SshPublicKey | undefined },
+  request: CertificateRequest & { readonly key: SshPublicKey | undefined },
 ): SshCertificateFields {
-  const type = asked.cert_type;
+  const type = request.cert_type;
   if (type !== 'user' && type !== 'host')
     throw new LockstepError('invalid-input', "cert_type must be either 'user' or 'host'");
   if (!(type === 'user' ? role.allowsUserCertificates : role.allowsHostCertificates))
@@ -128,20 +128,20 @@ function buildCertificateFields(
   return {
     serial: call.random(8).readBigUInt64BE(),
     type,
-    keyId: resolveKeyId(call, role, asked),
-    principals: resolvePrincipals(role, type, asked.valid_principals),
+    keyId: resolveKeyId(call, role, request),
+    principals: resolvePrincipals(role, type, request.valid_principals),
     validAfter: Math.max(0, now - role.notBeforeSeconds),
-    validBefore: now + resolveTtl(call, role, asked.ttl),
-    criticalOptions: resolveOptions(asked.critical_options, role, 'critical'),
-    extensions: resolveOptions(asked.extensions, role, 'extensions'),
+    validBefore: now + resolveTtl(call, role, request.ttl),
+    criticalOptions: resolveOptions(request.critical_options, role, 'critical'),
+    extensions: resolveOptions(request.extensions, role, 'extensions'),
   };
 }
 
-function resolvePrincipals(role: Role, type: 'user' | 'host', asked: string | undefined): readonly string[] {
+function resolvePrincipals(role: Role, type: 'user' | 'host', request: string | undefined): readonly string[] {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
-  const principals = splitCommaList(asked ?? (type === 'user' ? role.defaultUser : ''));
+  const principals = splitCommaList(request ?? (type === 'user' ? role.defaultUser : ''));
   if (principals.length > principalsPerCertificateMax)
     refuse(`valid_principals must have at most ${principalsPerCertificateMax} entries`);
   if (principals.length === 0)
@@ -168,18 +168,18 @@ function resolvePrincipals(role: Role, type: 'user' | 'host', asked: string | un
 function resolveKeyId(
   call: Call,
   role: Role,
-  asked: Pick<ParsedSignRequest, 'role' | 'key_id'> & { readonly key: ParsedSignRequest['key'] | undefined },
+  request: Pick<ParsedSignRequest, 'role' | 'key_id'> & { readonly key: ParsedSignRequest['key'] | undefined },
 ): string {
-  if (asked.key_id !== '') {
+  if (request.key_id !== '') {
     if (!role.allowsUserKeyIds) throw new LockstepError('invalid-input', 'setting key_id is not allowed by role');
-    return asked.key_id;
+    return request.key_id;
   }
   const name = call.caller?.displayName ?? '';
   const defaultFormat = name === '' ? 'vault-{{public_key_hash}}' : 'vault-{{token_display_name}}-{{public_key_hash}}';
   const values: StringMap = {
     token_display_name: name,
-    role_name: asked.role,
-    public_key_hash: asked.key === undefined ? '' : hash('sha256', asked.key.blob),
+    role_name: request.role,
+    public_key_hash: request.key === undefined ? '' : hash('sha256', request.key.blob),
   };
   return (role.keyIdFormat || defaultFormat).replace(/\{\{\s*(\w+)\s*\}\}/g, (whole, part: string) =>
     Object.hasOwn(values, part) ? (values[part] ?? whole) : whole,
@@ -187,15 +187,15 @@ function resolveKeyId(
 }
 
 /** Validates the requested critical options or extensions. Returns the role's defaults if none are requested. */
-function resolveOptions(asked: StringMap, role: Role, which: 'critical' | 'extensions'): StringMap {
-  const names = Object.keys(asked);
+function resolveOptions(request: StringMap, role: Role, which: 'critical' | 'extensions'): StringMap {
+  const names = Object.keys(request);
   const isCritical = which === 'critical';
   if (names.length === 0) return fromNameValuePairs(isCritical ? role.defaultCriticalOptions : role.defaultExtensions);
   if (names.length > certificateOptionsMax)
     throw new LockstepError('invalid-input', `there may be at most ${certificateOptionsMax} ${which}`);
   const list = isCritical ? role.allowedCriticalOptions : role.allowedExtensions;
   // As in Vault: an empty list allows any critical option, and no extension.
-  if (list.trim() === '*' || (isCritical && list.trim() === '')) return asked;
+  if (list.trim() === '*' || (isCritical && list.trim() === '')) return request;
   const allowed = new Set(splitCommaList(list));
   const refused = names.filter((name) => !allowed.has(name));
   if (refused.length > 0)
@@ -205,16 +205,16 @@ function resolveOptions(asked: StringMap, role: Role, which: 'critical' | 'exten
         ? `critical options not on allowed list: [${refused.join(' ')}]`
         : `extensions [${refused.join(' ')}] are not on allowed list`,
     );
-  if (!isCritical) return asked;
+  if (!isCritical) return request;
   // Setting an allowed option must not remove a restriction that the client may not set, such as force-command.
   const fixed = role.defaultCriticalOptions.filter(({ name }) => !allowed.has(name));
-  return { ...asked, ...fromNameValuePairs(fixed) };
+  return { ...request, ...fromNameValuePairs(fixed) };
 }
 
-function resolveTtl({ mount }: Call, role: Role, asked: number): number {
+function resolveTtl({ mount }: Call, role: Role, request: number): number {
   const max = role.maxTtlSeconds || mount.maxLeaseTtlSeconds;
-  if (asked > max) throw new LockstepError('invalid-input', `ttl is larger than maximum allowed ${max}`);
-  return asked || Math.min(role.ttlSeconds || mount.defaultLeaseTtlSeconds, max);
+  if (request > max) throw new LockstepError('invalid-input', `ttl is larger than maximum allowed ${max}`);
+  return request || Math.min(role.ttlSeconds || mount.defaultLeaseTtlSeconds, max);
 }
 
 const aliases: { readonly [family: string]: readonly string[] } = {

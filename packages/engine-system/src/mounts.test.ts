@@ -78,9 +78,9 @@ describe('validation', () => {
     ],
     ['write', 'mounts/a', { ...kv, token_type: 'batch' }, 'invalid-input', "'token_type' can only be modified on auth"],
     ['read', 'internal/ui/mounts/none/x', {}, 'denied', 'preflight capability check returned 403'],
-  ])('%s %s %j', async (operation, path, body, code, says) => {
+  ])('%s %s %j', async (operation, path, body, code, expectedMessage) => {
     const tried = system();
-    const expectedError = { code, message: expect.stringContaining(says) };
+    const expectedError = { code, message: expect.stringContaining(expectedMessage) };
     await expect(tried.request(operation, path, body)).rejects.toMatchObject(expectedError);
     expect(tried.state.size).toBe(0);
   });

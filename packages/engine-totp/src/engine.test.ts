@@ -71,11 +71,11 @@ it.each<[Operation, string, Body, string]>([
   ['read', 'code/none', {}, 'unknown key: none'],
   ['write', 'code/known', {}, 'the code value is required'],
   ['write', 'code/known', { code: '12345' }, 'invalid number of digits'],
-])('rejects %s %s %j without changing state: %s', async (operation, path, body, says) => {
+])('rejects %s %s %j without changing state: %s', async (operation, path, body, expectedMessage) => {
   const engine = mount();
   await engine.request('write', 'keys/known', { key: 'JBSWY3DPEHPK3PXP' });
   const before = engine.state.entries();
-  const expectedError = { code: 'invalid-input', message: expect.stringContaining(says) };
+  const expectedError = { code: 'invalid-input', message: expect.stringContaining(expectedMessage) };
   await expect(engine.request(operation, path, body)).rejects.toMatchObject(expectedError);
   expect(engine.state.entries()).toEqual(before);
 });

@@ -33,8 +33,8 @@ export const totp: Engine = defineEngine<TotpFact>({
       path: 'keys/:name',
       summary: 'Read the parameters of a key, without its secret',
       fields: name,
-      handle: (call, asked) => {
-        const key = readTotpKey(call.state, asked.name);
+      handle: (call, request) => {
+        const key = readTotpKey(call.state, request.name);
         if (key === undefined) return { reply: {} };
         const { accountName: account_name, algorithm, digits, issuer, periodSeconds: period } = key;
         return { reply: { data: { account_name, algorithm, digits, issuer, period } } };
@@ -52,7 +52,7 @@ export const totp: Engine = defineEngine<TotpFact>({
       path: 'keys/:name',
       summary: 'Delete a key',
       fields: name,
-      handle: (_call, asked) => ({ facts: [{ type: 'keyDeleted', name: asked.name }], reply: {} }),
+      handle: (_call, request) => ({ facts: [{ type: 'keyDeleted', name: request.name }], reply: {} }),
     }),
     route({
       operation: 'read',

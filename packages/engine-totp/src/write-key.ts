@@ -72,11 +72,11 @@ function throwInvalidInput(rule: string): never {
 export function writeKey(call: Call, request: WriteTotpKeyRequest): Decision<TotpFact> {
   if (!/^\w([\w.@-]*\w)?$/.test(request.name))
     throwInvalidInput('name may contain letters, digits, "_", and between them ".", "@" and "-"');
-  const made = request.generate ? generateSecret(call, request) : undefined;
+  const created = request.generate ? generateSecret(call, request) : undefined;
   const parameters = request.url === '' ? request : parseOtpauthUrl(request);
-  const key = { ...requireParameters(parameters, request.skew), secret: made ?? decodeSecret(parameters.key) };
+  const key = { ...requireParameters(parameters, request.skew), secret: created ?? decodeSecret(parameters.key) };
   const fact: TotpFact = { type: 'keyWritten', name: request.name, ...key };
-  if (made === undefined || !request.exported) {
+  if (created === undefined || !request.exported) {
     const expects = [expectUnchanged(call.state, usedCodesKey(request.name))];
     return { facts: [fact, ...preserveUsedCodes(call, request.name, key)], expects, reply: {} };
   }

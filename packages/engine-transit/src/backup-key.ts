@@ -45,21 +45,21 @@ export const restoreFields: FieldSpecs<RestoreRequest> = {
   force: booleanField({ description: 'Overwrite an existing key with the same name', default: false }),
 };
 
-export async function restoreKey(call: Call, asked: RestoreRequest): Promise<Decision<TransitFact>> {
-  if (asked.backup === undefined || asked.backup === '')
+export async function restoreKey(call: Call, request: RestoreRequest): Promise<Decision<TransitFact>> {
+  if (request.backup === undefined || request.backup === '')
     throw new LockstepError('invalid-input', "'backup' must be supplied");
-  const { settings, versions, ...backup } = await decodeBackup(call.signal, asked.backup);
+  const { settings, versions, ...backup } = await decodeBackup(call.signal, request.backup);
   requireKeyTypeEnabled(call, getKeyType(settings));
-  const name = requireKeyName(asked.name === '' ? backup.name : asked.name);
+  const name = requireKeyName(request.name === '' ? backup.name : request.name);
   const isTaken = readKeySettings(call.state, name) !== undefined;
-  if (isTaken && !asked.force) throw new LockstepError('invalid-input', `key "${name}" already exists`);
+  if (isTaken && !request.force) throw new LockstepError('invalid-input', `key "${name}" already exists`);
   // Check only the latest version's key pair for consistency, because checking all could time out. Older versions are
   // checked each time they sign.
   for (const latest of versions.slice(-1)) await requireConsistentKeyPair(call, getKeyType(settings), latest);
   const restored = { ...settings, restore: { atMs: call.now, version: settings.latestVersion } };
   return {
     facts: [{ type: 'keyCreated', name, ...restored, versions }],
-    expects: asked.force ? [] : [{ kind: 'absent', key: settingsKey(name) }],
+    expects: request.force ? [] : [{ kind: 'absent', key: settingsKey(name) }],
     reply: {},
   };
 }

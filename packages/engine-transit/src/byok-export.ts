@@ -29,14 +29,14 @@ export const byokExportFields: FieldSpecs<ByokExportRequest> = {
 };
 
 /** Wraps a key in the format that another cluster's `import` endpoint accepts (bring your own key). */
-export async function exportWrappedKey(call: Call, asked: ByokExportRequest): Promise<Decision<TransitFact>> {
-  const destination = requireUsableKey(call, asked.destination, 'no such destination key to export to');
-  const source = requireUsableKey(call, asked.source, 'no such source key for export');
+export async function exportWrappedKey(call: Call, request: ByokExportRequest): Promise<Decision<TransitFact>> {
+  const destination = requireUsableKey(call, request.destination, 'no such destination key to export to');
+  const source = requireUsableKey(call, request.source, 'no such source key for export');
   if (!source.settings.isExportable) throw new LockstepError('invalid-input', 'key is not exportable');
   if (destination.type.family !== 'rsa')
     throw new LockstepError('invalid-input', `key wrapping is not supported for key type ${destination.type.name}`);
   const key = loadPublicKey(selectEncryptionVersion(destination, 0).version);
-  const oaepHash = requireWrappingHash(asked.hash);
+  const oaepHash = requireWrappingHash(request.hash);
   const wrapVersion = (version: KeyVersion): string => {
     const ephemeralKey = call.random(32);
     const encryptedEphemeralKey = publicEncrypt(
@@ -48,9 +48,9 @@ export async function exportWrappedKey(call: Call, asked: ByokExportRequest): Pr
       wrapKey(exportKeyMaterial(source.type, version), ephemeralKey),
     ]).toString('base64');
   };
-  const versions = selectExportVersions(call, { name: asked.source, version: asked.version }, source.settings);
+  const versions = selectExportVersions(call, { name: request.source, version: request.version }, source.settings);
   const keys = await formatKeysByVersion(call, versions, wrapVersion);
-  return { reply: { data: { keys, name: asked.source, type: source.type.name } } };
+  return { reply: { data: { keys, name: request.source, type: source.type.name } } };
 }
 
 function exportKeyMaterial(type: KeyType, version: KeyVersion): Buffer {

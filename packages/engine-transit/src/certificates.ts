@@ -66,17 +66,17 @@ function refuse(rule: string): never {
   throw new LockstepError('invalid-input', rule);
 }
 
-function requireSigningVersion(call: Call, asked: KeyRequest): SelectedKeyVersion & { readonly type: KeyType } {
-  const key = requireUsableKey(call, asked.name, `key with provided name '${asked.name}' not found`);
+function requireSigningVersion(call: Call, request: KeyRequest): SelectedKeyVersion & { readonly type: KeyType } {
+  const key = requireUsableKey(call, request.name, `key with provided name '${request.name}' not found`);
   if (!key.type.canSign) refuse(`key type '${key.type.name}' does not support signing`);
   if (key.settings.isDerived) refuse('operation not supported on keys with derivation enabled');
-  return { type: key.type, ...selectEncryptionVersion(key, asked.version) };
+  return { type: key.type, ...selectEncryptionVersion(key, request.version) };
 }
 
-async function createCsr(call: Call, asked: KeyRequest & { readonly csr: string }): Promise<Decision<TransitFact>> {
-  const { type, version } = requireSigningVersion(call, asked);
+async function createCsr(call: Call, request: KeyRequest & { readonly csr: string }): Promise<Decision<TransitFact>> {
+  const { type, version } = requireSigningVersion(call, request);
   const key = loadPrivateKey(type, version) ?? refuse('this version has only a public key, which cannot sign');
-  const template = asked.csr === '' ? undefined : verifyCsr(asked.csr);
+  const template = request.csr === '' ? undefined : verifyCsr(request.csr);
   const input = encodeCsrInfo({
     subject: template?.subject ?? sequence(),
     publicKey: { spki: Buffer.from(version.publicKey) },
@@ -87,7 +87,7 @@ async function createCsr(call: Call, asked: KeyRequest & { readonly csr: string 
   const signature =
     (await runCryptoOperation(call, 'makeSignature', work, Number.POSITIVE_INFINITY)) ?? refuse('the key cannot sign');
   const csr = `${encodePem('CERTIFICATE REQUEST', encode(sequence(input, der, bitString(signature))))}\n`;
-  return { reply: { data: { csr, name: asked.name, type: type.name } } };
+  return { reply: { data: { csr, name: request.name, type: type.name } } };
 }
 
 function getCsrAlgorithm(type: KeyType, { secret }: KeyVersion): { readonly der: Der; readonly hash: string | null } {
@@ -97,9 +97,12 @@ function getCsrAlgorithm(type: KeyType, { secret }: KeyVersion): { readonly der:
   return selectSignatureAlgorithm({ type: type.family, bits: bits === 512 ? 521 : bits, pkcs8: secret });
 }
 
-function setCertificate(call: Call, asked: KeyRequest & { readonly certificate_chain: string }): Decision<TransitFact> {
-  const { name, certificate_chain } = asked;
-  const { type, number, version } = requireSigningVersion(call, asked);
+function setCertificate(
+  call: Call,
+  request: KeyRequest & { readonly certificate_chain: string },
+): Decision<TransitFact> {
+  const { name, certificate_chain } = request;
+  const { type, number, version } = requireSigningVersion(call, request);
   const chain = parsePemBlocks(certificate_chain, 'certificate_chain').map(({ der }) =>
     parseUntrustedCertificate(der, 'certificate_chain'),
   );

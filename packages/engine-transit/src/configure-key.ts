@@ -51,11 +51,11 @@ export interface ConfigureKeyRequest {
  * Updates the specified settings. Export and backup cannot be disabled again, because the key may already have been
  * copied.
  */
-export async function configureKey(call: Call, asked: ConfigureKeyRequest): Promise<Decision<TransitFact>> {
-  const key = requireKey(call, asked.name, `no existing key named ${asked.name} could be found`);
+export async function configureKey(call: Call, request: ConfigureKeyRequest): Promise<Decision<TransitFact>> {
+  const key = requireKey(call, request.name, `no existing key named ${request.name} could be found`);
   const { settings } = key;
-  const minDecryptionVersion = resolveMinVersion('decryption', asked.min_decryption_version, settings) || 1;
-  const minEncryptionVersion = resolveMinVersion('encryption', asked.min_encryption_version, settings);
+  const minDecryptionVersion = resolveMinVersion('decryption', request.min_decryption_version, settings) || 1;
+  const minEncryptionVersion = resolveMinVersion('encryption', request.min_encryption_version, settings);
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
@@ -63,7 +63,7 @@ export async function configureKey(call: Call, asked: ConfigureKeyRequest): Prom
     refuse(
       `cannot set min encryption/decryption values; min encryption version of ${minEncryptionVersion} must be greater than or equal to min decryption version of ${minDecryptionVersion}`,
     );
-  if (asked.min_encryption_version !== undefined && minEncryptionVersion < settings.minAvailableVersion)
+  if (request.min_encryption_version !== undefined && minEncryptionVersion < settings.minAvailableVersion)
     refuse('min encryption version should not be less than min available version');
   if (minDecryptionVersion < settings.minAvailableVersion)
     refuse('min decryption version should not be less then min available version');
@@ -71,37 +71,37 @@ export async function configureKey(call: Call, asked: ConfigureKeyRequest): Prom
     ...settings,
     minDecryptionVersion,
     minEncryptionVersion,
-    allowsDeletion: asked.deletion_allowed ?? settings.allowsDeletion,
-    isExportable: settings.isExportable || asked.exportable === true,
-    allowsBackup: settings.allowsBackup || asked.allow_plaintext_backup === true,
-    autoRotateSeconds: validateAutoRotatePeriod(asked.auto_rotate_period ?? settings.autoRotateSeconds),
+    allowsDeletion: request.deletion_allowed ?? settings.allowsDeletion,
+    isExportable: settings.isExportable || request.exportable === true,
+    allowsBackup: settings.allowsBackup || request.allow_plaintext_backup === true,
+    autoRotateSeconds: validateAutoRotatePeriod(request.auto_rotate_period ?? settings.autoRotateSeconds),
   });
 }
 
 function resolveMinVersion(
   operation: 'encryption' | 'decryption',
-  asked: number | undefined,
+  request: number | undefined,
   settings: KeySettings,
 ): number {
-  if (asked === undefined)
+  if (request === undefined)
     return operation === 'encryption' ? settings.minEncryptionVersion : settings.minDecryptionVersion;
-  if (asked < 0) throw new LockstepError('invalid-input', `min ${operation} version cannot be negative`);
-  if (asked > settings.latestVersion)
+  if (request < 0) throw new LockstepError('invalid-input', `min ${operation} version cannot be negative`);
+  if (request > settings.latestVersion)
     throw new LockstepError(
       'invalid-input',
-      `cannot set min ${operation} version of ${asked}, latest key version is ${settings.latestVersion}`,
+      `cannot set min ${operation} version of ${request}, latest key version is ${settings.latestVersion}`,
     );
-  return asked;
+  return request;
 }
 
 /** Permanently deletes the versions below `min_available_version`. */
 export async function trimKey(
   call: Call,
-  asked: { readonly name: string; readonly min_available_version: number | undefined },
+  request: { readonly name: string; readonly min_available_version: number | undefined },
 ): Promise<Decision<TransitFact>> {
-  const key = requireKey(call, asked.name, 'invalid key name');
+  const key = requireKey(call, request.name, 'invalid key name');
   const { settings } = key;
-  const min = asked.min_available_version;
+  const min = request.min_available_version;
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };

@@ -23,22 +23,24 @@ export interface CreateKeyRequest {
 }
 
 /** Creates a key. As in Vault, an existing key is returned unchanged regardless of the requested settings. */
-export async function createKey(call: Call, asked: CreateKeyRequest): Promise<Decision<TransitFact>> {
-  refuseExternalKey(asked.external_key_ref);
-  const type = requireKeyType(asked.type);
-  const existing = await readKeyMetadata(call, asked);
+export async function createKey(call: Call, request: CreateKeyRequest): Promise<Decision<TransitFact>> {
+  refuseExternalKey(request.external_key_ref);
+  const type = requireKeyType(request.type);
+  const existing = await readKeyMetadata(call, request);
   if (existing !== undefined) return { reply: { data: existing } };
   requireKeyTypeEnabled(call, type);
-  const { decision, versions, settings } = await prepareNewKey(call, asked.name, {
-    ...createDefaultSettings({ type, isDerived: asked.derived, isConvergent: asked.convergent_encryption }),
-    isExportable: asked.exportable,
-    allowsBackup: asked.allow_plaintext_backup,
-    autoRotateSeconds: validateAutoRotatePeriod(asked.auto_rotate_period),
-    hmacKeyBytes: requireKeySize(type, asked.key_size),
+  const { decision, versions, settings } = await prepareNewKey(call, request.name, {
+    ...createDefaultSettings({ type, isDerived: request.derived, isConvergent: request.convergent_encryption }),
+    isExportable: request.exportable,
+    allowsBackup: request.allow_plaintext_backup,
+    autoRotateSeconds: validateAutoRotatePeriod(request.auto_rotate_period),
+    hmacKeyBytes: requireKeySize(type, request.key_size),
   });
   return {
     ...decision,
-    reply: { data: await formatKeyMetadata(call, { name: asked.name, settings, versions, context: asked.context }) },
+    reply: {
+      data: await formatKeyMetadata(call, { name: request.name, settings, versions, context: request.context }),
+    },
   };
 }
 

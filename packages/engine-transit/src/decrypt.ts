@@ -40,13 +40,13 @@ export const decryptFields: FieldSpecs<DecryptRequest> = { ...ciphertextFields, 
 export interface RewrapRequest extends RewrapItem, BatchRequest {}
 export const rewrapFields: FieldSpecs<RewrapRequest> = { ...decryptFields, key_version: keyVersionField };
 
-export async function decrypt(call: Call, asked: DecryptRequest): Promise<Decision<TransitFact>> {
-  const key = requireUsableKey(call, asked.name);
+export async function decrypt(call: Call, request: DecryptRequest): Promise<Decision<TransitFact>> {
+  const key = requireUsableKey(call, request.name);
   const processItem = async (item: CiphertextItem): Promise<JsonObject> => ({
     plaintext: (await decryptItem(call, key, item)).toString('base64'),
   });
-  const { batch_input: items, partial_failure_response_code: failureCode } = asked;
-  if (items === undefined) return { reply: { data: await processItem(asked) } };
+  const { batch_input: items, partial_failure_response_code: failureCode } = request;
+  if (items === undefined) return { reply: { data: await processItem(request) } };
   const fields = { ...ciphertextFields, reference: referenceField };
   return {
     reply: buildBatchReply(
@@ -57,13 +57,13 @@ export async function decrypt(call: Call, asked: DecryptRequest): Promise<Decisi
 }
 
 /** Re-encrypts a ciphertext with the latest or requested key version, without revealing the plaintext. */
-export async function rewrap(call: Call, asked: RewrapRequest): Promise<Decision<TransitFact>> {
-  const key = requireUsableKey(call, asked.name);
+export async function rewrap(call: Call, request: RewrapRequest): Promise<Decision<TransitFact>> {
+  const key = requireUsableKey(call, request.name);
   const processItem = async (item: RewrapItem): Promise<JsonObject> =>
     encryptPlaintext(call, key, { ...item, plaintext: await decryptItem(call, key, item) });
-  if (asked.batch_input === undefined) return { reply: { data: await processItem(asked) } };
+  if (request.batch_input === undefined) return { reply: { data: await processItem(request) } };
   const fields = { ...ciphertextFields, key_version: keyVersionField, reference: referenceField };
-  const { results } = await runBatch({ signal: call.signal, items: asked.batch_input, fields, processItem });
+  const { results } = await runBatch({ signal: call.signal, items: request.batch_input, fields, processItem });
   return { reply: { data: { batch_results: results } } };
 }
 

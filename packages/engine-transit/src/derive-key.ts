@@ -41,17 +41,17 @@ function refuse(rule: string): never {
  * Derives a symmetric key with ECDH and HKDF-SHA256 (no salt or info), as OpenBao does. The new key is marked as
  * imported.
  */
-export function deriveKey(call: Call, asked: DeriveRequest): Decision<TransitFact> {
-  const name = requireKeyName(asked.name);
+export function deriveKey(call: Call, request: DeriveRequest): Decision<TransitFact> {
+  const name = requireKeyName(request.name);
   if (readKeySettings(call.state, name) !== undefined) refuse(`key "${name}" already exists`);
-  const type = requireKeyType(asked.derived_key_type);
+  const type = requireKeyType(request.derived_key_type);
   if (type.family !== 'aead') refuse(`a key of type ${type.name} cannot be derived`);
-  const base = requireUsableKey(call, asked.base_key_name, 'base key not found');
+  const base = requireUsableKey(call, request.base_key_name, 'base key not found');
   if (!supportsKeyAgreement(base.type)) refuse(`base key type ${base.type.name} does not support key agreement`);
-  const { version } = selectEncryptionVersion(base, asked.base_key_version);
+  const { version } = selectEncryptionVersion(base, request.base_key_version);
   const shared = computeSharedSecret({
     privateKey: loadPrivateKey(base.type, version) ?? refuse('this version of the base key has only a public key'),
-    publicKey: requirePublicKey(base.type, asked.peer_public_key, 'peer_public_key'),
+    publicKey: requirePublicKey(base.type, request.peer_public_key, 'peer_public_key'),
   });
   const material = parsePrivateKeyMaterial(type, deriveContextKey(shared, Buffer.alloc(0), type.bytes));
   const settings = { ...createDefaultSettings({ type, isDerived: false, isConvergent: false }), isImported: true };

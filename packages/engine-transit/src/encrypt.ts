@@ -52,16 +52,16 @@ export const encryptFields: FieldSpecs<EncryptRequest> = {
 };
 
 /** Encrypts a plaintext or a batch. Creates the key if it does not exist, unless `disable_upsert` is set. */
-export async function encrypt(call: Call, asked: EncryptRequest): Promise<Decision<TransitFact>> {
-  const existing = findUsableKey(call, asked.name);
-  const made = existing === undefined ? await upsertKey(call, asked) : undefined;
-  const key = existing ?? made?.key;
+export async function encrypt(call: Call, request: EncryptRequest): Promise<Decision<TransitFact>> {
+  const existing = findUsableKey(call, request.name);
+  const created = existing === undefined ? await upsertKey(call, request) : undefined;
+  const key = existing ?? created?.key;
   if (key === undefined) throw new LockstepError('invalid-input', 'encryption key not found');
   const processItem = (item: PlaintextItem): JsonObject => encryptItem(call, key, item);
-  const { batch_input: items, partial_failure_response_code: failureCode } = asked;
+  const { batch_input: items, partial_failure_response_code: failureCode } = request;
   const reply =
     items === undefined
-      ? { data: processItem(asked) }
+      ? { data: processItem(request) }
       : buildBatchReply(
           await runBatch({
             signal: call.signal,
@@ -71,18 +71,18 @@ export async function encrypt(call: Call, asked: EncryptRequest): Promise<Decisi
           }),
           failureCode,
         );
-  return { ...made?.decision, reply };
+  return { ...created?.decision, reply };
 }
 
-async function upsertKey(call: Call, asked: EncryptRequest) {
+async function upsertKey(call: Call, request: EncryptRequest) {
   if (readMountSettings(call.state).disableUpsert) throw new LockstepError('invalid-input', 'encryption key not found');
-  const type = findKeyType(asked.type);
+  const type = findKeyType(request.type);
   if (type?.family !== 'aead')
-    throw new LockstepError('invalid-input', `key type ${asked.type} not supported for this operation`);
-  const context = asked.batch_input === undefined ? asked.context : asked.batch_input[0]?.['context'];
+    throw new LockstepError('invalid-input', `key type ${request.type} not supported for this operation`);
+  const context = request.batch_input === undefined ? request.context : request.batch_input[0]?.['context'];
   const isDerived = typeof context === 'string' && context !== '';
-  const settings = createDefaultSettings({ type, isDerived, isConvergent: asked.convergent_encryption });
-  return await prepareNewKey(call, asked.name, settings);
+  const settings = createDefaultSettings({ type, isDerived, isConvergent: request.convergent_encryption });
+  return await prepareNewKey(call, request.name, settings);
 }
 
 function encryptItem(call: Call, key: UsableKey, item: PlaintextItem): JsonObject {

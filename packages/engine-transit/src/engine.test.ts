@@ -121,10 +121,10 @@ describe('rejects invalid requests without changing state', () => {
     ['write', 'keys/new/import', { public_key: 'x', type: 'rsa-2048' }, 'public_key must be public keys'],
     ['write', 'keys/app/import_version', { ciphertext: 'YQ==' }, 'only be used with an imported key'],
     ['write', 'cache-config', { size: 500 }, 'size must be 0'],
-  ])('%s %s %j', async (operation, path, body, says) => {
+  ])('%s %s %j', async (operation, path, body, expectedMessage) => {
     const engine = await mount(['app', {}], ['curve', { type: 'ecdsa-p256' }], ['tenant', { derived: true }]);
     const before = engine.state.entries();
-    const refused = { code: 'invalid-input', message: expect.stringContaining(says) };
+    const refused = { code: 'invalid-input', message: expect.stringContaining(expectedMessage) };
     await expect(engine.request(operation, path, body)).rejects.toMatchObject(refused);
     expect(engine.state.entries()).toEqual(before);
   });
@@ -315,11 +315,11 @@ describe('signatures', () => {
     const digest = createHash('sha512').update('hello').digest('base64');
     const hashed = { ...scheme, input: digest, prehashed: true, hash_algorithm: 'sha2-512' };
     const plain = { ...scheme, input: hello, hash_algorithm: 'sha2-512' };
-    for (const [made, verifyBody] of [
+    for (const [created, verifyBody] of [
       [hashed, plain],
       [plain, hashed],
     ] as const) {
-      const { signature } = await write(engine, 'sign/app', made);
+      const { signature } = await write(engine, 'sign/app', created);
       expect(await write(engine, 'verify/app', { ...verifyBody, signature })).toEqual({ valid: true });
     }
     if (type === 'rsa-2048')

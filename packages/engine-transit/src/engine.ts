@@ -47,8 +47,8 @@ const keys: readonly Route<TransitFact>[] = [
     path: 'keys',
     summary: 'List the keys',
     fields: listPageFields,
-    handle: async (call, asked) => ({
-      reply: { data: { keys: await listPage(call.state, keySettingsPrefix, asked, listedKeysMax) } },
+    handle: async (call, request) => ({
+      reply: { data: { keys: await listPage(call.state, keySettingsPrefix, request, listedKeysMax) } },
     }),
   }),
   route({
@@ -56,8 +56,8 @@ const keys: readonly Route<TransitFact>[] = [
     path: 'keys/:name',
     summary: "Read a key's metadata and public keys",
     fields: { name: keyNameField, context: derivationContextField },
-    handle: async (call, asked) => {
-      const data = await readKeyMetadata(call, asked);
+    handle: async (call, request) => {
+      const data = await readKeyMetadata(call, request);
       return { reply: data === undefined ? {} : { data } };
     },
   }),
@@ -111,9 +111,9 @@ const keys: readonly Route<TransitFact>[] = [
     path: 'keys/:name/rotate',
     summary: 'Rotate a key',
     fields: { name: keyNameField, external_key_ref: externalKeyField },
-    handle: (call, asked) => {
-      refuseExternalKey(asked.external_key_ref);
-      return rotateKey(call, asked);
+    handle: (call, request) => {
+      refuseExternalKey(request.external_key_ref);
+      return rotateKey(call, request);
     },
   }),
   route({

@@ -30,24 +30,24 @@ export const exportFields: FieldSpecs<ExportRequest> = {
 };
 
 /** Exports key material. Returns an empty reply if the key does not exist. */
-export async function exportKey(call: Call, asked: ExportRequest): Promise<Decision<TransitFact>> {
+export async function exportKey(call: Call, request: ExportRequest): Promise<Decision<TransitFact>> {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
-  const isPublic = asked.type === 'public-key' || asked.type === 'certificate-chain';
-  if (!isPublic && !['encryption-key', 'signing-key', 'hmac-key'].includes(asked.type))
-    refuse(`invalid export type: ${asked.type}`);
-  if (!['', 'raw', 'der', 'pem'].includes(asked.format)) refuse(`invalid format: ${asked.format}`);
-  const settings = readKeySettings(call.state, asked.name);
+  const isPublic = request.type === 'public-key' || request.type === 'certificate-chain';
+  if (!isPublic && !['encryption-key', 'signing-key', 'hmac-key'].includes(request.type))
+    refuse(`invalid export type: ${request.type}`);
+  if (!['', 'raw', 'der', 'pem'].includes(request.format)) refuse(`invalid format: ${request.format}`);
+  const settings = readKeySettings(call.state, request.name);
   if (settings === undefined) return { reply: {} };
   const type = getKeyType(settings);
   requireKeyNotSoftDeleted(settings);
   if (!isPublic && !settings.isExportable) refuse('private key material is not exportable');
-  if (asked.type === 'encryption-key' && !hasEncryptionKey(type)) refuse('encryption not supported for the key');
-  if (asked.type === 'signing-key' && !type.canSign) refuse('signing not supported for the key');
-  const versions = selectExportVersions(call, asked, settings);
-  const keys = await formatKeysByVersion(call, versions, (version) => exportVersion(type, version, asked));
-  return { reply: { data: { keys, name: asked.name, type: type.name } } };
+  if (request.type === 'encryption-key' && !hasEncryptionKey(type)) refuse('encryption not supported for the key');
+  if (request.type === 'signing-key' && !type.canSign) refuse('signing not supported for the key');
+  const versions = selectExportVersions(call, request, settings);
+  const keys = await formatKeysByVersion(call, versions, (version) => exportVersion(type, version, request));
+  return { reply: { data: { keys, name: request.name, type: type.name } } };
 }
 
 /**
@@ -58,35 +58,35 @@ const hasEncryptionKey = (type: KeyType): boolean => type.canEncrypt || (support
 
 export function selectExportVersions(
   call: Call,
-  asked: { readonly name: string; readonly version: string },
+  request: { readonly name: string; readonly version: string },
   settings: KeySettings,
 ): readonly NumberedVersion[] {
   const oldest = Math.max(getOldestVersion(settings), settings.minDecryptionVersion);
-  if (asked.version === '') return readKeyVersions(call, asked.name, { ...settings, oldest });
+  if (request.version === '') return readKeyVersions(call, request.name, { ...settings, oldest });
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
-  if (asked.version !== 'latest' && !/^v?\d{1,9}$/.test(asked.version)) refuse('invalid key version');
-  const number = asked.version === 'latest' ? settings.latestVersion : Number(asked.version.replace('v', ''));
+  if (request.version !== 'latest' && !/^v?\d{1,9}$/.test(request.version)) refuse('invalid key version');
+  const number = request.version === 'latest' ? settings.latestVersion : Number(request.version.replace('v', ''));
   if (number < oldest) refuse('version for export is below minimum decryption version');
-  const version = readKeyVersion(call.state, asked.name, number);
+  const version = readKeyVersion(call.state, request.name, number);
   return version === undefined ? refuse('version does not exist or cannot be found') : [{ number, ...version }];
 }
 
 function exportVersion(
   type: KeyType,
   version: KeyVersion,
-  asked: { readonly type: string; readonly format: string },
+  request: { readonly type: string; readonly format: string },
 ): string {
-  if (asked.type === 'certificate-chain') {
+  if (request.type === 'certificate-chain') {
     if (version.certificateChain.length > 0) return formatCertificateChain(version);
     throw new LockstepError('invalid-input', 'selected key version does not have a certificate chain imported');
   }
-  if (asked.type === 'hmac-key') return exportSymmetricKey(version.hmacKey, asked.format);
-  if (asked.type === 'public-key') return exportPublicKey(type, version, asked.format);
+  if (request.type === 'hmac-key') return exportSymmetricKey(version.hmacKey, request.format);
+  if (request.type === 'public-key') return exportPublicKey(type, version, request.format);
   return type.family === 'aead'
-    ? exportSymmetricKey(version.secret, asked.format)
-    : exportPrivateKey(type, version, asked.format);
+    ? exportSymmetricKey(version.secret, request.format)
+    : exportPrivateKey(type, version, request.format);
 }
 
 function exportSymmetricKey(key: Uint8Array, format: string): string {

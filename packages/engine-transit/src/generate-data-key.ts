@@ -27,13 +27,13 @@ export const dataKeyFields: FieldSpecs<DataKeyRequest> = {
 };
 
 /** Generates a data key for envelope encryption and encrypts it with the named key. The data key is not stored. */
-export function generateDataKey(call: Call, asked: DataKeyRequest): Decision<TransitFact> {
-  if (asked.plaintext !== 'plaintext' && asked.plaintext !== 'wrapped')
+export function generateDataKey(call: Call, request: DataKeyRequest): Decision<TransitFact> {
+  if (request.plaintext !== 'plaintext' && request.plaintext !== 'wrapped')
     throw new LockstepError('invalid-input', "Invalid path, must be 'plaintext' or 'wrapped'");
-  const key = requireUsableKey(call, asked.name);
-  if (![128, 256, 512].includes(asked.bits)) throw new LockstepError('invalid-input', 'invalid bit length');
-  const made = call.random(asked.bits / 8);
-  const data = encryptPlaintext(call, key, { ...asked, plaintext: made });
-  const plain = asked.plaintext === 'plaintext' ? { plaintext: made.toString('base64') } : {};
+  const key = requireUsableKey(call, request.name);
+  if (![128, 256, 512].includes(request.bits)) throw new LockstepError('invalid-input', 'invalid bit length');
+  const created = call.random(request.bits / 8);
+  const data = encryptPlaintext(call, key, { ...request, plaintext: created });
+  const plain = request.plaintext === 'plaintext' ? { plaintext: created.toString('base64') } : {};
   return { reply: { data: { ...data, ...plain } } };
 }

@@ -33,17 +33,17 @@ export const macFields: FieldSpecs<MacRequest> = {
 };
 
 /** Computes an HMAC. Works with any key type, because every key version has an HMAC key. */
-export async function generateHmac(call: Call, asked: MacRequest): Promise<Decision<TransitFact>> {
-  const key = requireUsableKey(call, asked.name);
-  const hash = requireHash(asked.urlalgorithm ?? asked.algorithm, { sha1: true });
-  const { number, version } = selectEncryptionVersion(key, asked.key_version);
+export async function generateHmac(call: Call, request: MacRequest): Promise<Decision<TransitFact>> {
+  const key = requireUsableKey(call, request.name);
+  const hash = requireHash(request.urlalgorithm ?? request.algorithm, { sha1: true });
+  const { number, version } = selectEncryptionVersion(key, request.key_version);
   const processItem = ({ input }: MacItem): JsonObject => {
     if (input === undefined) throw new LockstepError('invalid-input', 'missing input for HMAC');
     const bytes = requireBase64(input, 'unable to decode input as base64: ');
     return { hmac: formatVersionedText(number, computeHmac(hash, version.hmacKey, bytes)) };
   };
-  if (asked.batch_input === undefined) return { reply: { data: processItem(asked) } };
+  if (request.batch_input === undefined) return { reply: { data: processItem(request) } };
   const fields = { ...itemFields, reference: referenceField };
-  const { results } = await runBatch({ signal: call.signal, items: asked.batch_input, fields, processItem });
+  const { results } = await runBatch({ signal: call.signal, items: request.batch_input, fields, processItem });
   return { reply: { data: { batch_results: results } } };
 }

@@ -78,14 +78,14 @@ const wrappingBits = 4096;
 /** Returns the public wrapping key for imports, generating the key pair on first use. */
 export async function getOrCreateWrappingKey(call: Call): Promise<Decision<TransitFact>> {
   const existing = readWrappingKey(call.state);
-  const made = existing === undefined ? await generateKey(call, { type: 'rsa', bits: wrappingBits }) : undefined;
-  const pkcs8 = existing ?? made?.pkcs8 ?? Buffer.alloc(0);
+  const created = existing === undefined ? await generateKey(call, { type: 'rsa', bits: wrappingBits }) : undefined;
+  const pkcs8 = existing ?? created?.pkcs8 ?? Buffer.alloc(0);
   const reply = {
     data: {
       public_key: extractPublicKey(loadStoredPrivateKey(pkcs8)).export({ format: 'pem', type: 'spki' }).toString(),
     },
   };
-  if (made === undefined) return { reply };
+  if (created === undefined) return { reply };
   return {
     facts: [{ type: 'wrappingKeyGenerated', pkcs8 }],
     expects: [{ kind: 'absent', key: wrappingKeyStorageKey }],
@@ -93,21 +93,21 @@ export async function getOrCreateWrappingKey(call: Call): Promise<Decision<Trans
   };
 }
 
-export async function importKey(call: Call, asked: ImportRequest): Promise<Decision<TransitFact>> {
-  const name = requireKeyName(asked.name);
+export async function importKey(call: Call, request: ImportRequest): Promise<Decision<TransitFact>> {
+  const name = requireKeyName(request.name);
   if (readKeySettings(call.state, name) !== undefined)
     throw new LockstepError(
       'invalid-input',
       'the import path cannot be used with an existing key; use import_version to rotate an existing imported key',
     );
-  const type = requireKeyType(asked.type);
+  const type = requireKeyType(request.type);
   requireKeyTypeEnabled(call, type);
-  if (asked.convergent_encryption)
+  if (request.convergent_encryption)
     throw new LockstepError('invalid-input', 'import cannot be used on keys with convergent encryption enabled');
-  const settings = createDefaultSettings({ type, isDerived: asked.derived, isConvergent: false });
-  const material = await importKeyMaterial(call, type, asked);
-  const autoRotateSeconds = validateAutoRotatePeriod(asked.auto_rotate_period);
-  if (autoRotateSeconds > 0 && !asked.allow_rotation)
+  const settings = createDefaultSettings({ type, isDerived: request.derived, isConvergent: false });
+  const material = await importKeyMaterial(call, type, request);
+  const autoRotateSeconds = validateAutoRotatePeriod(request.auto_rotate_period);
+  if (autoRotateSeconds > 0 && !request.allow_rotation)
     throw new LockstepError('invalid-input', 'allow_rotation must be set to true if auto-rotation is enabled');
   return {
     facts: [
@@ -116,9 +116,9 @@ export async function importKey(call: Call, asked: ImportRequest): Promise<Decis
         name,
         ...settings,
         isImported: true,
-        mayRotateImported: asked.allow_rotation,
-        isExportable: asked.exportable,
-        allowsBackup: asked.allow_plaintext_backup,
+        mayRotateImported: request.allow_rotation,
+        isExportable: request.exportable,
+        allowsBackup: request.allow_plaintext_backup,
         autoRotateSeconds,
         hmacKeyBytes: type.family === 'hmac' ? material.secret.length : 0,
         versions: [{ number: 1, ...buildImportedVersion(call, type, material, false) }],
@@ -147,25 +147,25 @@ export function buildImportedVersion(
 }
 
 /** Imports a new key version, or adds the private key to a version that has only a public key. */
-export async function importVersion(call: Call, asked: ImportVersionRequest): Promise<Decision<TransitFact>> {
-  const { name } = asked;
+export async function importVersion(call: Call, request: ImportVersionRequest): Promise<Decision<TransitFact>> {
+  const { name } = request;
   const key = requireKey(call, name, `no key found with name ${name}; to import a new key, use the import/ endpoint`);
   const { settings } = key;
   requireKeyNotSoftDeleted(settings);
   if (!settings.isImported)
     throw new LockstepError('invalid-input', 'the import_version endpoint can only be used with an imported key');
   const type = getKeyType(settings);
-  const material = await importKeyMaterial(call, type, asked);
-  const target = asked.version || settings.latestVersion;
+  const material = await importKeyMaterial(call, type, request);
+  const target = request.version || settings.latestVersion;
   const before = readKeyVersion(call.state, name, target);
-  if (asked.version > 0 && before === undefined)
-    throw new LockstepError('invalid-input', `key version ${asked.version} does not exist`);
+  if (request.version > 0 && before === undefined)
+    throw new LockstepError('invalid-input', `key version ${request.version} does not exist`);
   const completes = before !== undefined && before.secret.length === 0 && material.secret.length > 0;
   if (completes && Buffer.compare(before.publicKey, material.publicKey) === 0) {
     const version = { number: target, ...before, secret: material.secret };
     return { facts: [{ type: 'versionWritten', name, ...version }], expects: key.expects, reply: {} };
   }
-  if (asked.version > 0)
+  if (request.version > 0)
     throw new LockstepError(
       'invalid-input',
       'an existing version can be updated only if it has no private key and the imported key matches its public key',
@@ -176,13 +176,14 @@ export async function importVersion(call: Call, asked: ImportVersionRequest): Pr
   return { facts: [{ type: 'versionWritten', name, number, ...version }], expects: key.expects, reply: {} };
 }
 
-async function importKeyMaterial(call: Call, type: KeyType, asked: MaterialRequest): Promise<KeyMaterial> {
-  if (asked.ciphertext === undefined || asked.ciphertext === '') return parsePublicKeyMaterial(type, asked.public_key);
-  if (asked.public_key !== '')
+async function importKeyMaterial(call: Call, type: KeyType, request: MaterialRequest): Promise<KeyMaterial> {
+  if (request.ciphertext === undefined || request.ciphertext === '')
+    return parsePublicKeyMaterial(type, request.public_key);
+  if (request.public_key !== '')
     throw new LockstepError('invalid-input', 'only one of the following fields, ciphertext and public_key, can be set');
   const material = parsePrivateKeyMaterial(
     type,
-    await unwrapImportedKey(call, requireBase64(asked.ciphertext), asked.hash_function),
+    await unwrapImportedKey(call, requireBase64(request.ciphertext), request.hash_function),
   );
   await requireConsistentKeyPair(call, type, material);
   return material;

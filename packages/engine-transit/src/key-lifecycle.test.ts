@@ -77,7 +77,7 @@ test('a batch is refused when its key is replaced by one of another type', async
   });
   const routes = transit.routes.map((route): typeof route =>
     route.path.startsWith('sign/')
-      ? { ...route, handle: (call, asked) => route.handle(replacing(call), asked) }
+      ? { ...route, handle: (call, request) => route.handle(replacing(call), request) }
       : route,
   );
   const engine = tryEngine({ ...transit, routes }, { random: randomBytes });

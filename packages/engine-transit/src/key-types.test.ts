@@ -26,7 +26,7 @@ const trackOffloads = (call: Call): Call => ({
 });
 const routes = transit.routes.map((route): typeof route => ({
   ...route,
-  handle: (call, asked) => route.handle(trackOffloads(call), asked),
+  handle: (call, request) => route.handle(trackOffloads(call), request),
 }));
 // The tests share one mount, because its RSA wrapping key is slow to generate.
 const engine = tryEngine({ ...transit, routes }, { random: randomBytes });

@@ -20,8 +20,8 @@ export const settingsRoutes: readonly Route<TransitFact>[] = [
     path: 'config/keys',
     summary: "Change the mount's settings",
     fields: { disable_upsert: booleanField({ description: 'Prevent the encrypt endpoint from creating keys' }) },
-    handle: (call, asked) => {
-      const refusesUpsert = asked.disable_upsert ?? readMountSettings(call.state).disableUpsert;
+    handle: (call, request) => {
+      const refusesUpsert = request.disable_upsert ?? readMountSettings(call.state).disableUpsert;
       return {
         facts: [{ type: 'mountConfigured', disableUpsert: refusesUpsert }],
         expects: [expectUnchanged(call.state, mountSettingsKey)],

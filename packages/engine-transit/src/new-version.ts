@@ -33,10 +33,10 @@ async function generateKeyMaterial(
     case 'hmac':
       return { secret: call.random(settings.hmacKeyBytes), publicKey: none };
     case 'ed25519': {
-      const made = await generateKey(call, { type: 'ed25519', bits: 0 });
+      const created = await generateKey(call, { type: 'ed25519', bits: 0 });
       return {
-        secret: Buffer.concat([made.pkcs8.subarray(-32), made.publicKey.raw]),
-        publicKey: made.publicKey.spki,
+        secret: Buffer.concat([created.pkcs8.subarray(-32), created.publicKey.raw]),
+        publicKey: created.publicKey.spki,
       };
     }
     case 'mldsa':
@@ -47,8 +47,8 @@ async function generateKeyMaterial(
     case 'rsa': {
       if (type.family === 'ec' && isLockstepOnlyType(type))
         return await runCryptoOperation(call, 'generatePair', { type: 'ec', curve: type.curve }, type.microseconds);
-      const made = await generateKey(call, { type: type.family, bits: type.bits });
-      return { secret: made.pkcs8, publicKey: made.publicKey.spki };
+      const created = await generateKey(call, { type: type.family, bits: type.bits });
+      return { secret: created.pkcs8, publicKey: created.publicKey.spki };
     }
     default:
       return type satisfies never;

@@ -61,10 +61,10 @@ describe.each(recorded.keys)('OpenBao key $name ($type)', ({ name, backup, ciphe
   it('creates signatures that verify with the same parameters', async () => {
     const engine = mount();
     await engine.request('write', 'restore', { backup });
-    for (const { signature: _, ...asked } of signatures) {
-      const { data } = await engine.request('write', `sign/${name}`, asked);
+    for (const { signature: _, ...request } of signatures) {
+      const { data } = await engine.request('write', `sign/${name}`, request);
       expect(
-        (await engine.request('write', `verify/${name}`, { ...asked, signature: data?.['signature'] })).data,
+        (await engine.request('write', `verify/${name}`, { ...request, signature: data?.['signature'] })).data,
       ).toEqual({
         valid: true,
       });
@@ -94,8 +94,10 @@ it('convergent encryption matches the ciphertext from OpenBao', async () => {
     const engine = mount();
     await engine.request('write', 'restore', { backup });
     const [plain] = ciphertexts;
-    const asked = { plaintext: recorded.plaintext, context: recorded.context };
-    expect((await engine.request('write', `encrypt/${name}`, asked)).data?.['ciphertext']).toBe(plain?.['ciphertext']);
+    const request = { plaintext: recorded.plaintext, context: recorded.context };
+    expect((await engine.request('write', `encrypt/${name}`, request)).data?.['ciphertext']).toBe(
+      plain?.['ciphertext'],
+    );
   }
 });
 

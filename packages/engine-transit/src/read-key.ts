@@ -20,15 +20,15 @@ export interface KeyMetadataInput {
 /** Returns a key's metadata, or undefined if the key does not exist. */
 export async function readKeyMetadata(
   call: Call,
-  asked: { readonly name: string; readonly context: string },
+  request: { readonly name: string; readonly context: string },
 ): Promise<JsonObject | undefined> {
-  const settings = readKeySettings(call.state, asked.name);
+  const settings = readKeySettings(call.state, request.name);
   if (settings === undefined) return undefined;
   const oldest = Math.max(getOldestVersion(settings), settings.minDecryptionVersion);
   return await formatKeyMetadata(call, {
-    ...asked,
+    ...request,
     settings,
-    versions: readKeyVersions(call, asked.name, { ...settings, oldest }),
+    versions: readKeyVersions(call, request.name, { ...settings, oldest }),
   });
 }
 

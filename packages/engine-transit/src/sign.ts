@@ -70,15 +70,15 @@ export const signFields: FieldSpecs<SignRequest> = {
 /** Validated signature parameters, without the key and input. */
 export type SignatureScheme = Omit<SignatureJob, 'key' | 'input'> & { readonly isJws: boolean };
 
-export function parseSignatureScheme(type: KeyType, asked: SignatureSchemeRequest): SignatureScheme {
+export function parseSignatureScheme(type: KeyType, request: SignatureSchemeRequest): SignatureScheme {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
-  const { marshaling_algorithm: marshaling, signature_algorithm: padding, prehashed } = asked;
+  const { marshaling_algorithm: marshaling, signature_algorithm: padding, prehashed } = request;
   if (marshaling !== 'asn1' && marshaling !== 'jws') refuse(`invalid marshaling type "${marshaling}"`);
   if (type.family === 'rsa' && !['', 'pss', 'pkcs1v15'].includes(padding))
     refuse(`unsupported rsa signature algorithm ${padding}`);
-  const name = resolveHashName(asked);
+  const name = resolveHashName(request);
   if (type.family === 'raw' && prehashed) refuse(`key type ${type.name} does not support prehashed input`);
   const hashesItself = !['ec', 'rsa'].includes(type.family);
   const isBare = name === 'none';
@@ -89,17 +89,18 @@ export function parseSignatureScheme(type: KeyType, asked: SignatureSchemeReques
     // EdDSA, ML-DSA and SLH-DSA hash the message internally and ignore the requested hash.
     ...(hashesItself ? { hash: undefined, isPrehashed: false } : { hash, isPrehashed: prehashed }),
     rsaPadding: padding === 'pkcs1v15' ? 'pkcs1v15' : 'pss',
-    saltBytes: parseSaltLength(asked.salt_length.toLowerCase()),
+    saltBytes: parseSaltLength(request.salt_length.toLowerCase()),
     encoding: marshaling === 'jws' ? 'ieee-p1363' : 'der',
     isJws: marshaling === 'jws',
   };
 }
 
 /** Returns the requested hash name, or `sha2-256`. Ignores empty strings, which clients send for unset fields. */
-export function resolveHashName(asked: SignatureSchemeRequest): string {
+export function resolveHashName(request: SignatureSchemeRequest): string {
   return (
-    [asked.urlalgorithm, asked.hash_algorithm, asked.algorithm].find((name) => name !== undefined && name !== '') ??
-    'sha2-256'
+    [request.urlalgorithm, request.hash_algorithm, request.algorithm].find(
+      (name) => name !== undefined && name !== '',
+    ) ?? 'sha2-256'
   );
 }
 
@@ -116,16 +117,16 @@ export function estimateSigningMicroseconds(type: KeyType, scheme: SignatureSche
   return 'microseconds' in type ? type.microseconds : 0;
 }
 
-export async function sign(call: Call, asked: SignRequest): Promise<Decision<TransitFact>> {
-  const key = requireUsableKey(call, asked.name, 'signing key not found');
+export async function sign(call: Call, request: SignRequest): Promise<Decision<TransitFact>> {
+  const key = requireUsableKey(call, request.name, 'signing key not found');
   if (!key.type.canSign) throw new LockstepError('invalid-input', `key type ${key.type.name} does not support signing`);
-  const signing = { key, scheme: parseSignatureScheme(key.type, asked), keyVersion: asked.key_version };
-  if (asked.batch_input === undefined)
-    return { reply: { data: await signItem(call, signing, { ...asked, input: asked.input ?? '' }) } };
-  requireBatchFits(key.type, asked.batch_input);
+  const signing = { key, scheme: parseSignatureScheme(key.type, request), keyVersion: request.key_version };
+  if (request.batch_input === undefined)
+    return { reply: { data: await signItem(call, signing, { ...request, input: request.input ?? '' }) } };
+  requireBatchFits(key.type, request.batch_input);
   const { results } = await runBatch({
     signal: call.signal,
-    items: asked.batch_input,
+    items: request.batch_input,
     fields: { ...itemFields, reference: referenceField },
     processItem: async ({ input, context }) => {
       if (input === undefined) throw new LockstepError('invalid-input', 'missing input');

@@ -22,11 +22,11 @@ export const hashFields: FieldSpecs<HashRequest> = {
   format: textField({ description: 'Output encoding: hex or base64', default: 'hex' }),
 };
 
-export function hashInput(_call: Call, asked: HashRequest): Decision<never> {
-  if (asked.input === undefined) throw new LockstepError('invalid-input', 'input missing');
-  const input = requireBase64(asked.input, 'unable to decode input as base64: ');
-  const hash = requireHash(asked.urlalgorithm ?? asked.algorithm, { sha1: false });
-  const encoding = requireEncoding(asked.format);
+export function hashInput(_call: Call, request: HashRequest): Decision<never> {
+  if (request.input === undefined) throw new LockstepError('invalid-input', 'input missing');
+  const input = requireBase64(request.input, 'unable to decode input as base64: ');
+  const hash = requireHash(request.urlalgorithm ?? request.algorithm, { sha1: false });
+  const encoding = requireEncoding(request.format);
   return { reply: { data: { sum: hashOf(hash, input, encoding) } } };
 }
 
@@ -48,18 +48,18 @@ export const randomFields: FieldSpecs<RandomRequest> = {
 
 const sources: readonly string[] = ['platform', 'seal', 'all'];
 
-export function generateRandomBytes(call: Call, asked: RandomRequest): Decision<never> {
+export function generateRandomBytes(call: Call, request: RandomRequest): Decision<never> {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
-  const inPath = asked.urlbytes !== undefined && !sources.includes(asked.urlbytes) ? asked.urlbytes : undefined;
-  const count = inPath === undefined ? asked.bytes : /^\d{1,9}$/.test(inPath) ? Number(inPath) : Number.NaN;
+  const inPath = request.urlbytes !== undefined && !sources.includes(request.urlbytes) ? request.urlbytes : undefined;
+  const count = inPath === undefined ? request.bytes : /^\d{1,9}$/.test(inPath) ? Number(inPath) : Number.NaN;
   if (Number.isNaN(count)) refuse(`the number of bytes in the path must be a whole number, not "${inPath}"`);
   if (count < 1) refuse("'bytes' cannot be less than 1");
   if (count > randomBytesMax) refuse(`'bytes' should be less than ${randomBytesMax}`);
-  if (!sources.includes(asked.source))
-    refuse(`unsupported entropy source "${asked.source}"; must be "platform" or "seal", or "all"`);
-  const encoding = requireEncoding(asked.format);
+  if (!sources.includes(request.source))
+    refuse(`unsupported entropy source "${request.source}"; must be "platform" or "seal", or "all"`);
+  const encoding = requireEncoding(request.format);
   return { reply: { data: { random_bytes: call.random(count).toString(encoding) } } };
 }
 

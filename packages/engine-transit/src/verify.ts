@@ -55,19 +55,19 @@ export const verifyFields: FieldSpecs<VerifyRequest> = {
 };
 
 /** Verifies signatures or HMACs. In a batch, the first item determines which kind all items must contain. */
-export async function verify(call: Call, asked: VerifyRequest): Promise<Decision<TransitFact>> {
-  const items = asked.batch_input;
-  const first = items === undefined ? asked : items[0];
+export async function verify(call: Call, request: VerifyRequest): Promise<Decision<TransitFact>> {
+  const items = request.batch_input;
+  const first = items === undefined ? request : items[0];
   const field = first?.['signature'] !== undefined ? 'signature' : 'hmac';
   if (first?.[field] === undefined)
     throw new LockstepError('invalid-input', "neither a 'signature' nor an 'hmac' were given to verify");
   if (items?.some((item) => item[field] === undefined) === true)
     throw new LockstepError('invalid-input', `some elements of batch_input are missing '${field}'`);
   const missing = field === 'signature' ? 'signature verification key not found' : 'encryption key not found';
-  const key = requireUsableKey(call, asked.name, missing);
-  const check = field === 'signature' ? createSignatureVerifier(call, key, asked) : createHmacVerifier(key, asked);
+  const key = requireUsableKey(call, request.name, missing);
+  const check = field === 'signature' ? createSignatureVerifier(call, key, request) : createHmacVerifier(key, request);
   const verifyItem = async (item: VerifyItem): Promise<JsonObject> => ({ valid: await check(item) });
-  if (items === undefined) return { reply: { data: await verifyItem(asked) } };
+  if (items === undefined) return { reply: { data: await verifyItem(request) } };
   const { results } = await runBatch({
     signal: call.signal,
     items,
@@ -83,10 +83,10 @@ export async function verify(call: Call, asked: VerifyRequest): Promise<Decision
 
 type Verifier = (item: VerifyItem) => boolean | Promise<boolean>;
 
-function createSignatureVerifier(call: Call, key: UsableKey, asked: SignatureSchemeRequest): Verifier {
+function createSignatureVerifier(call: Call, key: UsableKey, request: SignatureSchemeRequest): Verifier {
   if (!key.type.canSign)
     throw new LockstepError('invalid-input', `key type ${key.type.name} does not support verification`);
-  const scheme = parseSignatureScheme(key.type, asked);
+  const scheme = parseSignatureScheme(key.type, request);
   return async (item) => {
     const input = requireBase64(item.input ?? '', 'unable to decode input as base64: ');
     const context = requireBase64(item.context);
@@ -121,14 +121,14 @@ function getVerificationKey({ settings }: UsableKey, version: KeyVersion, contex
     : loadPublicKey(version);
 }
 
-function createHmacVerifier(key: UsableKey, asked: SignatureSchemeRequest): Verifier {
-  const hash = requireHash(resolveHashName(asked), { sha1: true });
+function createHmacVerifier(key: UsableKey, request: SignatureSchemeRequest): Verifier {
+  const hash = requireHash(resolveHashName(request), { sha1: true });
   return (item) => {
     const input = requireBase64(item.input ?? '', 'unable to decode input as base64: ');
     const parsed = parseVersionedText(item.hmac ?? '', 'HMAC to verify');
     const { version } = selectDecryptionVersion(key, parsed.version, 'HMAC');
     const given = decodeVersionedPayload(parsed, 'HMAC to verify');
-    const made = computeHmac(hash, version.hmacKey, input);
-    return given.length === made.length && timingSafeEqual(given, made);
+    const created = computeHmac(hash, version.hmacKey, input);
+    return given.length === created.length && timingSafeEqual(given, created);
   };
 }

@@ -15,9 +15,9 @@ import { readPolicy } from './read-policy.ts';
 
 const readAll = 'path "kv/*" { capabilities = ["read"] }';
 const engine = (): EngineHarness => tryEngine(policyEngine, { random: randomBytes });
-async function refusalOf(asked: Promise<unknown>): Promise<string> {
+async function refusalOf(request: Promise<unknown>): Promise<string> {
   try {
-    await asked;
+    await request;
   } catch (error) {
     if (error instanceof LockstepError) return `${error.code}: ${error.message}`;
     throw error;

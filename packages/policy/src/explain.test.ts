@@ -13,8 +13,8 @@ function explainWith(
   needed: Partial<RequiredAccess>,
 ): AccessExplanation {
   const named = Object.entries(policies).map(([name, text]) => ({ name, policy: compilePolicy(text) }));
-  const asked: RequiredAccess = { path: 'kv/a', anyOf: ['update'], needsSudo: false, given: undefined, ...needed };
-  return explainAccess(asked, { policies: named, identity: noIdentity });
+  const request: RequiredAccess = { path: 'kv/a', anyOf: ['update'], needsSudo: false, given: undefined, ...needed };
+  return explainAccess(request, { policies: named, identity: noIdentity });
 }
 
 const web = 'path "kv/*" { capabilities = ["read", "list"] }';
@@ -93,13 +93,13 @@ it('a suggested rule grants the missing capabilities and removes none', () => {
     maxKeys: 5,
   });
   fc.assert(
-    fc.property(rules, path, fc.boolean(), (byPath, asked, needsSudo) => {
+    fc.property(rules, path, fc.boolean(), (byPath, request, needsSudo) => {
       const policy = JSON.stringify({ path: byPath });
-      const found = explainWith({ policy }, { path: asked, needsSudo });
-      const before = buildAcl([compilePolicy(policy)]).capabilities(asked);
+      const found = explainWith({ policy }, { path: request, needsSudo });
+      const before = buildAcl([compilePolicy(policy)]).capabilities(request);
       expect(found.isAllowed).toBe(before.includes('update') && (!needsSudo || before.includes('sudo')));
       if (found.suggestion === undefined) return;
-      const after = buildAcl([compilePolicy(policy), compilePolicy(found.suggestion)]).capabilities(asked);
+      const after = buildAcl([compilePolicy(policy), compilePolicy(found.suggestion)]).capabilities(request);
       expect(after).toEqual(expect.arrayContaining([...before.filter((name) => name !== 'deny'), ...found.missing]));
     }),
     { numRuns: 300 },

@@ -118,9 +118,13 @@ function describeDenial(
 
 function listMatchedRules(
   { name, policy }: NamedPolicy,
-  asked: { readonly needed: RequiredAccess; readonly identity: TemplateIdentity; readonly deciding: Rule | undefined },
+  request: {
+    readonly needed: RequiredAccess;
+    readonly identity: TemplateIdentity;
+    readonly deciding: Rule | undefined;
+  },
 ): readonly MatchedRule[] {
-  const { needed: required, identity, deciding } = asked;
+  const { needed: required, identity, deciding } = request;
   const candidates = [
     ...policy.rules.map((rule) => ({ rule, path: rule.pattern.text })),
     ...policy.templates.flatMap((template) =>

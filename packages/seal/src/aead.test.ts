@@ -170,8 +170,8 @@ describe('bounds', () => {
   });
 
   it('the random pool returns distinct values and serves large requests', () => {
-    const drawn = new Set(Array.from({ length: 1000 }, () => random(24).toString('hex')));
-    expect(drawn.size).toBe(1000);
+    const generated = new Set(Array.from({ length: 1000 }, () => random(24).toString('hex')));
+    expect(generated.size).toBe(1000);
     expect(random(5000).length).toBe(5000);
   });
 });

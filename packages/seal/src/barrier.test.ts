@@ -77,8 +77,8 @@ describe('initialise', () => {
     [5, 3],
     [255, 255],
   ])('with %d shares, any %d of them unseal', async (shares, threshold) => {
-    const { configuration, shares: made } = await init({ kind: 'shamir', shares, threshold });
-    const texts = made.map((share, at) => (at % 2 === 0 ? formatShare(share).hex : formatShare(share).base64));
+    const { configuration, shares: created } = await init({ kind: 'shamir', shares, threshold });
+    const texts = created.map((share, at) => (at % 2 === 0 ? formatShare(share).hex : formatShare(share).base64));
     expect(new Set(texts).size).toBe(shares);
     const rootKey = await sharesToRootKey(configuration, texts.reverse());
     const barrier = new Barrier({ clusterId, random });

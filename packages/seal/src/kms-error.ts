@@ -12,8 +12,11 @@ export function classifyHttpStatus(status: number): SealFault {
  * Builds a `SealError` that includes the key service's truncated message. Malformed responses are never quoted, because
  * they may contain a key.
  */
-export function createKmsError(kind: SealFault, of: { readonly name: string; readonly error: unknown }): SealError {
-  const { name, error } = of;
+export function createKmsError(
+  kind: SealFault,
+  options: { readonly name: string; readonly error: unknown },
+): SealError {
+  const { name, error } = options;
   if (kind === 'invalid-response') return new SealError(kind, `seal "${name}" ${descriptions[kind]}`);
   const serviceMessage = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
   const detail = serviceMessage.replaceAll(/\s+/g, ' ').slice(0, detailCharsMax);

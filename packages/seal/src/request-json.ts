@@ -31,9 +31,9 @@ export async function requestJson(options: KmsRequest): Promise<{ readonly [name
       name,
       error: `status ${status}: ${redact(text, collectSecrets(options))}`,
     });
-  const answer = parseJsonObject(text);
-  if (answer === undefined) throw new SealError('invalid-response', `seal "${name}" did not return a JSON object`);
-  return answer;
+  const response = parseJsonObject(text);
+  if (response === undefined) throw new SealError('invalid-response', `seal "${name}" did not return a JSON object`);
+  return response;
 }
 
 /** Lists the credentials and body values to redact from errors, because a service or proxy may echo the request. */
@@ -45,16 +45,20 @@ function collectSecrets({ headers, body = {} }: KmsRequest): readonly unknown[] 
 }
 
 /** Returns a non-empty string field of a response, or throws `SealError`. */
-export function requireStringField(answer: { readonly [name: string]: unknown }, field: string, name: string): string {
-  const value = answer[field];
+export function requireStringField(
+  response: { readonly [name: string]: unknown },
+  field: string,
+  name: string,
+): string {
+  const value = response[field];
   if (typeof value === 'string' && value !== '') return value;
   throw new SealError('invalid-response', `seal "${name}" returned a response without ${field}`);
 }
 
 function parseJsonObject(text: string): { readonly [name: string]: unknown } | undefined {
   try {
-    const answer: unknown = JSON.parse(text);
-    return typeof answer === 'object' && answer !== null && !Array.isArray(answer) ? { ...answer } : undefined;
+    const response: unknown = JSON.parse(text);
+    return typeof response === 'object' && response !== null && !Array.isArray(response) ? { ...response } : undefined;
   } catch {
     return undefined;
   }

@@ -60,10 +60,10 @@ export function createRetryingSeal(seal: AutoSeal, options: SealRetryOptions): A
 /** Runs one attempt and enforces its deadline, even if the callee ignores the abort signal. */
 async function withTimeout<T>(
   attempt: (signal: AbortSignal) => Promise<T>,
-  of: { readonly name: string; readonly signal: AbortSignal },
+  options: { readonly name: string; readonly signal: AbortSignal },
 ): Promise<T> {
-  const attemptSignal = AbortSignal.any([of.signal, AbortSignal.timeout(autoSealCallTimeoutMs)]);
-  const timeoutError = new SealError('timeout', `seal "${of.name}" did not answer in time`);
+  const attemptSignal = AbortSignal.any([options.signal, AbortSignal.timeout(autoSealCallTimeoutMs)]);
+  const timeoutError = new SealError('timeout', `seal "${options.name}" did not answer in time`);
   if (attemptSignal.aborted) throw timeoutError;
   return await untilAborted(attempt(attemptSignal), attemptSignal).catch((error: unknown) => {
     throw attemptSignal.aborted ? timeoutError : error;

@@ -104,11 +104,11 @@ export function runWithFiles(
   try {
     for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
     const { status, stdout, stderr } = spawnSync(command, args, { cwd: folder });
-    const made = join(folder, 'made');
+    const created = join(folder, 'made');
     return {
       status,
       output: `${stdout.toString()}${stderr.toString()}`,
-      outputFile: existsSync(made) ? readFileSync(made) : Buffer.alloc(0),
+      outputFile: existsSync(created) ? readFileSync(created) : Buffer.alloc(0),
     };
   } finally {
     rmSync(folder, { recursive: true });

@@ -47,17 +47,17 @@ export async function generateKey(call: Pick<Call, 'random' | 'offload'>, spec: 
 }
 
 async function generateRsaKeyPair(call: Pick<Call, 'offload'>, bits: number): Promise<KeyPair> {
-  const made = await call.offload<GeneratedRsaKey>({
+  const created = await call.offload<GeneratedRsaKey>({
     // Reuse this module's extension, so that the path resolves in both source and compiled builds.
     module: new URL(import.meta.url.replace(/generate-key(\.[a-z]+)$/, 'generate-rsa-key$1')),
     exportName: 'generateRsaKey',
     argument: bits,
   });
-  const raw = made.publicPkcs1;
+  const raw = created.publicPkcs1;
   return {
     publicKey: { type: 'rsa', bits, raw, spki: encode(sequence(rsaAlgorithm, bitString(raw))) },
-    pkcs8: Buffer.from(made.pkcs8),
-    traditional: { label: 'RSA PRIVATE KEY', der: Buffer.from(made.pkcs1) },
+    pkcs8: Buffer.from(created.pkcs8),
+    traditional: { label: 'RSA PRIVATE KEY', der: Buffer.from(created.pkcs1) },
   };
 }
 

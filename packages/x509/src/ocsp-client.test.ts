@@ -37,8 +37,8 @@ test('parses OpenSSL responses and accepts only authorized responders', ({ skip 
     const query = { issuer, serial: read(certificate).serial };
     const files = { authority, signer, key, index: index.join('\n'), asked: writeOcspRequest(query) };
     const options = '-index index -CA authority -rsigner signer -rkey key -reqin asked -respout made -ndays 1';
-    const { outputFile: made } = runOpenssl(['ocsp', ...options.split(' ')], files);
-    return readOcspResponse(made, query, { alsoTrusted: [], nowMs: Date.now() });
+    const { outputFile: created } = runOpenssl(['ocsp', ...options.split(' ')], files);
+    return readOcspResponse(created, query, { alsoTrusted: [], nowMs: Date.now() });
   };
   expect([
     checkStatus(good, delegated).status,

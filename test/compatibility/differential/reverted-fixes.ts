@@ -106,7 +106,11 @@ export const revertedFixes: readonly RevertedFix[] = [
     name: 'retry-revoked-login',
     scenario: 'approle',
     patches: [
-      patch('server/src/request/request.ts', 'requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now)', '[]'),
+      patch(
+        'server/src/request/request.ts',
+        'requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now)',
+        '[]',
+      ),
     ],
   },
   {

@@ -27,7 +27,7 @@ export const diskRollbackFaults: readonly Fault[] = [
 
 /** Restores an older copy of a follower's data, so that it loses acknowledged entries and possibly a vote. */
 async function rollBackDisk(harness: ChaosHarness): Promise<InjectedFault> {
-  const { node, data, backup: kept, older } = await pickFollower(harness);
+  const { node, data, backup: retained, older } = await pickFollower(harness);
   const lastIndex = async (): Promise<number> => (await harness.metric(node, 'lockstep_raft_last_index')) ?? 0;
   const before = await lastIndex();
   await harness.stop(node);
@@ -37,7 +37,7 @@ async function rollBackDisk(harness: ChaosHarness): Promise<InjectedFault> {
   await pollUntil(writtenWithinMs, async () => (await lastIndex()) >= before + lostEntriesMin);
   await pause(statusReportWaitMs);
   await harness.kill(node);
-  copyInto(data, kept);
+  copyInto(data, retained);
   copyInto(older, data);
   return startAndExpectDetection(harness, {
     node,
@@ -48,9 +48,9 @@ async function rollBackDisk(harness: ChaosHarness): Promise<InjectedFault> {
 
 /** Empties a follower's data directory. */
 async function wipeDisk(harness: ChaosHarness): Promise<InjectedFault> {
-  const { node, data, backup: kept } = await pickFollower(harness);
+  const { node, data, backup: retained } = await pickFollower(harness);
   await harness.kill(node);
-  copyInto(data, kept);
+  copyInto(data, retained);
   emptyFolder(data);
   return startAndExpectDetection(harness, {
     node,
@@ -85,10 +85,10 @@ function startAndExpectDetection(
         observed ??= logged.map(({ one, bytes }) => sign.exec(harness.logSince(one, bytes))?.[0]).find((one) => one);
         return observed !== undefined;
       });
-      const { data, backup: kept } = getFolders(node);
+      const { data, backup: retained } = getFolders(node);
       if (observed !== undefined) {
         await harness.kill(node);
-        copyInto(kept, data);
+        copyInto(retained, data);
         harness.start(node);
       }
       harness.allowExitCodes(node, []);

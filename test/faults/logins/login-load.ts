@@ -110,8 +110,8 @@ export class LoginWorkload {
     const { service } = parent;
     const ttlClass: TtlClass = this.#chance(0.3) ? 'brief' : 'long';
     const body = { ttl: `${ttlSecondsByClass[ttlClass]}s`, policies: ['service'], meta: { service } };
-    const made = await this.#requestToken({ service, path: 'auth/token/create', ttlClass, body, parent });
-    return made === undefined ? [] : [made];
+    const created = await this.#requestToken({ service, path: 'auth/token/create', ttlClass, body, parent });
+    return created === undefined ? [] : [created];
   }
 
   async #requestToken(options: {

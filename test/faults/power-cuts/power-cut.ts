@@ -105,9 +105,9 @@ function rebuildFile(home: string, { name, target, cut, before, current }: Rebui
   // Use the same file mode as the node.
   chmodSync(target, 0o600);
   if (size <= durable) return 0;
-  const kept = Math.floor((size - durable) * cut.survivingTailFraction());
-  if (kept > 0) writeFileSync(target, readFileSync(content).subarray(durable, durable + kept), { flag: 'a' });
-  return size - durable - kept;
+  const retained = Math.floor((size - durable) * cut.survivingTailFraction());
+  if (retained > 0) writeFileSync(target, readFileSync(content).subarray(durable, durable + retained), { flag: 'a' });
+  return size - durable - retained;
 }
 
 /** Lists the tracked entries: the data directory's contents and the audit log. */

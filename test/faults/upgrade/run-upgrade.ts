@@ -155,11 +155,11 @@ async function restore(run: Run, snapshot: Snapshot): Promise<void> {
   await replace(run, await cluster.waitForLeader(), { by: 'kill', build: 'new' });
   await finish(run);
   await load.stop();
-  const kept = load.acknowledged.filter(
+  const retained = load.acknowledged.filter(
     ({ sentMs, acknowledgedMs }) => acknowledgedMs < snapshot.begunMs || sentMs > restoredMs,
   );
   const dropped = before.filter(({ sentMs }) => sentMs > snapshot.endedMs);
-  await load.verify(kept, 'present');
+  await load.verify(retained, 'present');
   await load.verify(dropped, 'absent');
 }
 

@@ -64,8 +64,8 @@ async function recordWebhooks({ send, record }: ScenarioContext): Promise<void> 
 
 async function recordShareBackups({ record }: ScenarioContext): Promise<void> {
   const shares = [{ fingerprint: 'ab'.repeat(20), encrypted: Buffer.from('a share') }];
-  const kept = systemFacts.encode({ type: 'sharesBackedUp', nonce: 'a-rekey', shares });
-  await record(rootNamespaceMounts.system, [kept, systemFacts.encode({ type: 'shareBackupDeleted' }), kept]);
+  const retained = systemFacts.encode({ type: 'sharesBackedUp', nonce: 'a-rekey', shares });
+  await record(rootNamespaceMounts.system, [retained, systemFacts.encode({ type: 'shareBackupDeleted' }), retained]);
 }
 
 async function recordForwarding({ record }: ScenarioContext): Promise<void> {
@@ -171,10 +171,10 @@ async function recordLeases({ send, record, mountId }: ScenarioContext): Promise
     maxExpiresMs: farFutureMs + 10,
   };
   const ids = ['kept', 'ending', 'ended'].map((name) => `secret/creds/${name}`);
-  const [kept = '', ending = '', ended = ''] = ids;
+  const [retained = '', ending = '', ended = ''] = ids;
   const leases: readonly LeaseFact[] = [
     ...ids.map((id) => ({ type: 'leaseCreated', id, ...lease }) as const),
-    { type: 'leaseRenewed', id: kept, expiresMs: farFutureMs + 1, renewedMs: 2, payload: Buffer.from('who else') },
+    { type: 'leaseRenewed', id: retained, expiresMs: farFutureMs + 1, renewedMs: 2, payload: Buffer.from('who else') },
     { type: 'leaseRevocationsStarted', ids: [ending, ended] },
     { type: 'leasesDeleted', ids: [ended] },
   ];
@@ -188,7 +188,7 @@ async function recordLeases({ send, record, mountId }: ScenarioContext): Promise
     { type: 'remountCompleted', id: mount },
   ];
   await record(rootNamespaceMounts.system, [...moved, ...closed, ...plugins].map(systemFacts.encode));
-  const due = { mount: rootNamespaceMounts.lease, key: `lease/${kept}`, atMs: farFutureMs + 2 };
+  const due = { mount: rootNamespaceMounts.lease, key: `lease/${retained}`, atMs: farFutureMs + 2 };
   const host: readonly HostFact[] = [
     { type: 'jobDeferred', ...due, attempts: 1, cause: 'the database is down', firstMs: 1 },
     { type: 'jobCompleted', ...due },

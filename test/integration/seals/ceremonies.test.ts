@@ -122,10 +122,10 @@ describe('rekey', () => {
     const settings = { secret_shares: 2, secret_threshold: 2, require_verification: true };
     const { nonce } = await callOk('PUT', init, settings);
     for (const key of [keys[0], keys[1]]) await callOk('PUT', 'sys/rekey/update', { nonce, key });
-    const made = await callOk('PUT', 'sys/rekey/update', { nonce, key: keys[2] });
-    const newKeys = getStrings(made, 'keys_base64');
+    const created = await callOk('PUT', 'sys/rekey/update', { nonce, key: keys[2] });
+    const newKeys = getStrings(created, 'keys_base64');
     expect(await callOk('GET', 'sys/seal-status')).toMatchObject({ n: 5, t: 3 });
-    const verification = made['verification_nonce'];
+    const verification = created['verification_nonce'];
     expect(await callForError('PUT', 'sys/rekey/verify', { nonce, key: newKeys[0] })).toMatch(/^400 incorrect nonce/);
     expect(await callForError('PUT', 'sys/rekey/verify', { nonce: verification, key: keys[0] })).toMatch(/not part of/);
     await callOk('PUT', 'sys/rekey/verify', { nonce: verification, key: newKeys[0] });
@@ -143,9 +143,9 @@ describe('rekey', () => {
     const settings = { secret_shares: 2, secret_threshold: 2, require_verification: true };
     const { nonce } = await callOk('PUT', init, settings);
     await callOk('PUT', 'sys/rekey/update', { nonce, key: keys[0] });
-    const made = await callOk('PUT', 'sys/rekey/update', { nonce, key: keys[1] });
-    const newKeys = getStrings(made, 'keys_base64');
-    const verification = made['verification_nonce'];
+    const created = await callOk('PUT', 'sys/rekey/update', { nonce, key: keys[1] });
+    const newKeys = getStrings(created, 'keys_base64');
+    const verification = created['verification_nonce'];
     await callOk('PUT', 'sys/rekey/verify', { nonce: verification, key: newKeys[0] });
     // If a seal fails to wrap the new root key, nothing changes and the shares must be submitted again.
     azure.failWith = 403;

@@ -175,9 +175,9 @@ test(
     const settings = { secret_shares: 3, secret_threshold: 2, require_verification: true };
     const { nonce } = await callOk('PUT', 'sys/rekey-recovery-key/init', settings);
     for (const key of old.slice(0, 2)) await callOk('PUT', 'sys/rekey-recovery-key/update', { nonce, key });
-    const made = await callOk('PUT', 'sys/rekey-recovery-key/update', { nonce, key: old[2] });
-    const keys: readonly string[] = Object(made)['keys'];
-    const verification = made['verification_nonce'];
+    const created = await callOk('PUT', 'sys/rekey-recovery-key/update', { nonce, key: old[2] });
+    const keys: readonly string[] = Object(created)['keys'];
+    const verification = created['verification_nonce'];
     await callOk('PUT', 'sys/rekey-recovery-key/verify', { nonce: verification, key: keys[2] });
     expect(await callOk('PUT', 'sys/rekey-recovery-key/verify', { nonce: verification, key: keys[0] })).toMatchObject({
       complete: true,

@@ -82,8 +82,8 @@ const flipBit = (file: Buffer, at: number): Buffer => {
 };
 
 /** Captures the data, indexes and files that a restore would change. */
-async function captureState({ node, ask, directory }: RestoreTestNode): Promise<unknown> {
-  const { data } = await ask({ operation: 'read', path: 'secret/data/app/db' });
+async function captureState({ node, ask: sendRequest, directory }: RestoreTestNode): Promise<unknown> {
+  const { data } = await sendRequest({ operation: 'read', path: 'secret/data/app/db' });
   const left = readdirSync(join(directory, 'restores'));
   return { data, applied: node.state.appliedIndex, restored: node.state.restored, left };
 }
@@ -243,40 +243,40 @@ describe('a restore is rejected without changes', () => {
 
 describe('a restore', () => {
   test('brings back saved data, discards later writes and continues the log', async () => {
-    const { node, ask, save, restore } = await open();
+    const { node, ask: sendRequest, save, restore } = await open();
     const file = await save();
     const { index: savedAt } = readHeader(file);
     const at = { operation: 'read', path: 'secret/data/app/db' } as const;
-    const before = await ask(at);
-    await ask({ operation: 'write', path: 'secret/data/app/db', data: { data: { password: 'changed' } } });
-    await ask({ operation: 'write', path: 'secret/data/app/new', data: { data: { a: 1 } } });
+    const before = await sendRequest(at);
+    await sendRequest({ operation: 'write', path: 'secret/data/app/db', data: { data: { password: 'changed' } } });
+    await sendRequest({ operation: 'write', path: 'secret/data/app/new', data: { data: { a: 1 } } });
     const { index, isSealed, saved } = await restore(file);
     expect([isSealed, saved.index, node.state.appliedIndex]).toEqual([false, savedAt, index]);
     expect(index).toBeGreaterThan(savedAt + 2);
-    expect(await ask(at)).toEqual(before);
-    await expect(ask({ operation: 'read', path: 'secret/data/app/new' })).rejects.toThrow('not-found');
-    await ask({ operation: 'write', path: 'secret/data/app/db', data: { data: { password: 'again' } } });
-    expect(await ask(at)).toMatchObject({ data: { data: { password: 'again' } } });
+    expect(await sendRequest(at)).toEqual(before);
+    await expect(sendRequest({ operation: 'read', path: 'secret/data/app/new' })).rejects.toThrow('not-found');
+    await sendRequest({ operation: 'write', path: 'secret/data/app/db', data: { data: { password: 'again' } } });
+    expect(await sendRequest(at)).toMatchObject({ data: { data: { password: 'again' } } });
   });
 
   test('can be repeated, including with a snapshot saved after a restore', async () => {
-    const { ask, save, restore } = await open();
+    const { ask: sendRequest, save, restore } = await open();
     const at = { operation: 'read', path: 'secret/data/n' } as const;
     const write = (n: number): Promise<unknown> =>
-      ask({ operation: 'write', path: 'secret/data/n', data: { data: { n } } });
+      sendRequest({ operation: 'write', path: 'secret/data/n', data: { data: { n } } });
     await write(1);
     const first = await save();
     await restore(first);
     await write(2);
     const second = await save();
     await restore(first);
-    expect(await ask(at)).toMatchObject({ data: { data: { n: 1 } } });
+    expect(await sendRequest(at)).toMatchObject({ data: { data: { n: 1 } } });
     await restore(second);
-    expect(await ask(at)).toMatchObject({ data: { data: { n: 2 } } });
+    expect(await sendRequest(at)).toMatchObject({ data: { data: { n: 2 } } });
   });
 
   test('rejects all transactions that were decided before it', async () => {
-    const { node, save, restore, ask } = await open();
+    const { node, save, restore, ask: sendRequest } = await open();
     const decide = (restoredIndex: number): Buffer => {
       const fact = policyFacts.encode({ type: 'policyWritten', name: 'late', text: 'path "a" { policy = "read" }' });
       const facts = [{ mount: rootNamespaceMounts.policy, factVersion: 1, fact }];
@@ -288,12 +288,12 @@ describe('a restore', () => {
     const { index } = await restore(await save());
     expect(await record(before)).toEqual({ kind: 'conflict', expect: { kind: 'restored' } });
     expect(await record(decide(index - 1))).toEqual({ kind: 'conflict', expect: { kind: 'restored' } });
-    await expect(ask({ operation: 'read', path: 'sys/policies/acl/late' })).rejects.toThrow('not-found');
+    await expect(sendRequest({ operation: 'read', path: 'sys/policies/acl/late' })).rejects.toThrow('not-found');
     expect(await record(decide(index))).toMatchObject({ kind: 'applied' });
   });
 
   test('of a snapshot from a longer log never reuses a version', async () => {
-    const { node, save, restore, ask } = await open();
+    const { node, save, restore, ask: sendRequest } = await open();
     // Simulate a snapshot at index 1,000,000. Re-encrypt it, because the chunks are bound to the header.
     const file = await save();
     const saved = readHeader(file);
@@ -301,7 +301,7 @@ describe('a restore', () => {
     const plain = decryptFile(file, localSealer);
     await restore(buildEncryptedFile(plain, { ...saved, index: 1_000_000 }, localSealer));
     expect(node.state.restored).toMatchObject({ versionOffset: 1_000_000 });
-    await ask({ operation: 'write', path: 'secret/data/later', data: { data: { a: 1 } } });
+    await sendRequest({ operation: 'write', path: 'secret/data/later', data: { data: { a: 1 } } });
     const again = readHeader(await save());
     expect([again.versionOffset, again.index]).toEqual([1_000_000, node.state.appliedIndex]);
   });

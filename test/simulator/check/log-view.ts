@@ -85,9 +85,9 @@ export class LogView {
   }
 
   #truncate(from: number): void {
-    const kept = Math.max(0, from - this.#begin - 1);
-    this.#terms.length = Math.min(this.#terms.length, kept);
-    this.#hashes.length = Math.min(this.#hashes.length, kept);
+    const retained = Math.max(0, from - this.#begin - 1);
+    this.#terms.length = Math.min(this.#terms.length, retained);
+    this.#hashes.length = Math.min(this.#hashes.length, retained);
     for (const at of this.#changes.keys()) if (at >= from) this.#changes.delete(at);
   }
 

@@ -5,8 +5,8 @@ import { sinkQueueCharsMax } from '../limits.ts';
 
 /** Creates a sink that writes audit lines to standard output. The node's own log goes to standard error. */
 export function createStdoutSink(output: Writable): AuditSink {
-  const writeError = (why: string): LockstepError =>
-    new LockstepError('unavailable', `cannot write to standard output: ${why}`);
+  const writeError = (reason: string): LockstepError =>
+    new LockstepError('unavailable', `cannot write to standard output: ${reason}`);
   // Without an error listener, a closed pipe would crash the process.
   const onError = (): void => undefined;
   output.on('error', onError);

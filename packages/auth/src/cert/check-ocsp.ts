@@ -50,11 +50,11 @@ async function queryResponders(
 ): Promise<readonly OcspStatus[]> {
   if (role.ocspQueryAllServers) {
     const answers = await Promise.all(servers.map((url) => queryResponder(call, role, { request, url })));
-    return answers.filter((answer) => answer !== undefined);
+    return answers.filter((response) => response !== undefined);
   }
   for (const url of servers) {
-    const answer = await queryResponder(call, role, { request, url });
-    if (answer !== undefined) return [answer];
+    const response = await queryResponder(call, role, { request, url });
+    if (response !== undefined) return [response];
   }
   return [];
 }
@@ -66,19 +66,19 @@ async function queryResponder(
   { request, url }: { readonly request: OcspQuery; readonly url: string },
 ): Promise<OcspStatus | undefined> {
   try {
-    const answer = await call.fetch(url, {
+    const response = await call.fetch(url, {
       method: 'POST',
       headers: { 'content-type': 'application/ocsp-request', accept: 'application/ocsp-response' },
       body: writeOcspRequest(request),
       timeoutMs: revocationFetchTimeoutMs,
       responseBytesMax: ocspResponseBytesMax,
     });
-    const der = new Uint8Array(await answer.arrayBuffer());
+    const der = new Uint8Array(await response.arrayBuffer());
     const alsoTrusted = parseSupportedCertificates(tryParseCertificates(role.ocspCaCertificates).map(({ raw }) => raw));
     const ocspStatus = readOcspResponse(der, request, { alsoTrusted, nowMs: call.now });
     const expiresMs = ocspStatus.nextUpdateMs ?? ocspStatus.thisUpdateMs + ocspResponseAgeMsMax;
     const isCurrent = ocspStatus.thisUpdateMs <= call.now + clockSkewMs && expiresMs + clockSkewMs > call.now;
-    return ocspStatus.status === 'revoked' || (answer.ok && isCurrent) ? ocspStatus : undefined;
+    return ocspStatus.status === 'revoked' || (response.ok && isCurrent) ? ocspStatus : undefined;
   } catch (error) {
     if (error instanceof LockstepError) return undefined;
     throw error;

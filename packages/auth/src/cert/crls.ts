@@ -57,26 +57,26 @@ function toCrlDer(bytes: Uint8Array): Uint8Array {
 }
 
 async function fetchCrl(call: Call, url: string): Promise<Uint8Array> {
-  const answer = await call.fetch(url, {
+  const response = await call.fetch(url, {
     timeoutMs: revocationFetchTimeoutMs,
     responseBytesMax: 2 * crlBytesMax,
     headers: { accept: 'application/pkix-crl' },
   });
-  if (!answer.ok) throw new LockstepError('unavailable', `${url} returned status ${answer.status}`);
-  return new Uint8Array(await answer.arrayBuffer());
+  if (!response.ok) throw new LockstepError('unavailable', `${url} returned status ${response.status}`);
+  return new Uint8Array(await response.arrayBuffer());
 }
 
 function buildCrlFact(
   call: Call,
-  of: Pick<StoredCrl, 'name' | 'url'> & { readonly bytes: Uint8Array },
+  options: Pick<StoredCrl, 'name' | 'url'> & { readonly bytes: Uint8Array },
 ): CertFact & StoredCrl {
-  const der = toCrlDer(of.bytes);
+  const der = toCrlDer(options.bytes);
   const { issuer, nextUpdateMs } = readCrl(der, 'crl');
   // Throws on a malformed issuer name now, instead of at every login.
   canonicalizeDistinguishedName(issuer);
   const soonest = call.now + crlRefreshMsMin;
   const next = Math.min(Math.max(nextUpdateMs ?? soonest, soonest), call.now + crlRefreshMsMax);
-  return { type: 'crlStored', name: of.name, url: of.url, der, refreshMs: of.url === '' ? 0 : next };
+  return { type: 'crlStored', name: options.name, url: options.url, der, refreshMs: options.url === '' ? 0 : next };
 }
 
 async function writeCrl(

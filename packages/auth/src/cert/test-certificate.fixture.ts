@@ -76,7 +76,7 @@ export class TestCertificate {
     const { certIds: questions, nonce } = readOcspRequest(request);
     const content = {
       responder: this.parsed,
-      responses: questions.map((asked) => ({ certId: asked, status })),
+      responses: questions.map((request) => ({ certId: request, status })),
       nowMs: this.#nowMs,
       untilMs: hasNextUpdate ? this.#nowMs + dayMs : undefined,
       nonce,

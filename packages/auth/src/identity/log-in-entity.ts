@@ -21,14 +21,14 @@ export interface LoginEntityResolution {
  *
  * @throws {LockstepError} `denied` if the entity is disabled.
  */
-export function resolveLoginEntity(of: {
+export function resolveLoginEntity(options: {
   readonly state: Pick<ReadableState, 'get'>;
   readonly mountAccessor: string;
   readonly login: Pick<LoginGrant, 'alias' | 'groups'>;
   readonly now: number;
   readonly random: Call['random'];
 }): LoginEntityResolution {
-  const { state, mountAccessor, login, now, random } = of;
+  const { state, mountAccessor, login, now, random } = options;
   if (login.alias === undefined) return { entityId: '', facts: [], keys: [] };
   const { name } = login.alias;
   const metadata = toMetadataPairs(login.alias.metadata);
@@ -51,7 +51,7 @@ export function resolveLoginEntity(of: {
   };
 }
 
-function buildNewEntityFacts(of: {
+function buildNewEntityFacts(options: {
   readonly entityId: string;
   readonly mountAccessor: string;
   readonly name: string;
@@ -59,7 +59,7 @@ function buildNewEntityFacts(of: {
   readonly now: number;
   readonly random: Call['random'];
 }): readonly IdentityFact[] {
-  const { entityId, mountAccessor, name, metadata, now, random } = of;
+  const { entityId, mountAccessor, name, metadata, now, random } = options;
   const times = { createdMs: now, updatedMs: now };
   const entity = { name: `entity_${random(8).toString('hex')}`, metadata: [], policies: [], isDisabled: false };
   const alias = { name, mountAccessor, ownerId: entityId, metadata, customMetadata: [], isGroupAlias: false };
@@ -72,10 +72,10 @@ function buildNewEntityFacts(of: {
 /** Returns the facts that sync an entity's external groups on this mount with those the auth method reported. */
 export function diffExternalGroups(
   state: Pick<ReadableState, 'get'>,
-  of: { readonly mountAccessor: string; readonly groups: readonly string[]; readonly entityId: string },
+  options: { readonly mountAccessor: string; readonly groups: readonly string[]; readonly entityId: string },
 ): readonly IdentityFact[] {
-  const { mountAccessor, entityId } = of;
-  const reportedIds = [...new Set(of.groups)]
+  const { mountAccessor, entityId } = options;
+  const reportedIds = [...new Set(options.groups)]
     .flatMap((name) => findAliasByName(state, { mountAccessor, name, isGroupAlias: true }) ?? [])
     // Ignore aliases that their group no longer uses; older releases did not delete them.
     .filter(({ id, ownerId }) => readGroup(state, ownerId)?.aliasId === id)

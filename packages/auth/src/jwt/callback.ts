@@ -56,8 +56,8 @@ export function createInvalidOAuthStateError(): LockstepError {
   return loginFailedError('expired or missing OAuth state');
 }
 
-function loginFailedError(why: string): LockstepError {
-  return new LockstepError('invalid-input', `login failed: ${why}`);
+function loginFailedError(reason: string): LockstepError {
+  return new LockstepError('invalid-input', `login failed: ${reason}`);
 }
 
 /** Redeems the code and returns the ID token's claims, validated for this flow, with the requested role. */
@@ -77,9 +77,9 @@ export async function fetchVerifiedClaims(
 /** Validates ID token claims (OpenID Connect Core 1.0 §3.1.3.7). */
 function validateIdTokenClaims(
   claims: JsonObject,
-  of: { readonly config: JwtConfig; readonly flow: OidcFlow; readonly role: JwtRole; readonly nowMs: number },
+  options: { readonly config: JwtConfig; readonly flow: OidcFlow; readonly role: JwtRole; readonly nowMs: number },
 ): void {
-  const { config, flow, role, nowMs } = of;
+  const { config, flow, role, nowMs } = options;
   validateTimeClaims(claims, role, nowMs);
   requireAudience(claims, [config.clientId]);
   if (claims['azp'] !== undefined && claims['azp'] !== config.clientId)

@@ -36,8 +36,8 @@ export function requireBoundClaims(role: JwtRole, claims: JsonObject): void {
   }
 }
 
-function invalidClaimsError(why: string): LockstepError {
-  return new LockstepError('invalid-input', `error validating claims: ${why}`);
+function invalidClaimsError(reason: string): LockstepError {
+  return new LockstepError('invalid-input', `error validating claims: ${reason}`);
 }
 
 function toList(value: Json | undefined): readonly (Json | undefined)[] {
@@ -50,10 +50,10 @@ function toList(value: Json | undefined): readonly (Json | undefined)[] {
  */
 function matchesAnyGlob(
   name: string,
-  of: { readonly values: readonly (Json | undefined)[]; readonly allowed: Json | undefined },
+  options: { readonly values: readonly (Json | undefined)[]; readonly allowed: Json | undefined },
 ): boolean {
-  const patterns = toList(of.allowed).filter((pattern) => typeof pattern === 'string');
-  const texts = of.values.filter((value) => typeof value === 'string');
+  const patterns = toList(options.allowed).filter((pattern) => typeof pattern === 'string');
+  const texts = options.values.filter((value) => typeof value === 'string');
   checkGlobCost(name, { patterns, texts });
   return texts.some((text) => patterns.some((pattern) => matchesGlob(pattern, text)));
 }

@@ -21,18 +21,18 @@ export async function fetchEntraGroups(call: Call, claims: JsonObject, accessTok
     url.host = 'graph.microsoft.com';
     url.pathname = `/v1.0${url.pathname}`;
   }
-  const answer = await call.fetch(url.href, {
+  const response = await call.fetch(url.href, {
     method: 'POST',
     headers: { authorization: `Bearer ${accessToken}`, 'content-type': 'application/json' },
     body: JSON.stringify({ securityEnabledOnly: false }),
     timeoutMs: issuerRequestTimeoutMs,
   });
-  const body: unknown = await answer.json().catch(() => undefined);
-  if (!answer.ok || !isObject(body) || !Array.isArray(body['value']))
-    throw groupsUnavailableError(`status ${answer.status}`);
+  const body: unknown = await response.json().catch(() => undefined);
+  if (!response.ok || !isObject(body) || !Array.isArray(body['value']))
+    throw groupsUnavailableError(`status ${response.status}`);
   return { groups: body['value'] };
 }
 
-function groupsUnavailableError(why: string): LockstepError {
-  return new LockstepError('unavailable', `Entra ID did not return the user's groups: ${why}`);
+function groupsUnavailableError(reason: string): LockstepError {
+  return new LockstepError('unavailable', `Entra ID did not return the user's groups: ${reason}`);
 }

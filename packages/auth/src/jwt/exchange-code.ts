@@ -57,8 +57,8 @@ async function fetchClaims(call: Call, config: JwtConfig, authorization: Authori
   return config.isAzure ? { ...merged, ...(await fetchEntraGroups(call, merged, accessToken)) } : merged;
 }
 
-function codeRejectedError(why: string): LockstepError {
-  return new LockstepError('invalid-input', `login failed: the provider rejected the authorization code: ${why}`);
+function codeRejectedError(reason: string): LockstepError {
+  return new LockstepError('invalid-input', `login failed: the provider rejected the authorization code: ${reason}`);
 }
 
 /**
@@ -113,7 +113,7 @@ export async function postForm(
   const secret = { client_id: config.clientId, client_secret: config.clientSecret };
   // The client ID and secret are form-encoded before Basic encoding (RFC 6749 §2.3.1).
   const credentials = [config.clientId, config.clientSecret].map(encodeURIComponent).join(':');
-  const answer = await call.fetch(request.url, {
+  const response = await call.fetch(request.url, {
     method: 'POST',
     headers: {
       'content-type': 'application/x-www-form-urlencoded',
@@ -123,9 +123,9 @@ export async function postForm(
     timeoutMs: issuerRequestTimeoutMs,
     ...getCaOptions(config),
   });
-  const body: unknown = await answer.json().catch(() => undefined);
-  if (!isObject(body)) throw new LockstepError('unavailable', `the provider returned status ${answer.status}`);
-  return { isOk: answer.ok, body };
+  const body: unknown = await response.json().catch(() => undefined);
+  if (!isObject(body)) throw new LockstepError('unavailable', `the provider returned status ${response.status}`);
+  return { isOk: response.ok, body };
 }
 
 function getCaOptions({ discoveryCa }: JwtConfig): { readonly ca?: string } {
@@ -139,15 +139,15 @@ function getCaOptions({ discoveryCa }: JwtConfig): { readonly ca?: string } {
 async function fetchUserInfo(
   call: Call,
   config: JwtConfig,
-  of: { readonly provider: ProviderMetadata; readonly accessToken: unknown; readonly subject: unknown },
+  options: { readonly provider: ProviderMetadata; readonly accessToken: unknown; readonly subject: unknown },
 ): Promise<JsonObject> {
-  const { userInfoUrl } = of.provider;
-  if (userInfoUrl === undefined || typeof of.accessToken !== 'string') return {};
-  const headers = { authorization: `Bearer ${of.accessToken}` };
-  const answer = await call
+  const { userInfoUrl } = options.provider;
+  if (userInfoUrl === undefined || typeof options.accessToken !== 'string') return {};
+  const headers = { authorization: `Bearer ${options.accessToken}` };
+  const response = await call
     .fetch(userInfoUrl, { headers, timeoutMs: issuerRequestTimeoutMs, ...getCaOptions(config) })
     .catch(() => undefined);
-  const body: unknown = answer?.ok === true ? await answer.json().catch(() => undefined) : undefined;
+  const body: unknown = response?.ok === true ? await response.json().catch(() => undefined) : undefined;
   // The subject must match the ID token's, or the claims may describe another user (OpenID Connect Core 1.0 §5.3.2).
-  return isObject(body) && body['sub'] === of.subject ? (body as JsonObject) : {};
+  return isObject(body) && body['sub'] === options.subject ? (body as JsonObject) : {};
 }

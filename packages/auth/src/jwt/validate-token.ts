@@ -57,6 +57,6 @@ export function requireSubject(claims: JsonObject, bound: string): void {
   if (bound !== '' && claims['sub'] !== bound) throw createInvalidTokenError('invalid subject (sub) claim');
 }
 
-export function createInvalidTokenError(why: string, cause?: unknown): LockstepError {
-  return new LockstepError('invalid-input', `error validating token: ${why}`, { cause });
+export function createInvalidTokenError(reason: string, cause?: unknown): LockstepError {
+  return new LockstepError('invalid-input', `error validating token: ${reason}`, { cause });
 }

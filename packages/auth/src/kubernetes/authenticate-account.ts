@@ -68,7 +68,7 @@ async function reviewToken(
   // Include the token's own audiences, to distinguish a wrong audience from an invalid token.
   const wanted = audience === undefined ? [] : [audience, ...getAudiences(token)].filter((one) => one !== '');
   const audiences = wanted.length === 0 ? {} : { audiences: [...new Set(wanted)] };
-  const answer = await call
+  const response = await call
     .keep('reviews', () => new ReviewLimiter())
     .run(() =>
       call.fetch(`${cluster.url}/apis/authentication.k8s.io/v1/tokenreviews`, {
@@ -84,12 +84,12 @@ async function reviewToken(
         responseBytesMax: apiServerResponseBytesMax,
       }),
     );
-  if (answer.status === 401 && cluster.reviewerToken === undefined) return undefined;
-  const review: unknown = answer.ok ? await answer.json().catch(() => undefined) : undefined;
+  if (response.status === 401 && cluster.reviewerToken === undefined) return undefined;
+  const review: unknown = response.ok ? await response.json().catch(() => undefined) : undefined;
   if (!isObject(review) || !isObject(review['status']))
     throw new LockstepError(
       'unavailable',
-      `the TokenReview request failed: status ${answer.status}${getStatusHint(answer.status)}`,
+      `the TokenReview request failed: status ${response.status}${getStatusHint(response.status)}`,
     );
   return readAccountFromReview(review['status'], audience);
 }

@@ -95,18 +95,18 @@ async function fetchNamespaceLabels(
 ): Promise<Labels> {
   if (reviewerToken === undefined)
     throw new LockstepError('failed-precondition', 'token_reviewer_jwt is needed to read the labels of namespaces');
-  const answer = await call.fetch(`${url}/api/v1/namespaces/${encodeURIComponent(namespace)}`, {
+  const response = await call.fetch(`${url}/api/v1/namespaces/${encodeURIComponent(namespace)}`, {
     ca,
     headers: { authorization: `Bearer ${reviewerToken}` },
     timeoutMs: issuerRequestTimeoutMs,
   });
-  if (answer.status === 403)
+  if (response.status === 403)
     throw new LockstepError('denied', "cannot read the namespace's labels; allow the reviewer to get namespaces");
-  const body: unknown = answer.ok ? await answer.json().catch(() => undefined) : undefined;
+  const body: unknown = response.ok ? await response.json().catch(() => undefined) : undefined;
   if (!isObject(body) || !isObject(body['metadata']))
     throw new LockstepError(
       'unavailable',
-      `the API server did not return the namespace's labels: status ${answer.status}`,
+      `the API server did not return the namespace's labels: status ${response.status}`,
     );
   const { labels } = body['metadata'];
   return isObject(labels) ? labels : {};

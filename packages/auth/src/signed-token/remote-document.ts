@@ -75,14 +75,14 @@ export class RemoteDocument<T> {
   }
 
   async #fetch(call: Call, { url, ca, bearer }: DocumentSource): Promise<CacheEntry<T>> {
-    const answer = await call.fetch(url, {
+    const response = await call.fetch(url, {
       timeoutMs: issuerRequestTimeoutMs,
       ...(ca === undefined ? {} : { ca }),
       ...(bearer === undefined ? {} : { headers: { authorization: `Bearer ${bearer}` } }),
     });
-    const content = answer.ok ? this.#read(await answer.json().catch(() => undefined)) : undefined;
+    const content = response.ok ? this.#read(await response.json().catch(() => undefined)) : undefined;
     if (content === undefined)
-      throw new LockstepError('unavailable', `${url} did not return the expected document: status ${answer.status}`);
+      throw new LockstepError('unavailable', `${url} did not return the expected document: status ${response.status}`);
     return { content, atMs: call.now };
   }
 }

@@ -572,14 +572,14 @@ describe('limited-use tokens', () => {
 describe('stored state', () => {
   it('contains no token in plaintext or as an unkeyed hash', async () => {
     const { store, user } = await withUser();
-    const kept = Buffer.concat(
+    const retained = Buffer.concat(
       store.harness.state.entries().flatMap(([key, value]) => [Buffer.from(key), Buffer.from(value)]),
     );
     for (const token of [store.root, user]) {
       const hash = createHash('sha256').update(token).digest();
       for (const form of [token, token.slice(4), hash.toString('hex'), hash.toString('base64url')])
-        expect(kept.includes(form)).toBe(false);
-      expect(kept.includes(hash)).toBe(false);
+        expect(retained.includes(form)).toBe(false);
+      expect(retained.includes(hash)).toBe(false);
     }
   });
 
@@ -591,13 +591,13 @@ describe('stored state', () => {
     await store.requestAs(store.root, 'write', 'renew', { token: user });
     await store.requestAs(store.root, 'write', 'revoke', { token: user });
     await store.requestAs(store.root, 'write', 'revoke-self');
-    const kept = () => store.harness.state.entries().map(([key]) => key);
-    expect(kept()).toEqual([expect.stringMatching(/^ended\//), saltStorageKey]);
-    const ids = kept()
+    const retained = () => store.harness.state.entries().map(([key]) => key);
+    expect(retained()).toEqual([expect.stringMatching(/^ended\//), saltStorageKey]);
+    const ids = retained()
       .filter((key) => key.startsWith(pendingCleanupPrefix))
       .map((key) => key.slice(pendingCleanupPrefix.length));
     store.harness.record({ facts: [tokenFacts.encode({ type: 'dependentsCleanedUp', ids })], reply: {} });
-    expect(kept()).toEqual([saltStorageKey]);
+    expect(retained()).toEqual([saltStorageKey]);
   });
 });
 

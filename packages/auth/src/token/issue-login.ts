@@ -28,7 +28,7 @@ export interface LoginToken {
  * @throws {LockstepError} `denied` if the client address is outside the bound CIDRs; `failed-precondition` if the
  * policies, TTL or use limit are not allowed.
  */
-export function issueLoginToken(of: {
+export function issueLoginToken(options: {
   readonly tokens: Pick<ReadableState, 'get'>;
   readonly host: Pick<TokenHost, 'sealToken'>;
   readonly mount: MountView;
@@ -41,9 +41,9 @@ export function issueLoginToken(of: {
   readonly now: number;
   readonly random: Call['random'];
 }): LoginToken {
-  const { login, mount, now, random } = of;
+  const { login, mount, now, random } = options;
   const { terms } = login;
-  requireAllowedAddress(login, of.address);
+  requireAllowedAddress(login, options.address);
   const makesBatch = resolveTokenType(mount, terms) === 'batch';
   const token = generateToken(random);
   const ttl = calculateTtl(mount, { ...getTtlBounds(login), ageSeconds: 0 });
@@ -51,7 +51,7 @@ export function issueLoginToken(of: {
     throw new LockstepError('failed-precondition', "the mount's TTL limits leave the token with a TTL of zero");
   const issued: IssuedToken = {
     ...tokenDefaults,
-    id: makesBatch ? generateBatchTokenId(random) : deriveTokenId(readSalt(of.tokens), token),
+    id: makesBatch ? generateBatchTokenId(random) : deriveTokenId(readSalt(options.tokens), token),
     accessor: makesBatch ? '' : generateAccessor(random),
     policies: resolveLoginPolicies(login),
     displayName: [mount.path.slice('auth/'.length, -1), login.displayName]
@@ -67,17 +67,17 @@ export function issueLoginToken(of: {
     periodSeconds: terms.periodSeconds,
     numUses: terms.numUses,
     isRenewable: !makesBatch,
-    path: of.path,
+    path: options.path,
     parentId: '',
     parentAccessor: '',
     depth: 0,
     loginMount: mount.id,
     // Omit the auth method's renewal data from batch tokens: it may contain a credential, and they cannot be renewed.
     loginPayload: makesBatch ? tokenDefaults.loginPayload : login.payload,
-    boundCidrs: terms.bindsToAddress ? [toHostCidr(of.address)] : terms.boundCidrs,
-    entityId: of.entityId,
+    boundCidrs: terms.bindsToAddress ? [toHostCidr(options.address)] : terms.boundCidrs,
+    entityId: options.entityId,
   };
-  const clientToken = makesBatch ? sealBatchToken(of.host, issued) : token;
+  const clientToken = makesBatch ? sealBatchToken(options.host, issued) : token;
   return {
     record: makesBatch
       ? undefined

@@ -98,7 +98,7 @@ async function lockstep(
     print: (line) => (out += line),
     printError: (line) => (err += line),
     readStdin: async () => '',
-    askHidden: undefined,
+    promptHidden: undefined,
     environment: { VAULT_ADDR: addresses.get(at), VAULT_CACERT: join(home, at, 'identity', 'ca.pem'), ...environment },
     homeDirectory: home,
   });

@@ -68,7 +68,7 @@ async function audit(
     print: (text) => (out += text),
     printError: (text) => (err += text),
     readStdin: async () => '',
-    askHidden: undefined,
+    promptHidden: undefined,
     environment: {},
     homeDirectory: folder,
   });

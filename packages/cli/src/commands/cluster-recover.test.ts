@@ -13,7 +13,7 @@ async function recover(...args: readonly string[]): Promise<readonly [number, st
     print: () => expect.unreachable(),
     printError: (text) => (err += text),
     readStdin: async () => '',
-    askHidden: undefined,
+    promptHidden: undefined,
     environment: {},
     homeDirectory: folder,
   });

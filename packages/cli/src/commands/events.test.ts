@@ -21,7 +21,7 @@ function lockstep(...args: readonly string[]): RunningCommand {
     print: (text) => (result.printed += text),
     printError: (text) => (result.errors += text),
     readStdin: () => Promise.resolve(''),
-    askHidden: undefined,
+    promptHidden: undefined,
     environment: { LOCKSTEP_ADDR: node.files.http, LOCKSTEP_SKIP_VERIFY: 'true', LOCKSTEP_TOKEN: node.rootToken },
     homeDirectory: '/nowhere',
   });

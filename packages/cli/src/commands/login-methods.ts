@@ -50,8 +50,8 @@ function throwMissing(name: string): never {
 async function promptSecret({ session }: LoginInput, label: string): Promise<string> {
   const { terminal } = session;
   const typed =
-    terminal.askHidden === undefined
+    terminal.promptHidden === undefined
       ? await terminal.readStdin()
-      : await terminal.askHidden(`${label} (will be hidden): `);
+      : await terminal.promptHidden(`${label} (will be hidden): `);
   return typed.replace(/\r?\n$/, '');
 }

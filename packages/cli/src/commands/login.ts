@@ -87,8 +87,8 @@ async function verifyToken(session: CommandSession, [input, ...more]: readonly s
 async function readToken(input: string | undefined, terminal: CommandSession['terminal']): Promise<string> {
   if (input !== undefined && input !== '-') return input.trim();
   const typed =
-    input === undefined && terminal.askHidden !== undefined
-      ? await terminal.askHidden('Token (will be hidden): ')
+    input === undefined && terminal.promptHidden !== undefined
+      ? await terminal.promptHidden('Token (will be hidden): ')
       : await terminal.readStdin();
   if (typed.trim() === '')
     throw createLocalError('no token was given', 'Type it when asked for, or send it: lockstep login - < token.txt');

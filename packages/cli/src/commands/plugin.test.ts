@@ -17,7 +17,7 @@ async function plugin(verb: string, name: string): Promise<{ readonly code: numb
     print,
     printError: print,
     readStdin: async () => '',
-    askHidden: undefined,
+    promptHidden: undefined,
     environment: {},
     homeDirectory: home,
   });

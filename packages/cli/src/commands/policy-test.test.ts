@@ -22,7 +22,7 @@ async function policyTest(...args: readonly string[]): Promise<{ code: number; o
     print: (text) => (out += text),
     printError: (text) => (err += text),
     readStdin: async () => '',
-    askHidden: undefined,
+    promptHidden: undefined,
     environment: {},
     homeDirectory: folder,
   });

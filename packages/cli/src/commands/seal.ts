@@ -198,8 +198,8 @@ function unseal(connect: SessionFactory): Command {
 /** Reads a key share from the argument, a hidden prompt or stdin. */
 export async function readKeyShare(input: string | undefined, terminal: CommandSession['terminal']): Promise<string> {
   if (input !== undefined && input !== '-') return input.trim();
-  if (input === undefined && terminal.askHidden !== undefined)
-    return (await terminal.askHidden('Unseal Key (will be hidden): ')).trim();
+  if (input === undefined && terminal.promptHidden !== undefined)
+    return (await terminal.promptHidden('Unseal Key (will be hidden): ')).trim();
   const share = (await terminal.readStdin()).trim();
   if (share === '')
     throw createLocalError('no key was given', 'Type it when asked for, or send it: lockstep unseal - < share.txt');

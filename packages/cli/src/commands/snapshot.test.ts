@@ -63,7 +63,7 @@ async function lockstep(
     print: (text) => (out += text),
     printError: (text) => (err += text),
     readStdin: async () => '',
-    askHidden: undefined,
+    promptHidden: undefined,
     environment: typeof target === 'string' ? { LOCKSTEP_ADDR: target, LOCKSTEP_TOKEN: 'token' } : target,
     homeDirectory: folder,
   });

@@ -275,8 +275,8 @@ async function restoreSelectedPaths(
 function createShareReader(terminal: Terminal): (input: number, needed: number) => Promise<string> {
   let lines: string[] | undefined;
   return async (input, needed) => {
-    if (terminal.askHidden !== undefined)
-      return (await terminal.askHidden(`Key share ${input + 1} of ${needed}: `)).trim();
+    if (terminal.promptHidden !== undefined)
+      return (await terminal.promptHidden(`Key share ${input + 1} of ${needed}: `)).trim();
     lines ??= (await terminal.readStdin()).split(/\s+/).filter((line) => line !== '');
     const next = lines.shift();
     if (next === undefined)

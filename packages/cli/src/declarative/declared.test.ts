@@ -32,7 +32,7 @@ async function lockstep(verb: string, text?: string, more: readonly string[] = [
     print: (line) => (out += line),
     printError: (line) => (err += line),
     readStdin: async () => '',
-    askHidden: undefined,
+    promptHidden: undefined,
     environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: node.rootToken, ...environment, ...own },
     homeDirectory: home,
   });

@@ -91,7 +91,7 @@ test('a node is diagnosed while it runs, denies the token, is sealed, and is dow
       print: (line) => (out += line),
       printError: (line) => (out += line),
       readStdin: async () => '',
-      askHidden: undefined,
+      promptHidden: undefined,
       environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: token },
       homeDirectory: tmpdir(),
     });

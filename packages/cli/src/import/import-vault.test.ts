@@ -107,7 +107,7 @@ async function runImport(
     print: (text) => (printed += text),
     printError: (text) => (errors += text),
     readStdin: () => Promise.resolve(''),
-    askHidden: undefined,
+    promptHidden: undefined,
     environment: {
       VAULT_ADDR: old?.address,
       VAULT_TOKEN: old?.rootToken,

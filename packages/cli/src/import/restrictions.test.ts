@@ -143,12 +143,12 @@ test('an unknown field or an unreadable restriction blocks every attempt until i
   await source.request('POST', 'auth/newer/role/a', { token_ttl: 60 });
   const mfa = 'identity/mfa/login-enforcement';
   // Simulate a newer server, and a token that may not list MFA enforcements.
-  const ask: MigrationClient['request'] = async (method, path, ...rest) => {
+  const sendRequest: MigrationClient['request'] = async (method, path, ...rest) => {
     if (path === mfa) throw new ResponseError(403, 'permission denied');
     const data = await source.request(method, path, ...rest);
     return path.endsWith('role/a') ? { ...data, bound_region: 'eu' } : data;
   };
-  const from: MigrationClient = { ...source, request: ask };
+  const from: MigrationClient = { ...source, request: sendRequest };
   for (let n = 0; n < 2; n++)
     await expect(trySwitch('auth/newer', { from })).rejects.toThrow(/bound_region.*permission denied/s);
   await trySwitch('auth/newer', { from, accepted: new Set(['bound_region', mfa]) });

@@ -37,7 +37,7 @@ async function lockstep(line: string, token = backupToken): Promise<string> {
     print: (text) => (out += text),
     printError: (text) => (out += text),
     readStdin: async () => '',
-    askHidden: undefined,
+    promptHidden: undefined,
     environment: { LOCKSTEP_ADDR: node.files.http, LOCKSTEP_TOKEN: token },
     homeDirectory: folder,
   });

@@ -21,7 +21,7 @@ const terminal: Terminal = {
   print: () => undefined,
   printError: () => undefined,
   readStdin: async () => '',
-  askHidden: undefined,
+  promptHidden: undefined,
   environment: {},
   homeDirectory: folder,
 };

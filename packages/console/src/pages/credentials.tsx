@@ -78,10 +78,10 @@ function RoleRow({
   const get = async (): Promise<void> => {
     setErrorMessage('');
     try {
-      const answer = await session.request(
+      const response = await session.request(
         `${mount}/${isStatic ? 'static-creds' : 'creds'}/${encodeURIComponent(name)}`,
       );
-      setIssued({ answer, atMs: Date.now() });
+      setIssued({ answer: response, atMs: Date.now() });
       onIssued();
     } catch (error) {
       setErrorMessage(error instanceof Error ? error.message : String(error));

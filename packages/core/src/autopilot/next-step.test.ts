@@ -272,7 +272,7 @@ test('every step preserves a healthy quorum and respects the configuration', () 
         if (step === undefined) return;
         const view = buildView(spec);
         const { kind, node } = step;
-        const made = changeMembership(
+        const created = changeMembership(
           view.membership,
           {
             transition: 'auto',
@@ -281,14 +281,14 @@ test('every step preserves a healthy quorum and respects the configuration', () 
           },
           LogIndex(8),
         );
-        if (made.kind !== 'changed') throw new Error(made.rule);
+        if (created.kind !== 'changed') throw new Error(created.rule);
         const watch = observeFor(spec, watchedMs, settings);
         const getMember = (one: number): HealthHistory['members'][number] => {
           const found = watch.members.find((member) => member.node === one);
           if (found === undefined) throw new Error(`node ${one} is not watched`);
           return found;
         };
-        for (const { voters } of [view.membership, made.membership]) {
+        for (const { voters } of [view.membership, created.membership]) {
           const healthy = voters.filter((voter) => getMember(voter).unhealthyReason === undefined);
           expect(2 * healthy.length).toBeGreaterThan(voters.length);
         }
@@ -303,7 +303,7 @@ test('every step preserves a healthy quorum and respects the configuration', () 
         expect(getMember(node).unhealthyReason).toBeDefined();
         expect(watch.atMs - getMember(node).lastContactAtMs).toBeGreaterThan(settings.deadMs);
         if (view.membership.voters.includes(node))
-          expect(made.membership.voters.length).toBeGreaterThanOrEqual(settings.votersMin);
+          expect(created.membership.voters.length).toBeGreaterThanOrEqual(settings.votersMin);
       },
     ),
     { numRuns: 2_000 },

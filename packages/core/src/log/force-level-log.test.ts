@@ -218,13 +218,13 @@ test('a torn write of a forced membership leaves either the old or the new membe
   const log = readdirSync(directory).find((name) => name.endsWith('.log')) ?? expect.unreachable();
   const bytes = statSync(join(directory, log)).size;
   const outcomes = new Set<number>();
-  for (const kept of [0, 1, 6, 7, 8, bytes >> 2, bytes >> 1, bytes - 2, bytes - 1, bytes]) {
+  for (const retained of [0, 1, 6, 7, 8, bytes >> 2, bytes >> 1, bytes - 2, bytes - 1, bytes]) {
     const cut = newDirectory();
     cpSync(directory, cut, { recursive: true });
     // The MARKER file, which records the last synced index, is updated after the log. Restore the old one to simulate a
     // crash during the write.
     copyFileSync(join(before, 'MARKER'), join(cut, 'MARKER'));
-    truncateSync(join(cut, log), kept);
+    truncateSync(join(cut, log), retained);
     const now = await readSummary(cut);
     outcomes.add(now.last);
     if (now.last === old.last) expect(now).toEqual(old);

@@ -128,8 +128,8 @@ export class MemoryLog implements LogStore {
   /** Returns the disk contents after a crash in which the oldest `unsyncedKept` unsynced changes survive. */
   durableImage(unsyncedKept = 0): MemoryLogImage {
     const contents = new DiskContents(this.#durable.image());
-    const kept = Math.min(unsyncedKept, this.#survivingMax);
-    for (const change of this.#unsynced.slice(0, kept)) contents.apply(change);
+    const retained = Math.min(unsyncedKept, this.#survivingMax);
+    for (const change of this.#unsynced.slice(0, retained)) contents.apply(change);
     return contents.image();
   }
 

@@ -59,7 +59,9 @@ describe('MemoryLog', () => {
       [createBatch({ truncateFrom: createEntry(3, 2).index, entries: createEntries(3, 3, 2) })],
       () => undefined,
     );
-    expect([0, 1, 2, 9].map((kept) => [log.durableImage(kept).hardState.term, ...indexes(log, kept)])).toEqual([
+    expect(
+      [0, 1, 2, 9].map((retained) => [log.durableImage(retained).hardState.term, ...indexes(log, retained)]),
+    ).toEqual([
       [0, 1, 2, 3, 4],
       [2, 1, 2, 3, 4],
       [2, 1, 2, 3],

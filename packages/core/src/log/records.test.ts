@@ -138,10 +138,10 @@ describe('a record of several entries', () => {
       store,
       createBatch({ truncateFrom: createEntry(from, 3).index, entries: createEntries(from, from + 1, 3) }),
     );
-    const kept = createEntries(1, 12)
+    const retained = createEntries(1, 12)
       .map((one) => (one.index > 8 ? createEntry(one.index, 2) : one))
       .filter((one) => one.index < from);
-    const expected = [...kept, ...createEntries(from, from + 1, 3)];
+    const expected = [...retained, ...createEntries(from, from + 1, 3)];
     expect(await readRange(store, { from: 1, until: 20 })).toEqual(expected);
     const { stored, store: reopened } = await reopenAfterCrash(directory);
     expect(stored.tail).toEqual(expected);

@@ -31,7 +31,7 @@ export interface LeaderRequestServiceOptions
   /** Returns a random integer in [0, below). */
   readonly random: (below: number) => number;
   readonly autopilot?: AutopilotHost;
-  readonly onHostAsked?: NodeOptions['onHostAsked'];
+  readonly onHostRequest?: NodeOptions['onHostRequest'];
   readonly disk: Pick<DiskHealthMonitor, 'getReport'>;
   readonly enter: (run: () => void) => void;
 }
@@ -154,10 +154,10 @@ export class LeaderRequestService {
   }
 
   #callHost(request: Uint8Array, done: (response: LeaderResponse) => void): void {
-    const { onHostAsked, enter } = this.#options;
-    if (onHostAsked === undefined)
+    const { onHostRequest, enter } = this.#options;
+    if (onHostRequest === undefined)
       return done({ kind: 'refused', reason: 'invalid', text: "the leader's host does not accept requests" });
-    onHostAsked(request, (data) => enter(() => done({ kind: 'host', data })));
+    onHostRequest(request, (data) => enter(() => done({ kind: 'host', data })));
   }
 
   #handle(request: LeaderRequest, done: (response: LeaderResponse) => void): void {

@@ -494,17 +494,15 @@ describe('entries evicted from memory', () => {
         hintTerm: Term(0),
       });
     // Reset the peer's progress, as if the leader had received no acknowledgement yet.
-    cluster
-      .node(1)
-      .core.progress.set(
-        NodeId(3),
-        new ReplicationProgress({
-          node: NodeId(3),
-          next: LogIndex(2),
-          isLearner: false,
-          max: { messages: 8, bytes: 1_000 },
-        }),
-      );
+    cluster.node(1).core.progress.set(
+      NodeId(3),
+      new ReplicationProgress({
+        node: NodeId(3),
+        next: LogIndex(2),
+        isLearner: false,
+        max: { messages: 8, bytes: 1_000 },
+      }),
+    );
     cluster.node(1).isDiskSlow = true;
     acknowledge(1);
     cluster.settle([1]);

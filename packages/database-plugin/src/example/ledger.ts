@@ -68,20 +68,20 @@ async function withSession<T>(
     if (done === true) throw new Error('the Ledger closed the connection');
     return value;
   };
-  const ask: SendCommand = async (command) => {
+  const sendRequest: SendCommand = async (command) => {
     // Mask derived keys, because they are sufficient to log in.
     logStatement(command.replace(/ [0-9a-f]{64}$/, ' ********'));
     socket.write(`${command}\n`);
-    const answer = await readLine();
-    if (!answer.startsWith('OK')) throw new Error(`the Ledger returned an error: ${answer}`);
-    return answer.slice('OK '.length);
+    const response = await readLine();
+    if (!response.startsWith('OK')) throw new Error(`the Ledger returned an error: ${response}`);
+    return response.slice('OK '.length);
   };
   try {
     const nonce = (await readLine()).slice('HELLO '.length);
     const proof = createHmac('sha256', deriveKey(account.password)).update(nonce).digest('hex');
     socket.write(`LOGIN ${validateUsername(account.username)} ${proof}\n`);
     if ((await readLine()) !== 'OK') throw new LoginRefused(`the Ledger refused the login of "${account.username}"`);
-    return await work(ask);
+    return await work(sendRequest);
   } finally {
     socket.destroy();
   }

@@ -75,8 +75,8 @@ export class PluginProcess {
 
 /** Reads the source and verifies its hash. The file is read only once, so the verified code is the code that runs. */
 async function readVerifiedSource({ name, path, sha256 }: PluginFile): Promise<string> {
-  const pluginError = (why: string, cause?: unknown): LockstepError =>
-    new LockstepError('failed-precondition', `the plugin "${name}" ${why}`, { cause });
+  const pluginError = (reason: string, cause?: unknown): LockstepError =>
+    new LockstepError('failed-precondition', `the plugin "${name}" ${reason}`, { cause });
   let bytes: Buffer;
   try {
     await using file = await open(path);
@@ -93,7 +93,7 @@ async function readVerifiedSource({ name, path, sha256 }: PluginFile): Promise<s
 }
 
 interface PendingCall {
-  readonly resolve: (answer: PluginMessage) => void;
+  readonly resolve: (response: PluginMessage) => void;
   readonly reject: (error: LockstepError) => void;
 }
 
@@ -118,10 +118,10 @@ class RunningPlugin {
     this.#stream = stream;
     const ended = Promise.withResolvers<void>();
     this.#ended = ended.promise;
-    const end = (why: string): void => {
+    const end = (reason: string): void => {
       ended.resolve();
       onEnd();
-      for (const { reject } of this.#waiting.values()) reject(createPluginUnavailableError(name, why));
+      for (const { reject } of this.#waiting.values()) reject(createPluginUnavailableError(name, reason));
       this.#waiting.clear();
     };
     this.#process.once('error', () => end("can't be started"));
@@ -140,11 +140,11 @@ class RunningPlugin {
     stream.on('close', () => this.#kill());
     readMessages(
       stream,
-      (answer) => {
-        const pending = this.#waiting.get(answer['id']);
-        this.#waiting.delete(answer['id']);
+      (response) => {
+        const pending = this.#waiting.get(response['id']);
+        this.#waiting.delete(response['id']);
         if (pending === undefined) onViolation('a response matches no request');
-        else pending.resolve(answer);
+        else pending.resolve(response);
       },
       onViolation,
     );

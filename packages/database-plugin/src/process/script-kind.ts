@@ -34,12 +34,12 @@ function openDatabase(
   const { username = '' } = fields;
   const connection = { settings: fields, username, password: password?.revealText() ?? '' };
   const call = async (method: string, user: JsonObject, signal: AbortSignal): Promise<unknown> => {
-    const answer = await plugin.call({ method, connection, user }, signal);
+    const response = await plugin.call({ method, connection, user }, signal);
     const redactPasswords = (text: unknown): string => redact(String(text), [connection.password, user['password']]);
-    if (Array.isArray(answer['statements']))
-      for (const statement of answer['statements']) logStatement?.(redactPasswords(statement));
-    const { error } = answer;
-    if (!isObject(error)) return answer['value'];
+    if (Array.isArray(response['statements']))
+      for (const statement of response['statements']) logStatement?.(redactPasswords(statement));
+    const { error } = response;
+    if (!isObject(error)) return response['value'];
     const message = redactPasswords(error['message']).slice(0, errorMessageLengthMax);
     if (error['kind'] === 'login-refused') throw new LoginRefused(message);
     throw new LockstepError(error['kind'] === 'unavailable' ? 'unavailable' : 'failed-precondition', message);

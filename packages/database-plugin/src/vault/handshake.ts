@@ -40,8 +40,8 @@ export interface PluginHandshake {
 /** Parses a handshake line such as `1|6|unix|/tmp/plugin1|grpc|MII…`. Throws `failed-precondition` if it is invalid. */
 export function parseHandshake(line: string, folder: string): PluginHandshake {
   const [core, version, network, address = '', protocol, certificate = ''] = line.trim().split('|');
-  const refuse = (why: string): never => {
-    throw new LockstepError('failed-precondition', why);
+  const refuse = (reason: string): never => {
+    throw new LockstepError('failed-precondition', reason);
   };
   if (core !== '1' || version === undefined || network === undefined)
     refuse("does not implement Vault's plugin protocol: its first line must be 1|5|unix|…");

@@ -45,7 +45,7 @@ export class PluginGrpcClient {
     if (instance !== undefined) metadata.set('multiplex_id', instance);
     // The deadline makes the plugin abandon the call even if this node can no longer cancel it.
     metadata.set('grpc-timeout', `${pluginCallTimeoutMs}m`);
-    const answer = Promise.withResolvers<R>();
+    const response = Promise.withResolvers<R>();
     const call = this.#client.makeUnaryRequest(
       path,
       request.encode,
@@ -53,16 +53,16 @@ export class PluginGrpcClient {
       message,
       metadata,
       (error: ServiceError | null, value?: R) => {
-        if (error !== null) answer.reject(new PluginCallError(error.code, error.details));
-        else if (value === undefined) answer.reject(new PluginCallError(status.INTERNAL, 'missing response'));
-        else answer.resolve(value);
+        if (error !== null) response.reject(new PluginCallError(error.code, error.details));
+        else if (value === undefined) response.reject(new PluginCallError(status.INTERNAL, 'missing response'));
+        else response.resolve(value);
       },
     );
     const cancel = (): void => call.cancel();
     if (signal.aborted) cancel();
     signal.addEventListener('abort', cancel, { once: true });
     try {
-      return await answer.promise;
+      return await response.promise;
     } finally {
       signal.removeEventListener('abort', cancel);
     }

@@ -84,9 +84,9 @@ export class VaultPluginProcess {
     await this.ended;
   }
 
-  async #withExitReason<T>(answer: Promise<T>): Promise<T> {
+  async #withExitReason<T>(response: Promise<T>): Promise<T> {
     try {
-      return await answer;
+      return await response;
     } catch (error) {
       // The connection error arrives first, but the exit status is more informative, so wait briefly for it.
       if (!(error instanceof PluginCallError) || error.status !== status.UNAVAILABLE) throw error;
@@ -137,10 +137,10 @@ export async function startVaultPluginProcess(file: PluginFile, signal: AbortSig
     });
     const abortStartup = (error: unknown): LockstepError => {
       program.kill();
-      const why = error instanceof Error ? error.message : String(error);
+      const reason = error instanceof Error ? error.message : String(error);
       return new LockstepError(
         'unavailable',
-        redact(`the plugin "${file.name}" ${why}`, Object.values(configuredEnv)),
+        redact(`the plugin "${file.name}" ${reason}`, Object.values(configuredEnv)),
         {
           cause: error,
         },

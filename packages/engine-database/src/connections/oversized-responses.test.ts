@@ -111,11 +111,11 @@ async function playScript(
   { greeting, responses, chunk: piece }: Omit<ServerScript, 'kind'>,
 ): Promise<void> {
   if (greeting !== undefined) socket.write(greeting);
-  for (const answer of responses) {
+  for (const response of responses) {
     await new Promise((resolve) => {
       socket.once('data', resolve);
     });
-    socket.write(answer);
+    socket.write(response);
   }
   socket.resume();
   const writeMore = (): void => {

@@ -38,8 +38,8 @@ export function rotateRootPasswordIfDue(call: Call, name: string): Decision<Data
 /** Throws `failed-precondition` if the connection has no username or its URL lacks the `{{password}}` placeholder. */
 export function requireRotatableRootPassword(connection: Connection): void {
   const details = JSON.parse(connection.details);
-  const refuse = (why: string): never => {
-    throw new LockstepError('failed-precondition', `unable to rotate root credentials: ${why}`);
+  const refuse = (reason: string): never => {
+    throw new LockstepError('failed-precondition', `unable to rotate root credentials: ${reason}`);
   };
   if (readStringSetting(details, 'username') === '') refuse('no username in configuration');
   const url = readStringSetting(details, 'connection_url');

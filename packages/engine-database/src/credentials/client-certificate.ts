@@ -111,6 +111,6 @@ export function parseIssuerSettings(settings: readonly Setting[]): Issuer {
   };
 }
 
-function refuse(why: string): never {
-  throw new LockstepError('invalid-input', why);
+function refuse(reason: string): never {
+  throw new LockstepError('invalid-input', reason);
 }

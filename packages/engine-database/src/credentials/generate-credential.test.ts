@@ -29,6 +29,6 @@ test('returns the RSA private key to the client and only the public key to the d
 });
 
 test('rejects a credential type that the database does not support', async () => {
-  const drawn = generateCredential(engine.call(), { ...params, credentialType: 'password' });
-  await expect(drawn).rejects.toThrow('unsupported credential_type: "password" for postgresql-database-plugin');
+  const generated = generateCredential(engine.call(), { ...params, credentialType: 'password' });
+  await expect(generated).rejects.toThrow('unsupported credential_type: "password" for postgresql-database-plugin');
 });

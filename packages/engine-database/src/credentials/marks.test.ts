@@ -6,14 +6,14 @@ import { generateNameWithOwnershipMark, hasOwnershipMark, ownershipMarkLength } 
 const key = randomBytes(32);
 
 test.each([
-  ['unchanged', (drawn: string) => `v-token-app-${drawn}-1797523900`],
-  ['uppercased', (drawn: string) => `V_TOKEN_${drawn.toUpperCase()}_1797523900`],
-  ['without separators', (drawn: string) => `app${drawn}1797523900`],
+  ['unchanged', (generated: string) => `v-token-app-${generated}-1797523900`],
+  ['uppercased', (generated: string) => `V_TOKEN_${generated.toUpperCase()}_1797523900`],
+  ['without separators', (generated: string) => `app${generated}1797523900`],
 ])('recognizes a marked username: %s', (_, name) => {
-  const drawn = generateNameWithOwnershipMark(key, randomBytes, ownershipMarkLength);
-  expect(drawn).toMatch(/^[A-Za-z0-9]{20}$/);
-  expect(hasOwnershipMark(key, name(drawn))).toBe(true);
-  expect(hasOwnershipMark(randomBytes(32), name(drawn))).toBe(false);
+  const generated = generateNameWithOwnershipMark(key, randomBytes, ownershipMarkLength);
+  expect(generated).toMatch(/^[A-Za-z0-9]{20}$/);
+  expect(hasOwnershipMark(key, name(generated))).toBe(true);
+  expect(hasOwnershipMark(randomBytes(32), name(generated))).toBe(false);
 });
 
 test('marks names of 20 or more characters and does not match unmarked names', () => {

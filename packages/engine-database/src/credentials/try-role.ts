@@ -96,8 +96,8 @@ function buildSteps({ role, account, drawn: generated, expiresMs }: RoleTest): r
             async (database, signal) => {
               if ((await database.canLogIn({ ...account, password: credential.password }, signal)) === shouldSucceed)
                 return;
-              const why = shouldSucceed ? 'the account cannot log in' : 'the account can still log in';
-              throw new LockstepError('failed-precondition', why);
+              const reason = shouldSucceed ? 'the account cannot log in' : 'the account can still log in';
+              throw new LockstepError('failed-precondition', reason);
             },
           ],
         ];

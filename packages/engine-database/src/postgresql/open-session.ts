@@ -93,9 +93,9 @@ async function requestTls(socket: Socket, signal: AbortSignal): Promise<boolean>
   socket.once('data', resolve).once('close', onClose);
   socket.write(tlsRequest);
   try {
-    const answer = (await untilAborted(promise, signal)).toString('latin1');
+    const response = (await untilAborted(promise, signal)).toString('latin1');
     // Accept exactly one byte. Extra bytes could be plaintext that an attacker injected before the TLS handshake.
-    if (answer === 'S' || answer === 'N') return answer === 'S';
+    if (response === 'S' || response === 'N') return response === 'S';
     throw new Error('the server sent an unexpected response to the TLS request');
   } finally {
     socket.pause();

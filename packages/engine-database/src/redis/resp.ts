@@ -12,17 +12,17 @@ export class SocketReader {
   #activity = Promise.withResolvers<undefined>();
 
   constructor(socket: Socket) {
-    let why = new Error('the connection was closed');
+    let reason = new Error('the connection was closed');
     socket.on('data', (piece: Buffer) => {
       this.#chunks.push(piece);
       this.#length += piece.length;
       this.#notify();
     });
     socket.on('error', (error) => {
-      why = error;
+      reason = error;
     });
     socket.once('close', () => {
-      this.#closeReason = why;
+      this.#closeReason = reason;
       this.#notify();
     });
   }

@@ -31,8 +31,8 @@ export const emptyRotationPlan: RotationPlan = {
  * `invalid-input` with Vault's messages.
  */
 export function updateRotationPlan(before: RotationPlan, fields: FieldValues<typeof rotationPlanFields>): RotationPlan {
-  const refuse = (why: string): never => {
-    throw new LockstepError('invalid-input', why);
+  const refuse = (reason: string): never => {
+    throw new LockstepError('invalid-input', reason);
   };
   const { rotation_period: period = 0, rotation_schedule: schedule = '', rotation_window: window } = fields;
   if (period > 0 && schedule !== '')

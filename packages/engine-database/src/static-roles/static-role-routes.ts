@@ -100,8 +100,8 @@ function parseStaticRoleFields(
   fields: FieldValues<typeof staticRoleFields>,
   before: StaticRole | undefined,
 ): Omit<StaticRole, 'current' | 'next' | 'rotateAtMs'> {
-  const refuse = (why: string): never => {
-    throw new LockstepError('invalid-input', why);
+  const refuse = (reason: string): never => {
+    throw new LockstepError('invalid-input', reason);
   };
   const connection = fields.db_name ?? before?.connection ?? refuse('database name is a required field');
   const username =

@@ -27,9 +27,9 @@ test.each([
 });
 
 test('generates distinct random strings of the requested length', () => {
-  const drawn = [1, 2].map(() => renderTemplate('{{random 20}}', world));
-  expect(drawn[0]).toMatch(/^[A-Za-z0-9]{20}$/);
-  expect(drawn[0]).not.toBe(drawn[1]);
+  const generated = [1, 2].map(() => renderTemplate('{{random 20}}', world));
+  expect(generated[0]).toMatch(/^[A-Za-z0-9]{20}$/);
+  expect(generated[0]).not.toBe(generated[1]);
   expect(renderTemplate('{{uuid}}', world)).toHaveLength(36);
 });
 

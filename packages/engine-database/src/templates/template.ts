@@ -83,6 +83,6 @@ function parsePipeline(tokens: Tokenizer, end: '}}' | ')', depth: number): Templ
   }
 }
 
-export function throwTemplateError(why: string): never {
-  throw new LockstepError('invalid-input', `unable to parse template: ${why === '' ? 'unclosed action' : why}`);
+export function throwTemplateError(reason: string): never {
+  throw new LockstepError('invalid-input', `unable to parse template: ${reason === '' ? 'unclosed action' : reason}`);
 }

@@ -15,10 +15,10 @@ export const plugin: DatabasePlugin = defineDatabasePlugin({
 async function call({ settings, signal }: PluginConnection, operation: string, username: string): Promise<string> {
   const { address } = settings;
   if (typeof address !== 'string') throw new Error('the connection has no address');
-  let answer = '';
+  let response = '';
   for (const phase of ['greet', 'do']) {
     const url = `${address}/${phase}/${operation}/${username}/${process.ppid}`;
-    answer = await (await fetch(url, { method: 'POST', signal })).text();
+    response = await (await fetch(url, { method: 'POST', signal })).text();
   }
-  return answer;
+  return response;
 }

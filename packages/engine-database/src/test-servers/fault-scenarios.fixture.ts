@@ -2,7 +2,7 @@ import type { DatabaseTestServer } from './real-databases.fixture.ts';
 import type { ProxyFault } from './fault-proxy.fixture.ts';
 
 /** Creates the fault to inject into one request. `controller` aborts that request. */
-export type FaultScenario = (of: {
+export type FaultScenario = (options: {
   readonly server: DatabaseTestServer;
   readonly controller: AbortController;
 }) => Omit<ProxyFault, 'at'>;

@@ -22,23 +22,23 @@ export async function startKeyAuthServer(ca: TestCa): Promise<KeyAuthServer> {
   const { certificate: cert, key } = await ca.issue('system');
   const server = createServer({ cert, key, ca: ca.certificate, requestCert: true, rejectUnauthorized: false });
   let challenge = 0;
-  server.on('request', (incoming, answer) => {
+  server.on('request', (incoming, response) => {
     const [, command = '', name = '', value = ''] = (incoming.url ?? '').split('/').map(decodeURIComponent);
     const publicKey = accounts.get(name);
     const { socket } = incoming;
     const isAuthorized = socket instanceof TLSSocket && socket.authorized;
     const subject = isAuthorized ? String(socket.getPeerCertificate().subject.CN) : '';
-    if (command === 'greet') return void answer.end(String(challenge));
+    if (command === 'greet') return void response.end(String(challenge));
     if (command === 'sign') {
       const isValid =
         publicKey !== undefined &&
         verify('sha256', Buffer.from(`${challenge++}`), publicKey, Buffer.from(value, 'base64'));
-      answer.statusCode = isValid ? 200 : 403;
-    } else if (command === 'show') answer.statusCode = accounts.get(subject) === `CN=${subject}` ? 200 : 403;
-    else if (incoming.headers.authorization !== 'admin-password') answer.statusCode = 401;
+      response.statusCode = isValid ? 200 : 403;
+    } else if (command === 'show') response.statusCode = accounts.get(subject) === `CN=${subject}` ? 200 : 403;
+    else if (incoming.headers.authorization !== 'admin-password') response.statusCode = 401;
     else if (command === 'drop') accounts.delete(name);
     else accounts.set(name, value);
-    answer.end();
+    response.end();
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const address = server.address();
@@ -50,8 +50,8 @@ export async function startKeyAuthServer(ca: TestCa): Promise<KeyAuthServer> {
     const clientTls = login === undefined ? {} : { cert: login.certificate, key: login.key };
     const agent = new Agent({ keepAlive: false });
     const outgoing = request({ host: 'localhost', port, path, ca: ca.certificate, agent, ...clientTls });
-    const [answer] = await once(outgoing.end(), 'response');
-    return { status: answer.statusCode, text: (await answer.toArray()).join('') };
+    const [response] = await once(outgoing.end(), 'response');
+    return { status: response.statusCode, text: (await response.toArray()).join('') };
   };
   return {
     address: `localhost:${port}`,

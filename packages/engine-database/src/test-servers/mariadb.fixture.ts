@@ -74,12 +74,13 @@ function startLocally(folder: string, args: readonly string[]): Promise<ServerPr
   chmodSync(folder, 0o777);
   const asUser = process.getuid?.() === 0 ? ['--user=mysql'] : [];
   const commonArgs = ['--no-defaults', `--datadir=${folder}/data`, ...asUser];
-  const made = spawnSync('mariadb-install-db', [
+  const created = spawnSync('mariadb-install-db', [
     ...commonArgs,
     '--auth-root-authentication-method=normal',
     '--skip-test-db',
   ]);
-  if (made.status !== 0) throw new Error(`mariadb-install-db: ${made.stderr.toString()}${made.stdout.toString()}`);
+  if (created.status !== 0)
+    throw new Error(`mariadb-install-db: ${created.stderr.toString()}${created.stdout.toString()}`);
   return startServer({ command: ['mariadbd', ...commonArgs, '--bind-address=127.0.0.1', ...args], ready });
 }
 

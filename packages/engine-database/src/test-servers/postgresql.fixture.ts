@@ -46,8 +46,8 @@ export async function startPostgresql(tls?: ServerTls): Promise<PostgresqlTestSe
   }
   const as = isRoot ? { uid: nobodyUid, gid: nobodyUid } : {};
   const init = ['-D', data, '-U', superuser.user, `--pwfile=${passwordFile}`, '--auth=scram-sha-256', '--no-sync'];
-  const made = spawnSync(join(programs, 'initdb'), [...init, '--encoding=UTF8', '--locale=C'], as);
-  if (made.status !== 0) throw new Error(`initdb: ${made.error?.message ?? made.stderr.toString()}`);
+  const created = spawnSync(join(programs, 'initdb'), [...init, '--encoding=UTF8', '--locale=C'], as);
+  if (created.status !== 0) throw new Error(`initdb: ${created.error?.message ?? created.stderr.toString()}`);
   const port = await findFreePort();
   if (tls !== undefined) {
     const rules = join(data, 'pg_hba.conf');

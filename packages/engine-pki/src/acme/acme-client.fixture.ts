@@ -78,9 +78,9 @@ export class AcmeClient {
   }
 
   async register(payload: object = {}): Promise<ParsedAcmeResponse> {
-    const made = await this.post('new-account', payload);
-    this.kid = made.headers['Location'];
-    return made;
+    const created = await this.post('new-account', payload);
+    this.kid = created.headers['Location'];
+    return created;
   }
 }
 

@@ -320,9 +320,9 @@ describe('an account', () => {
   });
 
   test('cannot use a binding from before a restore or recovery', async () => {
-    const made = (await mount.request('write', 'acme/new-eab')).data ?? {};
-    const header = { alg: 'HS256', kid: made['id'], url: `${acmeMountUrl}/acme/new-account` };
-    const externalAccountBinding = signJws(header, client.jwk, Buffer.from(getString(made, 'key'), 'base64url'));
+    const created = (await mount.request('write', 'acme/new-eab')).data ?? {};
+    const header = { alg: 'HS256', kid: created['id'], url: `${acmeMountUrl}/acme/new-account` };
+    const externalAccountBinding = signJws(header, client.jwk, Buffer.from(getString(created, 'key'), 'base64url'));
     mount.markRollback();
     expect(await client.post('new-account', { externalAccountBinding })).toMatchObject(problem('unauthorized'));
   });
@@ -330,10 +330,10 @@ describe('an account', () => {
   test('needs a single-use external account binding if eab_policy requires one', async () => {
     await mount.request('write', 'config/acme', { eab_policy: 'always-required' });
     expect(await client.post('new-account', {})).toMatchObject(problem('externalAccountRequired'));
-    const made = (await mount.request('write', 'acme/new-eab')).data ?? {};
-    const binding = (acmeClient: AcmeClient, secret = getString(made, 'key')): object => ({
+    const created = (await mount.request('write', 'acme/new-eab')).data ?? {};
+    const binding = (acmeClient: AcmeClient, secret = getString(created, 'key')): object => ({
       externalAccountBinding: signJws(
-        { alg: 'HS256', kid: made['id'], url: `${acmeMountUrl}/acme/new-account` },
+        { alg: 'HS256', kid: created['id'], url: `${acmeMountUrl}/acme/new-account` },
         acmeClient.jwk,
         Buffer.from(secret, 'base64url'),
       ),

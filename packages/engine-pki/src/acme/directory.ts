@@ -56,8 +56,8 @@ function checkIssuer(call: Call, { allowedIssuers }: AcmeConfig, ref: string): v
   if (!isAllowed) malformed('issuer is not allowed for ACME');
 }
 
-function resolveRole(call: Call, config: AcmeConfig, asked: string | undefined): ResolvedRole {
-  const named = asked ?? (config.defaultPolicy.startsWith('role:') ? config.defaultPolicy.slice(5) : undefined);
+function resolveRole(call: Call, config: AcmeConfig, request: string | undefined): ResolvedRole {
+  const named = request ?? (config.defaultPolicy.startsWith('role:') ? config.defaultPolicy.slice(5) : undefined);
   if (named === undefined) {
     if (config.defaultPolicy === 'forbid') return malformed('the default directory is not allowed for ACME');
     return { name: '-', profile: getVerbatimProfile(), expect: expectUnchanged(call.state, acmeConfigKey) };

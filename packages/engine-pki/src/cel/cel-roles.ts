@@ -66,8 +66,8 @@ async function saveCelRole(call: Call, roleName: string, role: CelRole): Promise
 }
 
 /** Parses the program fields present in the request. */
-function parseProgram({ cel_program: asked }: CelRoleValues): Partial<CelRole> {
-  const { expression, variables } = asked;
+function parseProgram({ cel_program: request }: CelRoleValues): Partial<CelRole> {
+  const { expression, variables } = request;
   if (expression !== undefined && typeof expression !== 'string')
     throw fieldError('cel_program.expression', 'must be a string');
   return {

@@ -84,12 +84,12 @@ function issueFromOutput(
   output: ValidationOutput,
   { publicKey, key }: Pick<LeafRequest, 'publicKey' | 'key'>,
 ): Decision<PkiFact> {
-  const { role, times, ...asked } = toLeafRequest(output);
+  const { role, times, ...request } = toLeafRequest(output);
   checkKeyAgainstRole(publicKey, role);
   const found = {
     name: values.role,
     profile: buildRoleProfile(role),
     expect: expectUnchanged(call.state, celRoleKey(values.role)),
   };
-  return decideLeafIssuance(call, found, { ...values, ...times }, { ...asked, publicKey, key });
+  return decideLeafIssuance(call, found, { ...values, ...times }, { ...request, publicKey, key });
 }

@@ -23,13 +23,13 @@ beforeAll(async () => {
     'roles/web-2',
     buildWebRole({ allow_any_name: true, allowed_uri_sans: '*', issuer_ref: 'second' }),
   );
-  const made: readonly (readonly [string, string, RawFields])[] = [
+  const created: readonly (readonly [string, string, RawFields])[] = [
     ['a', 'web', { common_name: 'a.example.com', ttl: '1h' }],
     ['b', 'web', { common_name: 'b.example.com', ttl: '2h', alt_names: 'a.b.example.com,example.com' }],
     ['c', 'web-2', { common_name: 'A.Example.com', ttl: '3h', ip_sans: '::1' }],
     ['d', 'web-2', { common_name: 'notexample.com', ttl: '4h', uri_sans: 'spiffe://example.com/ns/x' }],
   ];
-  for (const [name, role, fields] of made)
+  for (const [name, role, fields] of created)
     serials.set(getString(await issue(mount, fields, `issue/${role}`), 'serial_number'), name);
 });
 

@@ -422,7 +422,7 @@ describe('an issued certificate', () => {
       policy_identifiers: '1.3.6.1.4.1.1.1',
       ext_key_usage_oids: '1.3.6.1.4.1.2.2',
     });
-    const made = await issue(
+    const created = await issue(
       mount,
       {
         common_name: 'a.example.com',
@@ -435,8 +435,8 @@ describe('an issued certificate', () => {
       },
       'issue/full',
     );
-    const der = parseIssuedCertificate(made).raw;
-    const native = parseIssuedCertificate(made);
+    const der = parseIssuedCertificate(created).raw;
+    const native = parseIssuedCertificate(created);
     expect(native.subject.split('\n')).toEqual([
       'C=DE',
       'O=Acme (Berlin)',
@@ -488,7 +488,7 @@ describe('an issued certificate', () => {
     async (type, { skip }) => {
       const freshMount = await createTestPkiMount({ root: { key_type: type } });
       const root = new X509Certificate(getString(freshMount.root, 'certificate'));
-      const made: string[] = [];
+      const created: string[] = [];
       for (const [key_type, key_bits] of [
         ['ec', 0],
         ['ec', 384],
@@ -501,10 +501,10 @@ describe('an issued certificate', () => {
         expect(certificate.verify(root.publicKey)).toBe(true);
         expect(certificate.checkPrivateKey(createPrivateKey(getString(leaf, 'private_key')))).toBe(true);
         expect(leaf['private_key_type']).toBe(key_type);
-        made.push(getString(leaf, 'certificate'));
+        created.push(getString(leaf, 'certificate'));
       }
       if (!hasOpenssl) skip('openssl is not installed');
-      const files = Object.fromEntries(made.map((text, at) => [`${at}.pem`, text]));
+      const files = Object.fromEntries(created.map((text, at) => [`${at}.pem`, text]));
       const checked = runOpenssl(
         [
           'verify',
@@ -547,7 +547,7 @@ describe('an issued certificate', () => {
       ttl: '1h',
       require_cn: false,
     });
-    const asked = fc.record({
+    const request = fc.record({
       dns: fc.uniqueArray(
         fc.domain().filter((name) => normalizeHostname(name) !== undefined),
         { minLength: 1, maxLength: 5, selector: (name) => name.toLowerCase() },
@@ -559,15 +559,15 @@ describe('an issued certificate', () => {
       uris: fc.uniqueArray(fc.webUrl(), { maxLength: 2 }),
     });
     await fc.assert(
-      fc.asyncProperty(asked, async ({ dns, ips, uris }) => {
-        const made = parseIssuedCertificate(
+      fc.asyncProperty(request, async ({ dns, ips, uris }) => {
+        const created = parseIssuedCertificate(
           await issue(mount, { alt_names: dns, ip_sans: ips, uri_sans: uris }, 'issue/any'),
         );
-        for (const name of dns) expect(made.checkHost(name)).toBe(name);
-        for (const ip of ips) expect(made.checkIP(ip)).toBe(ip);
-        expect(made.checkHost('elsewhere.invalid')).toBeUndefined();
-        expect(made.subject ?? '').toBe('');
-        const san = new x509.X509Certificate(made.raw).getExtension(x509.SubjectAlternativeNameExtension);
+        for (const name of dns) expect(created.checkHost(name)).toBe(name);
+        for (const ip of ips) expect(created.checkIP(ip)).toBe(ip);
+        expect(created.checkHost('elsewhere.invalid')).toBeUndefined();
+        expect(created.subject ?? '').toBe('');
+        const san = new x509.X509Certificate(created.raw).getExtension(x509.SubjectAlternativeNameExtension);
         expect(san?.critical).toBe(true);
         expect(san?.names.items.filter(({ type }) => type === 'dns').map(({ value }) => value)).toEqual(
           dns.map((name) => name.toLowerCase()),
@@ -605,10 +605,10 @@ describe('an issued certificate', () => {
 
   test('is valid from 30 s before the request until the TTL elapses', async () => {
     const start = Math.floor(mount.nowMs() / 1000);
-    const made = await issue(mount, { common_name: 'a.example.com', ttl: '1h' });
-    expect(made).toMatchObject({ not_before: start - 30, expiration: start + 3600 });
-    expect(Date.parse(parseIssuedCertificate(made).validFrom) / 1000).toBe(start - 30);
-    expect(Date.parse(parseIssuedCertificate(made).validTo) / 1000).toBe(start + 3600);
+    const created = await issue(mount, { common_name: 'a.example.com', ttl: '1h' });
+    expect(created).toMatchObject({ not_before: start - 30, expiration: start + 3600 });
+    expect(Date.parse(parseIssuedCertificate(created).validFrom) / 1000).toBe(start - 30);
+    expect(Date.parse(parseIssuedCertificate(created).validTo) / 1000).toBe(start + 3600);
   });
 
   test('is capped at the maximum TTL, with a warning', async () => {
@@ -669,12 +669,12 @@ describe('the reply', () => {
   test('contains a matching certificate and key in every format', async () => {
     for (const format of ['pem', 'der', 'pem_bundle']) {
       for (const private_key_format of ['der', 'pkcs8']) {
-        const made = await issue(mount, { common_name: 'a.example.com', format, private_key_format });
-        const text = getString(made, 'certificate');
+        const created = await issue(mount, { common_name: 'a.example.com', format, private_key_format });
+        const text = getString(created, 'certificate');
         const certificate = new X509Certificate(
           format === 'der' ? Buffer.from(text, 'base64') : text.slice(text.indexOf('-----BEGIN CERTIFICATE')),
         );
-        const keyText = getString(made, 'private_key');
+        const keyText = getString(created, 'private_key');
         const type = private_key_format === 'pkcs8' ? 'pkcs8' : 'sec1';
         const key =
           format === 'der'
@@ -684,7 +684,7 @@ describe('the reply', () => {
         if (format !== 'der')
           expect(keyText).toContain(type === 'pkcs8' ? 'BEGIN PRIVATE KEY' : 'BEGIN EC PRIVATE KEY');
         if (format === 'pem_bundle') expect(text.match(/-----BEGIN [A-Z ]+-----/g)).toHaveLength(3);
-        expect(certificate.serialNumber.toLowerCase()).toBe(getString(made, 'serial_number').replaceAll(':', ''));
+        expect(certificate.serialNumber.toLowerCase()).toBe(getString(created, 'serial_number').replaceAll(':', ''));
       }
     }
   });
@@ -699,12 +699,12 @@ describe('the reply', () => {
 
   test('contains the only copy of the private key', async () => {
     const freshMount = await createTestPkiMount();
-    const made = await freshMount.decide('write', 'issue/web', {
+    const created = await freshMount.decide('write', 'issue/web', {
       common_name: 'a.example.com',
       format: 'der',
       private_key_format: 'pkcs8',
     });
-    const reply = typeof made.reply === 'function' ? {} : made.reply;
+    const reply = typeof created.reply === 'function' ? {} : created.reply;
     const key = createPrivateKey({
       key: Buffer.from(getString(reply.data ?? {}, 'private_key'), 'base64'),
       format: 'der',
@@ -712,7 +712,7 @@ describe('the reply', () => {
     });
     const scalar = Buffer.from(key.export({ format: 'jwk' }).d ?? '', 'base64url');
     expect(scalar).toHaveLength(32);
-    for (const fact of made.facts ?? []) expect(Buffer.from(fact).includes(scalar)).toBe(false);
+    for (const fact of created.facts ?? []) expect(Buffer.from(fact).includes(scalar)).toBe(false);
   });
 
   test('warns if the role overrides the requested key type', async () => {

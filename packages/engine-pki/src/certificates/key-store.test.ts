@@ -15,8 +15,8 @@ describe('a PKCS #12 file', () => {
     'with a key of type %s opens in OpenSSL only with its password',
     async (key_type, { skip }) => {
       if (!hasOpenssl) skip('openssl is not installed');
-      const made = await issue(mount, { common_name: 'a.example.com', key_type, pkcs12_password: password });
-      const files = { 'a.p12': Buffer.from(getString(made, 'pkcs12'), 'base64') };
+      const created = await issue(mount, { common_name: 'a.example.com', key_type, pkcs12_password: password });
+      const files = { 'a.p12': Buffer.from(getString(created, 'pkcs12'), 'base64') };
       const args = ['pkcs12', '-in', 'a.p12', '-nodes', '-passin', `pass:${password}`];
       const { output, status } = runOpenssl(args, files);
       expect([status, output.match(/BEGIN CERTIFICATE/g)?.length, output.includes('PRIVATE KEY')]).toEqual([
@@ -30,9 +30,9 @@ describe('a PKCS #12 file', () => {
 
   test('can be read by Java’s keytool', async ({ skip }) => {
     if (spawnSync('keytool', ['-help']).error !== undefined) skip('keytool is not installed');
-    const made = await issue(mount, { common_name: 'a.example.com', pkcs12_password: 'password' });
+    const created = await issue(mount, { common_name: 'a.example.com', pkcs12_password: 'password' });
     const args = ['-list', '-v', '-keystore', 'a.p12', '-storetype', 'PKCS12', '-storepass', 'password'];
-    const { output } = runWithFiles('keytool', args, { 'a.p12': Buffer.from(getString(made, 'pkcs12'), 'base64') });
+    const { output } = runWithFiles('keytool', args, { 'a.p12': Buffer.from(getString(created, 'pkcs12'), 'base64') });
     expect(output).toMatch(/Entry type: PrivateKeyEntry\s+Certificate chain length: 2/);
   });
 });

@@ -140,14 +140,14 @@ describe('a signed certificate', () => {
   });
 
   test('is stored, and can be revoked', async () => {
-    const made = await issue(
+    const created = await issue(
       mount,
       { csr: buildCsrPem({ key, commonName: 'a.example.com' }) },
       'issuer/default/sign/web',
     );
-    const read = await mount.request('read', `cert/${String(made['serial_number'])}`);
-    expect(read.data?.['certificate']).toBe(made['certificate']);
-    expect((await mount.request('write', 'revoke', { serial_number: made['serial_number'] })).data?.['state']).toBe(
+    const read = await mount.request('read', `cert/${String(created['serial_number'])}`);
+    expect(read.data?.['certificate']).toBe(created['certificate']);
+    expect((await mount.request('write', 'revoke', { serial_number: created['serial_number'] })).data?.['state']).toBe(
       'revoked',
     );
   });

@@ -147,15 +147,15 @@ function buildVerbatimRole(role: Role | undefined, values: SignVerbatimValues): 
 
 /** Returns the CSR's extensions, supplemented by the request fields for those that it lacks. */
 function buildLeafExtensions(csr: VerifiedCsr, role: Role): readonly Der[] {
-  const asked = csr.extensions.filter(({ id }) => !issuerControlledExtensions.some((own) => own.equals(id)));
-  const has = (oid: Buffer): boolean => asked.some(({ id }) => oid.equals(id));
-  for (const extension of asked) rejectCaKeyUsage(extension);
+  const request = csr.extensions.filter(({ id }) => !issuerControlledExtensions.some((own) => own.equals(id)));
+  const has = (oid: Buffer): boolean => request.some(({ id }) => oid.equals(id));
+  for (const extension of request) rejectCaKeyUsage(extension);
   const defaults = buildRoleProfile({
     ...role,
     ...(has(oids.keyUsage) ? { key_usage: [] } : {}),
     ...(has(oids.extendedKeyUsage) ? { ext_key_usage: [], ext_key_usage_oids: [] } : {}),
   });
-  return [defaults.extensions[csr.publicKey.type], ...asked.map(({ der }) => der)];
+  return [defaults.extensions[csr.publicKey.type], ...request.map(({ der }) => der)];
 }
 
 /** Extensions that are never copied from a CSR. */

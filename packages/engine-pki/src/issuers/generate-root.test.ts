@@ -107,7 +107,7 @@ describe('a root', () => {
     ['ed25519', 0, undefined],
     ['rsa', 2048, undefined],
   ])('of type %s %d is a self-signed CA whose key is not returned', async ([key_type, key_bits, curve], { skip }) => {
-    const made = getReplyData(
+    const created = getReplyData(
       await mount.request('write', 'root/generate/internal', {
         common_name: 'Acme Root',
         organization: 'Acme',
@@ -119,13 +119,13 @@ describe('a root', () => {
         ttl: '100h',
       }),
     );
-    const root = new X509Certificate(getString(made, 'certificate'));
+    const root = new X509Certificate(getString(created, 'certificate'));
     expect(root.ca).toBe(true);
     expect(root.verify(root.publicKey)).toBe(true);
     expect(root.checkIssued(root)).toBe(true);
     expect(root.subject).toBe('C=DE\nO=Acme\nCN=Acme Root');
     expect(root.publicKey.asymmetricKeyDetails?.namedCurve).toBe(curve);
-    expect(made['private_key']).toBeUndefined();
+    expect(created['private_key']).toBeUndefined();
     const decoded = new x509.X509Certificate(root.raw);
     expect(decoded.getExtension(x509.BasicConstraintsExtension)).toMatchObject({
       ca: true,
@@ -149,7 +149,7 @@ describe('a root', () => {
   });
 
   test('returns its private key if exported', async () => {
-    const made = getReplyData(
+    const created = getReplyData(
       await mount.request('write', 'root/generate/exported', {
         common_name: 'Example',
         key_type: 'ec',
@@ -157,11 +157,11 @@ describe('a root', () => {
         private_key_format: 'pkcs8',
       }),
     );
-    const key = createPrivateKey(getString(made, 'private_key'));
-    const root = new X509Certificate(getString(made, 'issuing_ca'));
+    const key = createPrivateKey(getString(created, 'private_key'));
+    const root = new X509Certificate(getString(created, 'issuing_ca'));
     expect(root.checkPrivateKey(key)).toBe(true);
-    expect(made['private_key_type']).toBe('ec');
-    expect(getString(made, 'certificate')).toContain('BEGIN PRIVATE KEY');
+    expect(created['private_key_type']).toBe('ec');
+    expect(getString(created, 'certificate')).toContain('BEGIN PRIVATE KEY');
   });
 
   test('has name constraints that OpenSSL enforces', async ({ skip }) => {
@@ -201,13 +201,13 @@ describe('a root', () => {
   });
 
   test('accepts a not_after beyond 2049', async () => {
-    const made = getReplyData(
+    const created = getReplyData(
       await mount.request('write', 'root/generate/internal', {
         common_name: 'Far',
         key_type: 'ec',
         not_after: '9999-12-31T23:59:59Z',
       }),
     );
-    expect(new X509Certificate(getString(made, 'certificate')).validTo).toBe('Dec 31 23:59:59 9999 GMT');
+    expect(new X509Certificate(getString(created, 'certificate')).validTo).toBe('Dec 31 23:59:59 9999 GMT');
   });
 });

@@ -123,12 +123,12 @@ describe('an intermediate CA under an external root', () => {
 
 describe('an imported CA', () => {
   test('is linked to its key in any import order', async () => {
-    const made = await write(createEmptyMount(), 'root/generate/exported', {
+    const created = await write(createEmptyMount(), 'root/generate/exported', {
       common_name: 'Old',
       key_type: 'ec',
       ttl: '700h',
     });
-    const [key, certificate] = [getString(made, 'private_key'), getString(made, 'certificate')];
+    const [key, certificate] = [getString(created, 'private_key'), getString(created, 'certificate')];
     for (const parts of [[`${key}\n${certificate}`], [certificate, key], [key, certificate]]) {
       const mount = createEmptyMount();
       for (const part of parts) await write(mount, part === key ? 'keys/import' : 'config/ca', { pem_bundle: part });
@@ -196,9 +196,9 @@ describe('root rotation', () => {
 describe('an issuer that is deleted or revoked', () => {
   test('is removed from other chains on deletion, and releases its key', async () => {
     const mount = await createTestPkiMount({ root: { issuer_name: 'root', key_name: 'root-key', ttl: '700h' } });
-    const made = await write(mount, 'intermediate/generate/internal', { common_name: 'Below', key_type: 'ec' });
+    const created = await write(mount, 'intermediate/generate/internal', { common_name: 'Below', key_type: 'ec' });
     const signed = await write(mount, 'root/sign-intermediate', {
-      csr: made['csr'],
+      csr: created['csr'],
       common_name: 'Below',
       ttl: '600h',
     });
@@ -211,14 +211,14 @@ describe('an issuer that is deleted or revoked', () => {
     expect((await mount.request('delete', 'issuer/root')).warnings?.[0]).toContain('the default issuer');
     expect(await chain()).toHaveLength(1);
     await mount.request('delete', 'key/root-key');
-    expect((await mount.request('list', 'keys')).data?.['keys']).toEqual([made['key_id']]);
+    expect((await mount.request('list', 'keys')).data?.['keys']).toEqual([created['key_id']]);
   });
 
   test('stops issuing on revocation and appears in its parent’s CRL', async () => {
     const mount = await createTestPkiMount({ root: { issuer_name: 'root', ttl: '700h' } });
-    const made = await write(mount, 'intermediate/generate/internal', { common_name: 'Below', key_type: 'ec' });
+    const created = await write(mount, 'intermediate/generate/internal', { common_name: 'Below', key_type: 'ec' });
     const signed = await write(mount, 'root/sign-intermediate', {
-      csr: made['csr'],
+      csr: created['csr'],
       common_name: 'Below',
       ttl: '600h',
     });

@@ -97,12 +97,12 @@ async function decideIssuerUpdate(
 
 type Usage = Pick<Issuer, 'mayIssue' | 'mayNotSignCrls' | 'mayNotSignOcsp'>;
 
-function parseUsage(asked: readonly string[] | undefined, before: Usage): Usage {
-  if (asked === undefined) {
+function parseUsage(request: readonly string[] | undefined, before: Usage): Usage {
+  if (request === undefined) {
     const { mayIssue, mayNotSignCrls, mayNotSignOcsp } = before;
     return { mayIssue, mayNotSignCrls, mayNotSignOcsp };
   }
-  for (const usage of asked) {
+  for (const usage of request) {
     if (!usages.includes(usage))
       throw new LockstepError(
         'invalid-input',
@@ -110,9 +110,9 @@ function parseUsage(asked: readonly string[] | undefined, before: Usage): Usage 
       );
   }
   return {
-    mayIssue: asked.includes('issuing-certificates'),
-    mayNotSignCrls: !asked.includes('crl-signing'),
-    mayNotSignOcsp: !asked.includes('ocsp-signing'),
+    mayIssue: request.includes('issuing-certificates'),
+    mayNotSignCrls: !request.includes('crl-signing'),
+    mayNotSignOcsp: !request.includes('ocsp-signing'),
   };
 }
 

@@ -60,9 +60,9 @@ describe('rejects a revocation', () => {
   });
 
   test('of an expired certificate with only a warning', async () => {
-    const made = await issue(mount, { common_name: 'a.example.com', ttl: '1h' });
+    const created = await issue(mount, { common_name: 'a.example.com', ttl: '1h' });
     mount.advance(2 * 3_600_000);
-    const reply = await mount.request('write', 'revoke', { serial_number: made['serial_number'] });
+    const reply = await mount.request('write', 'revoke', { serial_number: created['serial_number'] });
     expect(reply.data).toBeUndefined();
     expect(reply.warnings?.[0]).toContain('already expired; refusing to add to CRL');
   });
@@ -70,20 +70,20 @@ describe('rejects a revocation', () => {
 
 describe('a revocation', () => {
   test('uses the log’s time and is idempotent', async () => {
-    const made = await issue(mount, { common_name: 'a.example.com' });
-    expect(await readRevocationTime(mount, getSerial(made))).toBe(0);
+    const created = await issue(mount, { common_name: 'a.example.com' });
+    expect(await readRevocationTime(mount, getSerial(created))).toBe(0);
     mount.advance(90_500);
     const seconds = Math.floor(mount.nowMs() / 1000);
-    const first = await mount.request('write', 'revoke', { serial_number: getSerial(made) });
+    const first = await mount.request('write', 'revoke', { serial_number: getSerial(created) });
     expect(first.data).toEqual({
       revocation_time: seconds,
       revocation_time_rfc3339: '2026-01-01T00:01:30Z',
       state: 'revoked',
     });
     mount.advance(60_000);
-    expect(await mount.request('write', 'revoke', { serial_number: getSerial(made) })).toEqual(first);
-    expect(await readRevocationTime(mount, getSerial(made))).toBe(seconds);
-    expect((await mount.request('list', 'certs/revoked')).data?.['keys']).toEqual([getSerial(made)]);
+    expect(await mount.request('write', 'revoke', { serial_number: getSerial(created) })).toEqual(first);
+    expect(await readRevocationTime(mount, getSerial(created))).toBe(seconds);
+    expect((await mount.request('list', 'certs/revoked')).data?.['keys']).toEqual([getSerial(created)]);
   });
 
   test.each([
@@ -91,44 +91,46 @@ describe('a revocation', () => {
     ['upper case', (serial: string) => serial.toUpperCase()],
     ['no separators', (serial: string) => serial.replaceAll(':', '')],
   ])('accepts a serial with %s', async (_, form) => {
-    const made = await issue(mount, { common_name: 'a.example.com' });
-    await mount.request('write', 'revoke', { serial_number: form(getSerial(made)) });
-    expect(await readRevocationTime(mount, form(getSerial(made)))).not.toBe(0);
+    const created = await issue(mount, { common_name: 'a.example.com' });
+    await mount.request('write', 'revoke', { serial_number: form(getSerial(created)) });
+    expect(await readRevocationTime(mount, form(getSerial(created)))).not.toBe(0);
   });
 
   test('accepts the certificate instead of its serial', async () => {
-    const made = await issue(mount, { common_name: 'a.example.com' });
-    await mount.request('write', 'revoke', { certificate: made['certificate'] });
-    expect(await readRevocationTime(mount, getSerial(made))).not.toBe(0);
+    const created = await issue(mount, { common_name: 'a.example.com' });
+    await mount.request('write', 'revoke', { certificate: created['certificate'] });
+    expect(await readRevocationTime(mount, getSerial(created))).not.toBe(0);
   });
 
   test.each(['ec', 'ed25519', 'rsa'])(
     'accepts and stores an unstored certificate from an issuer of type %s',
     async (key_type) => {
       const freshMount = await createTestPkiMount({ root: { key_type }, role: buildWebRole({ no_store: true }) });
-      const made = await issue(freshMount, { common_name: 'a.example.com' });
-      await expect(freshMount.request('read', `cert/${getSerial(made)}`)).rejects.toMatchObject({ code: 'not-found' });
-      await freshMount.request('write', 'revoke', { certificate: made['certificate'] });
-      expect((await freshMount.request('read', `cert/${getSerial(made)}`)).data?.['certificate']).toBe(
-        made['certificate'],
+      const created = await issue(freshMount, { common_name: 'a.example.com' });
+      await expect(freshMount.request('read', `cert/${getSerial(created)}`)).rejects.toMatchObject({
+        code: 'not-found',
+      });
+      await freshMount.request('write', 'revoke', { certificate: created['certificate'] });
+      expect((await freshMount.request('read', `cert/${getSerial(created)}`)).data?.['certificate']).toBe(
+        created['certificate'],
       );
-      expect(await readRevocationTime(freshMount, getSerial(made))).not.toBe(0);
+      expect(await readRevocationTime(freshMount, getSerial(created))).not.toBe(0);
     },
   );
 });
 
 describe('certificates are read', () => {
   test('as JSON, DER and PEM', async () => {
-    const made = await issue(mount, { common_name: 'a.example.com' });
-    const serial = getSerial(made).replaceAll(':', '-');
+    const created = await issue(mount, { common_name: 'a.example.com' });
+    const serial = getSerial(created).replaceAll(':', '-');
     const der = await mount.request('read', `cert/${serial}/raw`);
     const pem = await mount.request('read', `cert/${serial}/raw/pem`);
     expect(der.raw?.contentType).toBe('application/pkix-cert');
     expect(pem.raw?.contentType).toBe('application/pem-certificate-chain');
-    expect(Buffer.from(pem.raw?.body ?? []).toString()).toBe(made['certificate']);
-    expect(new X509Certificate(der.raw?.body ?? '').toString().trim()).toBe(made['certificate']);
+    expect(Buffer.from(pem.raw?.body ?? []).toString()).toBe(created['certificate']);
+    expect(new X509Certificate(der.raw?.body ?? '').toString().trim()).toBe(created['certificate']);
     expect((await mount.request('read', `cert/${serial}`)).data).toMatchObject({
-      certificate: made['certificate'],
+      certificate: created['certificate'],
       issuer_id: mount.root['issuer_id'],
     });
   });

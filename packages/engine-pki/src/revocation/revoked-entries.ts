@@ -114,12 +114,12 @@ export class CrlEntryCache {
     if (end <= first) return { der: Buffer.alloc(0), lastRevokedAtSeconds };
     // Fast path: no entry has expired, so the range is one contiguous slice.
     if (this.#firstNotAfter >= endingFrom) return { der: this.#bytes.subarray(start, stop), lastRevokedAtSeconds };
-    const kept: Buffer[] = [];
+    const retained: Buffer[] = [];
     for (const entry of this.#entries.slice(first, end)) {
-      if (entry.notAfterSeconds >= endingFrom) kept.push(this.#bytes.subarray(start, entry.end));
+      if (entry.notAfterSeconds >= endingFrom) retained.push(this.#bytes.subarray(start, entry.end));
       start = entry.end;
     }
-    return { der: Buffer.concat(kept), lastRevokedAtSeconds };
+    return { der: Buffer.concat(retained), lastRevokedAtSeconds };
   }
 
   /** Drops entries that expire before `seconds`, once they make up at least half of the cache. */

@@ -17,8 +17,8 @@ beforeAll(async () => {
 
 const sign = async (path: string, fields: RawFields, engine = mount): Promise<RawFields> =>
   getReplyData(await engine.request('write', `issuer/default/${path}`, { format: 'der', ...fields }));
-const listSerials = (made: RawFields): readonly string[] =>
-  readCrl(Buffer.from(getString(made, 'crl'), 'base64'), 'crl').entries.map(({ serial }) => serial);
+const listSerials = (created: RawFields): readonly string[] =>
+  readCrl(Buffer.from(getString(created, 'crl'), 'base64'), 'crl').entries.map(({ serial }) => serial);
 
 describe('CRL signing', () => {
   test('merges CRLs of the same issuer without duplicates', async () => {
@@ -35,8 +35,8 @@ describe('CRL signing', () => {
 
   test('produces a custom CRL that OpenSSL accepts', async ({ skip }) => {
     if (!hasOpenssl) skip('openssl is not installed');
-    const made = await sign('sign-revocation-list', { format: 'pem', crl_number: 5, delta_crl_base_number: 4 });
-    const files = { 'c.pem': getString(made, 'crl'), 'r.pem': getString(mount.root, 'certificate') };
+    const created = await sign('sign-revocation-list', { format: 'pem', crl_number: 5, delta_crl_base_number: 4 });
+    const files = { 'c.pem': getString(created, 'crl'), 'r.pem': getString(mount.root, 'certificate') };
     const { output } = runOpenssl(['crl', '-in', 'c.pem', '-CAfile', 'r.pem', '-noout', '-text'], files);
     expect(output).toMatch(/Delta CRL Indicator: critical\s+4[^]*verify OK/);
   });

@@ -51,16 +51,16 @@ function pickProvidedFields(values: { readonly [name: string]: unknown }): Parti
   );
 }
 
-function saveRole({ state }: Call, name: string, asked: Role): Decision<PkiFact> {
+function saveRole({ state }: Call, name: string, request: Role): Decision<PkiFact> {
   // A lease cannot revoke a certificate that is not stored.
-  const role = { ...checkRole(asked), generate_lease: asked.generate_lease && !asked.no_store };
+  const role = { ...checkRole(request), generate_lease: request.generate_lease && !request.no_store };
   const warnings = [
     ...(role.generate_lease
       ? [
           'it is encouraged to disable generate_lease: certificates expire on their own, and a lease costs as much as a certificate',
         ]
       : []),
-    ...(asked.generate_lease && asked.no_store
+    ...(request.generate_lease && request.no_store
       ? [
           'mutually exclusive values no_store=true and generate_lease=true were both specified; no_store=true takes priority',
         ]

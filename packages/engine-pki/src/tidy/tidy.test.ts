@@ -117,8 +117,8 @@ describe('tidy', () => {
     const fields = { common_name: 'Short', issuer_name: 'short', key_type: 'ec', ttl: '1h' };
     await mount.request('write', 'root/generate/internal', fields);
     advanceHours(800);
-    const asked = { tidy_expired_issuers: true, issuer_safety_buffer: '1h' };
-    expect(await runTidy(asked)).toMatchObject({ issuers_deleted_count: 1 });
+    const request = { tidy_expired_issuers: true, issuer_safety_buffer: '1h' };
+    expect(await runTidy(request)).toMatchObject({ issuers_deleted_count: 1 });
     expect(await listKeys('issuers')).toEqual([mount.root['issuer_id']]);
   });
 

@@ -27,7 +27,7 @@ export async function startMoto(program: string): Promise<MotoServer> {
   const server = spawn(program, ['-H', '127.0.0.1', '-p', String(port)], { stdio: 'ignore' });
   await waitUntilReady(endpoint, server);
   const request = async (operation: string, body: object): Promise<{ readonly [name: string]: unknown }> => {
-    const answer = await fetch(endpoint, {
+    const response = await fetch(endpoint, {
       method: 'POST',
       headers: {
         'Content-Type': 'application/x-amz-json-1.1',
@@ -37,16 +37,16 @@ export async function startMoto(program: string): Promise<MotoServer> {
       },
       body: JSON.stringify(body),
     });
-    const text = await answer.text();
-    if (!answer.ok) throw new Error(`moto: ${operation}: ${text}`);
+    const text = await response.text();
+    if (!response.ok) throw new Error(`moto: ${operation}: ${text}`);
     return text === '' ? {} : JSON.parse(text);
   };
   return {
     endpoint,
     request,
     createKey: async () => {
-      const { KeyMetadata: made } = await request('CreateKey', {});
-      return String(Object(made).KeyId);
+      const { KeyMetadata: created } = await request('CreateKey', {});
+      return String(Object(created).KeyId);
     },
     close: async () => {
       if (server.exitCode !== null || server.signalCode !== null) return;

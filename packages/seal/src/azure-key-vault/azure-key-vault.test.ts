@@ -43,7 +43,7 @@ test('unwraps keys that were wrapped before and after a key rotation', async () 
   await expect(restarted.unwrap(wrapped, Buffer.from('another'), signal)).rejects.toMatchObject({
     fault: 'invalid-response',
   });
-  const versions = azure.requests.flatMap((asked) => /^POST .*\/([0-9a-f]{32})\/wrapkey$/.exec(asked)?.[1] ?? []);
+  const versions = azure.requests.flatMap((request) => /^POST .*\/([0-9a-f]{32})\/wrapkey$/.exec(request)?.[1] ?? []);
   expect(new Set(versions).size).toBe(2);
 });
 

@@ -34,10 +34,10 @@ afterAll(() => server.close());
 
 function handleRequest(
   url: string,
-  asked: { readonly body: string; readonly headers: { readonly [name: string]: unknown } },
+  request: { readonly body: string; readonly headers: { readonly [name: string]: unknown } },
 ): readonly [number, object] {
   if (url === '/token') {
-    const [head = '', claims = '', signature = ''] = (new URLSearchParams(asked.body).get('assertion') ?? '').split(
+    const [head = '', claims = '', signature = ''] = (new URLSearchParams(request.body).get('assertion') ?? '').split(
       '.',
     );
     const isSigned = createVerify('RSA-SHA256').update(`${head}.${claims}`).verify(publicKey, signature, 'base64url');
@@ -46,9 +46,9 @@ function handleRequest(
     return isKnown ? [200, { access_token: token, expires_in: 3600 }] : [401, { error: 'invalid_grant' }];
   }
   if (url.startsWith('/computeMetadata/'))
-    return asked.headers['metadata-flavor'] === 'Google' ? [200, { access_token: token, expires_in: 60 }] : [403, {}];
-  if (asked.headers['authorization'] !== `Bearer ${token}`) return [401, { error: { message: 'no token' } }];
-  const { plaintext, ciphertext } = JSON.parse(asked.body);
+    return request.headers['metadata-flavor'] === 'Google' ? [200, { access_token: token, expires_in: 60 }] : [403, {}];
+  if (request.headers['authorization'] !== `Bearer ${token}`) return [401, { error: { message: 'no token' } }];
+  const { plaintext, ciphertext } = JSON.parse(request.body);
   if (url === `/v1/${keyName}:encrypt`)
     return [200, { ciphertext: publicEncrypt(kmsKey.publicKey, Buffer.from(plaintext, 'base64')).toString('base64') }];
   if (url === `/v1/${keyName}:decrypt`)

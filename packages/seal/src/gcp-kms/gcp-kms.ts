@@ -44,16 +44,16 @@ export function createGcpKmsService(settings: GcpKmsSettings, { wallMs }: GcpKms
     kind: 'gcpckms',
     encrypt: async (key, signal) => {
       const body = { plaintext: key.reveal().toString('base64') };
-      const answer = await callKms({ key: keyName, operation: 'encrypt' }, body, signal);
+      const response = await callKms({ key: keyName, operation: 'encrypt' }, body, signal);
       // The key name is sufficient, because Cloud KMS determines the version during decryption.
-      return { keyId: keyName, ciphertext: Buffer.from(requireStringField(answer, 'ciphertext', name), 'base64') };
+      return { keyId: keyName, ciphertext: Buffer.from(requireStringField(response, 'ciphertext', name), 'base64') };
     },
     decrypt: async ({ keyId, ciphertext }, signal) => {
       if (!keyId.startsWith('projects/'))
         throw new SealError('invalid-response', `seal "${name}" has a root key that another service wrapped`);
       const body = { ciphertext: Buffer.from(ciphertext).toString('base64') };
-      const answer = await callKms({ key: keyId, operation: 'decrypt' }, body, signal);
-      return new Secret(Buffer.from(requireStringField(answer, 'plaintext', name), 'base64'));
+      const response = await callKms({ key: keyId, operation: 'decrypt' }, body, signal);
+      return new Secret(Buffer.from(requireStringField(response, 'plaintext', name), 'base64'));
     },
   };
 }

@@ -36,18 +36,18 @@ export class GcpTokenSource {
   readonly #wallMs: () => number;
   #cached: { readonly token: Secret; readonly untilMs: number } | undefined;
 
-  constructor(of: { readonly name: string; readonly account: GcpAccount; readonly wallMs: () => number }) {
-    this.#name = of.name;
-    this.#account = of.account;
-    this.#wallMs = of.wallMs;
+  constructor(options: { readonly name: string; readonly account: GcpAccount; readonly wallMs: () => number }) {
+    this.#name = options.name;
+    this.#account = options.account;
+    this.#wallMs = options.wallMs;
   }
 
   async token(signal: AbortSignal): Promise<Secret> {
     const nowMs = this.#wallMs();
     if (this.#cached !== undefined && nowMs < this.#cached.untilMs) return this.#cached.token;
-    const answer = await this.#fetchToken(signal);
-    const token = Secret.fromText(requireStringField(answer, 'access_token', this.#name));
-    const seconds = Number(answer['expires_in']);
+    const response = await this.#fetchToken(signal);
+    const token = Secret.fromText(requireStringField(response, 'access_token', this.#name));
+    const seconds = Number(response['expires_in']);
     this.#cached = { token, untilMs: nowMs + (Number.isFinite(seconds) ? seconds * 1000 : 0) - tokenRefreshMarginMs };
     return token;
   }

@@ -49,16 +49,20 @@ export function createTransitKeyService(settings: TransitSettings): KeyService {
     name,
     kind: 'transit',
     encrypt: async (key, signal) => {
-      const answer = await post(buildPath('encrypt', keyName), { plaintext: key.reveal().toString('base64') }, signal);
-      return { keyId: keyName, ciphertext: Buffer.from(requireStringField(answer, 'ciphertext', name)) };
+      const response = await post(
+        buildPath('encrypt', keyName),
+        { plaintext: key.reveal().toString('base64') },
+        signal,
+      );
+      return { keyId: keyName, ciphertext: Buffer.from(requireStringField(response, 'ciphertext', name)) };
     },
     decrypt: async ({ keyId, ciphertext }, signal) => {
-      const answer = await post(
+      const response = await post(
         buildPath('decrypt', keyId),
         { ciphertext: Buffer.from(ciphertext).toString() },
         signal,
       );
-      const key = new Secret(Buffer.from(requireStringField(answer, 'plaintext', name), 'base64'));
+      const key = new Secret(Buffer.from(requireStringField(response, 'plaintext', name), 'base64'));
       await renewToken(AbortSignal.any([signal, AbortSignal.timeout(tokenRenewalTimeoutMs)]));
       return key;
     },

@@ -28,7 +28,7 @@ interface ConsensusDependencies {
   readonly directory: DataDirectory;
   readonly disk: NodeDisk;
   readonly autopilot: AutopilotHost;
-  readonly onHostAsked: NonNullable<NodeOptions['onHostAsked']>;
+  readonly onHostRequest: NonNullable<NodeOptions['onHostRequest']>;
   readonly opened: OpenedLog;
   /** Resources opened for the Raft driver, which takes ownership of them when it starts. */
   readonly driverResources: AsyncDisposableStack;
@@ -116,7 +116,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     memory: disk.memory,
     onQuarantine: disk.onQuarantine,
     autopilot,
-    onHostAsked: dependencies.onHostAsked,
+    onHostRequest: dependencies.onHostRequest,
     ...(disk.quarantine === undefined ? {} : { quarantine: disk.quarantine }),
   });
   driverResources.move();

@@ -130,7 +130,7 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const ceremonyHandler = new CeremonyRequestHandler((error) => log.error('ceremony-fault', toErrorLogFields(error)));
   const { consensus, pull } = await openConsensus({
     ...dependencies,
-    onHostAsked: ceremonyHandler.onHostAsked,
+    onHostRequest: ceremonyHandler.onHostRequest,
     autopilot,
     machine,
     restores: snapshots.restores,

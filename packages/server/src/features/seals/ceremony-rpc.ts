@@ -55,7 +55,7 @@ export class CeremonyRequestHandler {
     this.#ceremonies = ceremonies;
   }
 
-  readonly onHostAsked = (request: Uint8Array, done: (response: Uint8Array) => void): void => {
+  readonly onHostRequest = (request: Uint8Array, done: (response: Uint8Array) => void): void => {
     void this.#handle(request).then((response) => done(Buffer.from(JSON.stringify(response))));
   };
 

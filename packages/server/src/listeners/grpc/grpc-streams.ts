@@ -26,7 +26,7 @@ export interface GrpcStreamContext {
 type DownloadCall = ServerWritableStream<GrpcMessage, GrpcMessage>;
 type UploadCall = ServerReadableStream<GrpcMessage, GrpcMessage>;
 
-/** Serves `SaveSnapshotSection`, sending the response body in the `data` field of successive messages. Never rejects. */
+/** Serves `SaveSnapshot`, sending the response body in the `data` field of successive messages. Never rejects. */
 export async function serveSnapshotDownload(
   listener: GrpcStreamContext,
   call: DownloadCall,
