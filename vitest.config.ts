@@ -29,8 +29,8 @@ const sharedServer = listSuiteTestFiles(['integration']).filter((file) =>
 );
 
 /**
- * Node imports these modules itself, from its compile cache, which costs less than a transform by Vite for each test file.
- * Test files, the console and coverage runs need the transform.
+ * Modules that Node.js loads directly, which is faster than transforming them with Vite. Test files, the web console
+ * and coverage runs still need Vite.
  */
 const native = process.argv.includes('--coverage') ? [] : [/^(?!.*\/packages\/console\/).*(?<!\.test)\.ts$/];
 

@@ -2,16 +2,15 @@
 type Token = 'comment' | 'string' | 'regex';
 
 /**
- * Replaces comments with spaces, so that searches match only code. Optionally also blanks the contents of strings,
- * templates and regular expressions. Newlines are preserved. A `/` starts a regular expression unless it follows a
- * value.
+ * Replaces comments with spaces, so that searches match only code. Newlines are preserved. The `comments-and-strings`
+ * mode also blanks strings, templates and regular expressions.
  */
 export function blankComments(text: string, mode: 'comments' | 'comments-and-strings'): string {
   const out = text.split('');
   const blank = (from: number, to: number): void => {
     for (let i = from; i < to; i++) if (out[i] !== '\n') out[i] = ' ';
   };
-  // Brace depth within each open template substitution.
+  // Number of unclosed braces in each enclosing `${…}` of a template literal.
   const templates: number[] = [];
   let offset = 0;
   while (offset < text.length) {
@@ -48,7 +47,7 @@ function detectToken(text: string, offset: number): Token | undefined {
 }
 
 function isValueBefore(text: string, offset: number): boolean {
-  // Checking the current line is enough, because formatted code never starts a line with a division.
+  // Look for the left operand on the current line only. The formatter never starts a line with a division operator.
   const before = text.slice(text.lastIndexOf('\n', offset) + 1, offset).trimEnd();
   if (/(^|\W)(return|typeof|case|of|in|do|else|await|yield|void|throw)$/.test(before)) return false;
   return /[\w$)\]}'"`]$/.test(before);

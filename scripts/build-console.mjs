@@ -16,7 +16,7 @@ export function isConsoleBuilt() {
 export function buildConsole(node) {
   const expected = hashSources();
   const builder = join(folder, 'node_modules', 'vite', 'bin', 'vite.js');
-  // Vite is not installed, so the console is either prebuilt or unavailable.
+  // Skip the build if Vite is not installed.
   if (!existsSync(builder)) return undefined;
   rmSync(stampFile, { force: true });
   const run = spawnSync(node, [builder, 'build', '--logLevel', 'warn'], { cwd: folder, encoding: 'utf8' });

@@ -22,7 +22,7 @@ process.exitCode = main();
 function main(): number {
   const files = process.argv.slice(2);
   writeProtoModules();
-  // The linter resolves imports through `exports`, so update them first.
+  // Update the `exports` field of each package.json first. The linter uses that field to resolve imports.
   updateExports();
   const linted = run('oxlint', ['--type-aware', '-c', 'oxlint.json', '--fix', ...files]);
   const formatted = run('biome', ['format', '--write', ...files]);

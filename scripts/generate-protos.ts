@@ -27,10 +27,10 @@ const outputs: { readonly [name: string]: string } = {
   webhook: 'packages/server/src/apply/webhooks/facts.generated.ts',
 };
 
-/** Messages whose TypeScript fields keep their proto names, because these are also the names in the HTTP API. */
+/** Protobuf messages that keep snake_case field names in TypeScript, to match the HTTP API. */
 const snakeCaseMessages: ReadonlySet<string> = new Set(['.lockstep.facts.pki.v1.Role']);
 
-/** The suffix of the field constructor in `wire.ts`, and the TypeScript type, for each supported scalar type. */
+/** Maps each supported protobuf scalar type to [suffix of its codec function in `wire.ts`, TypeScript type]. */
 const scalars: { readonly [type: string]: readonly [string, string] } = {
   bool: ['Bool', 'boolean'],
   bytes: ['Bytes', 'Uint8Array'],
@@ -182,7 +182,7 @@ function outputPath(node: protobuf.ReflectionObject): string {
   return outputs[packageName(node)] ?? `packages/engine-${packageName(node)}/src/facts.generated.ts`;
 }
 
-/** Returns `kv` for the package `lockstep.facts.kv.v1` and for its messages. */
+/** Returns the short name of a definition's protobuf package, such as `kv` for `lockstep.facts.kv.v1`. */
 const packageName = (node: protobuf.ReflectionObject): string => node.fullName.replace(/^.*\.(\w+)\.v1\b.*$/, '$1');
 const codecName = (type: protobuf.Type): string => `${lowerFirst(type.name)}Codec`;
 const lowerFirst = (name: string): string => name.charAt(0).toLowerCase() + name.slice(1);

@@ -21,7 +21,7 @@ export function renderEngineFiles(name: string): ReadonlyMap<string, string> {
   );
 }
 
-/** An edit that registers a new engine: inserts `text` ahead of `before` in the file at `path`. */
+/** A file edit that registers a new engine. `text` is inserted in front of the existing string `before`. */
 export interface TextInsertion {
   readonly path: string;
   readonly before: string;

@@ -18,12 +18,14 @@ export const publicModules: readonly string[] = [
 ];
 
 /**
- * Computes the `exports` field of each package: its public modules, and those that `files` refer to by package name.
+ * Computes the `exports` field of each package.json. A module is exported if it is in `publicModules` or if a source
+ * file refers to it as `@lockstep/…`.
  *
- * @returns The fields by package folder, relative to the repository root.
+ * @returns The `exports` fields, keyed by package folder relative to the repository root.
  */
 export function computeExports(files: readonly SourceFile[]): ReadonlyMap<string, Record<string, string>> {
-  // Matches any string literal, because `require.resolve` and child processes also go through `exports`.
+  // Find `@lockstep/…` in all string literals, not only in imports. Modules used by `require.resolve` or a child
+  // process must be exported too.
   const used = files.flatMap(({ code }) => code.match(/(?<=['"])@lockstep\/[\w./-]+(?=['"])/g) ?? []);
   const folders = listFilesByExtension(['package.json'], ['packages', 'test']).map((path) => posix.dirname(path));
   const result = new Map<string, Record<string, string>>(folders.map((folder) => [folder, {}]));

@@ -1,5 +1,5 @@
-// npm run package [-- --minimal] [--out FOLDER]: builds the npm package and the archive with Node inside.
-// With --unpacked it builds only the program, as FOLDER/lockstep; the container image is made from that.
+// `npm run package [-- --minimal] [--out FOLDER]` builds the npm package and a release archive that bundles Node.js.
+// With --unpacked, it builds only the directory FOLDER/lockstep, for the container image.
 import { mkdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';

@@ -3,8 +3,8 @@ import { repositoryRoot } from './source-tree.ts';
 import type { Tasks } from './tasks.ts';
 
 /**
- * Replaces this process with the task that the first command-line argument names, so that the task receives signals directly.
- * The remaining arguments go to the task. Exits with 2 if the name is missing or unknown.
+ * Runs the task named by the first command-line argument, passing it the remaining arguments. The task replaces this
+ * process and receives signals directly. Exits with code 2 if the name is missing or unknown.
  */
 export function runTask(npmScript: string, tasks: Tasks): never {
   const [name = '', ...options] = process.argv.slice(2);

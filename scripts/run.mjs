@@ -17,7 +17,7 @@ const path = [dirname(node), join(root, 'node_modules', '.bin'), process.env.PAT
 const child = spawn(node, [resolve(root, file), ...args], {
   stdio: 'inherit',
   env: {
-    // LevelDB and Node's file I/O share the libuv thread pool, whose size is fixed at startup.
+    // Enlarge the libuv thread pool, which LevelDB and file I/O share. The size can be set only at startup.
     UV_THREADPOOL_SIZE: '16',
     // Cache type stripping and compilation between runs.
     NODE_COMPILE_CACHE: join(root, 'node_modules', '.cache', 'node'),
@@ -31,7 +31,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
     if (signal !== 'SIGINT' || !process.stdin.isTTY) child.kill(signal);
   });
 }
-// Stop the child if the parent exits, because npm forwards no signal when it is killed.
+// Stop the child process if this script's parent exits. When npm is killed, it sends this script no signal.
 const parent = process.ppid;
 setInterval(() => {
   if (process.ppid !== parent) child.kill('SIGTERM');

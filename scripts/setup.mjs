@@ -156,7 +156,8 @@ function isHeld() {
     process.kill(Number(readFileSync(join(lockFolder, 'pid'), 'utf8')), 0);
     return true;
   } catch (error) {
-    // Only ESRCH means that the owner exited. With ENOENT it is still writing its PID; with EPERM it is another user.
+    // Only ESRCH means that the lock's owner has exited. ENOENT means that the owner has not written its PID file yet.
+    // EPERM means that the owner runs as another user.
     return error.code !== 'ESRCH';
   }
 }

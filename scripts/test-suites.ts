@@ -82,7 +82,7 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   'packages/server/src/features/snapshots/stores/backup-store.test.ts': 2,
   // CI does not install the OpenTelemetry Collector.
   'test/integration/telemetry/traces.test.ts': 1,
-  // Registry mirrors may have no audit endpoint.
+  // An npm registry mirror may not support `npm audit`.
   'test/install/install.test.ts': 1,
   // etcd's test data is not part of this repository.
   'test/simulator/etcd-cases/cases.test.ts': 1,

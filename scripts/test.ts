@@ -120,7 +120,7 @@ async function main(): Promise<number> {
   const { hasChecks, runnerArgs } = parseCommandLine();
   process.chdir(root);
   const temporary = mkdtempSync(join(tmpdir(), 'lockstep-test-'));
-  // Use the same mode as /tmp: under root, the test databases run as another user.
+  // Make the directory world-writable, like /tmp. When the tests run as root, the test databases run as another user.
   chmodSync(temporary, 0o1777);
   stopOnSignal(temporary);
   // Keep all temporary files in one directory, which is removed at the end.

@@ -38,8 +38,8 @@ function indent(text: string, linesMax: number): string {
 }
 
 /**
- * Formats a skipped test as `name: reason`. If `note` is missing, a name that contains a colon is assumed to include
- * the reason.
+ * Formats a skipped test as `name: reason`. The reason comes from `note`. Without a note, a name that is already in
+ * this format is returned unchanged.
  */
 function formatSkip(name: string, note: string | undefined): string {
   return note === undefined && name.includes(': ') ? name : `${name}: ${note ?? 'no reason given'}`;

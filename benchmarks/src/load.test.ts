@@ -32,8 +32,8 @@ test('includes queueing delay behind a slow response in open-loop latencies', as
     },
   });
   expect(counts.applied + unsent).toBe(100);
-  // A generator that waits for each response before sending the next would have recorded only one slow request in a
-  // hundred (coordinated omission).
+  // Check for coordinated omission: a load generator that waited for each response would record only 1% of requests as
+  // slow.
   expect(latencies.quantile(0.7)).toBeGreaterThan(5);
 });
 

@@ -5,10 +5,7 @@ import { Histogram } from '@lockstep/test/support/histogram';
 export type LoadOutcome = 'applied' | 'refused' | 'unknown';
 
 export interface LoadResult {
-  /**
-   * Latencies of successful requests. Requests that were scheduled but never sent count with the time they spent
-   * waiting.
-   */
+  /** Latencies of successful requests. Also includes the waiting times of scheduled requests that were never sent. */
   readonly latencies: Histogram;
   readonly counts: { readonly [outcome in LoadOutcome]: number };
   /** Number of requests in a fixed-rate run that were scheduled but never sent, because no worker was free. */

@@ -1,4 +1,7 @@
-/** Maximum ratio of the leader's CPU time per commit with seven nodes to that with three. */
+/**
+ * Scaling target: a leader of seven nodes may use at most this multiple of the CPU time per commit of a leader of
+ * three.
+ */
 const ratioMax = 1.5;
 
 /** Returns the ratio of two clusters' measurements for each round in which both have a value. */

@@ -12,8 +12,8 @@ const deadlineMs = 30_000;
 const pauseAfterRefusalMs = 20;
 
 /**
- * Requests certificates over HTTP and gRPC until stopped. Each client starts at a different node, fails over and waits
- * for elections, so the recorded failures are those that a real service would see.
+ * Requests certificates over HTTP and gRPC until stopped. Like real services, the clients fail over between nodes and
+ * wait for leader elections.
  */
 export class IssuanceLoad {
   readonly #ledger: CertificateLedger;

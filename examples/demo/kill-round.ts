@@ -5,7 +5,7 @@ import type { CertificateLedger } from '@lockstep/test/faults/chaos/ledger';
 export interface LeaderKillResult {
   readonly leaderBefore: string;
   readonly leaderAfter: string;
-  /** Time from the kill until a write sent after it is acknowledged, or undefined on timeout. */
+  /** Time from killing the leader until the first new write is acknowledged. Undefined on timeout. */
   readonly writeGapMs: number | undefined;
   /** Whether the killed node caught up from a snapshot. */
   readonly installedSnapshot: boolean;
@@ -36,7 +36,7 @@ export async function killLeader(
   ledger.sinceKill = 0;
   const killedMs = performance.now();
   report(`killed ${leader.name}, the leader, with SIGKILL after ${ledger.certificates.size} certificates`);
-  // In-flight writes that were committed can still be acknowledged. New writes need a new leader.
+  // Wait until a write sent after the kill succeeds. Earlier writes do not prove that a new leader exists.
   const wrote = await waitUntil(failoverTimeoutMs, () => ledger.latestSentMs > killedMs);
   const writeGapMs = wrote ? performance.now() - killedMs : undefined;
   const after = await cluster.waitForLeader();
@@ -55,10 +55,7 @@ export async function killLeader(
   return { leaderBefore: leader.name, leaderAfter: after.name, writeGapMs, installedSnapshot };
 }
 
-/**
- * Compacts a node's log through its current commit index. Retries if a compaction was in progress or had to wait for a
- * follower.
- */
+/** Compacts a node's log, retrying until the compaction reaches the current commit index. */
 async function compactPast(cluster: DevCluster, node: DevNode): Promise<void> {
   const commit = (await fetchNodeMetrics(cluster, node)).get('lockstep_raft_commit_index') ?? 0;
   let floor = 0;

@@ -90,7 +90,7 @@ export async function runDemo(options: DemoOptions, report: (line: string) => vo
 
 interface KillResults {
   readonly rounds: readonly LeaderKillResult[];
-  /** Certificates acknowledged after each kill. */
+  /** Number of certificates issued successfully after each leader kill. */
   readonly afterKill: readonly number[];
   /** Certificates per second before the first kill. */
   readonly steadyRate: number;

@@ -14,7 +14,7 @@ export interface VerificationResult {
 
 /** Files per openssl invocation: well below the argument limit, but enough to amortize process startup. */
 const filesPerCall = 500;
-/** Maximum concurrent openssl processes. The nodes are serving reads on the same cores. */
+/** Maximum concurrent openssl processes. Kept low to leave CPU time for the cluster's nodes. */
 const verifiersMax = 2;
 
 /** Verifies PEM certificates against the CA, using openssl if it is installed and `node:crypto` otherwise. */

@@ -13,8 +13,10 @@ const pnpm = ['--yes', '--prefer-offline', 'pnpm@12.21.0'];
 const withTypes = ['packages/contract', 'packages/database-plugin'];
 
 /**
- * Builds what the archive, the npm package and the image have in common: `bin/lockstep`, a `node_modules` without links that holds
- * our packages and the locked versions of their dependencies, and an SBOM. `folder` must not exist. No install script runs.
+ * Builds the directory that all release formats share. It contains `bin/lockstep`, an SBOM and a symlink-free
+ * `node_modules` with locked dependency versions.
+ *
+ * `folder` must not exist yet. The dependencies' install scripts are not run.
  */
 export function buildProgram(folder: string, isMinimal: boolean): void {
   mkdirSync(folder);
@@ -42,7 +44,7 @@ export function buildProgram(folder: string, isMinimal: boolean): void {
     dependencies: { '@lockstep/cli': version },
     bundleDependencies: ['@lockstep/cli'],
   });
-  // npm reads the installed tree, and fails if a dependency is missing or has the wrong version.
+  // Generate the SBOM. `npm sbom` also fails if a dependency is missing or has the wrong version.
   const sbom = ['sbom', '--sbom-format', 'cyclonedx', '--sbom-type', 'application'];
   writeFileSync(join(folder, 'sbom.cdx.json'), execFileSync('npm', sbom, { cwd: folder, maxBuffer: 2 ** 26 }));
 }
@@ -53,8 +55,8 @@ function installDependencies(workspace: string, isMinimal: boolean): void {
   });
   for (const file of manifests) cpSync(join(repositoryRoot, file), join(workspace, file));
   const install = ['install', '--prod', '--frozen-lockfile', '--ignore-scripts', '--prefer-offline'];
-  // Make pnpm copy files instead of hard-linking them, so that editing the installed package.json files does not alter
-  // its shared store.
+  // Make pnpm copy files instead of hard-linking them. The build edits the installed package.json files, and those
+  // edits must not reach pnpm's shared store.
   const layout = ['--config.node-linker=hoisted', '--config.package-import-method=copy'];
   execFileSync('npx', [...pnpm, ...install, ...layout, ...(isMinimal ? ['--no-optional'] : [])], {
     cwd: workspace,
@@ -88,7 +90,10 @@ function copyCode(member: string, target: string): void {
   if (existsSync(site)) cpSync(site, join(target, 'dist/site'), { recursive: true });
 }
 
-/** Strips types, which Node does not do inside node_modules. Preserves positions, so stack traces match the source. */
+/**
+ * Strips TypeScript types, because Node cannot run TypeScript inside node_modules. Preserves line and column numbers
+ * for stack traces.
+ */
 function toJavaScript(path: string, text: string): string {
   let code = stripTypeScriptTypes(text);
   for (const { specifier } of listImports(parseSourceFile(path, text)))

@@ -122,7 +122,7 @@ async function fillFolder(folder: string, count: number): Promise<void> {
   const names = Array.from({ length: count }, (_, at) => `device-${String(at).padStart(5, '0')}`).values();
   const write = async (): Promise<void> => {
     for (const name of names) {
-      // fetch reuses connections. Opening one per request would take minutes.
+      // Use fetch because it reuses connections. Opening a connection per request would take minutes.
       const response = await fetch(`${node.files.http}/v1/${folder}/${name}`, {
         method: 'POST',
         headers: { 'X-Vault-Token': node.rootToken },

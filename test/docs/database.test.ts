@@ -36,7 +36,7 @@ test('every command of docs/engines/database.md does what the page says', { time
   const { certificate, key } = await createTestCa();
   writeFileSync(join(folder, 'clients-ca.pem'), certificate);
   writeFileSync(join(folder, 'clients-ca.key'), key);
-  // The servers of these tests have no TLS.
+  // Point the documented commands at the local test databases, which do not use TLS.
   const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/engines/database.md'), 'utf8'))
     .replaceAll('password=change-me', 'password=admin-password')
     .replace('db.example.com:5432/shop?sslmode=verify-full', `127.0.0.1:${postgresql.port}/postgres`)

@@ -19,7 +19,10 @@ const dashboard: { panels: { targets: Query[] }[] } = JSON.parse(read('deploy/mo
 const metricNames = `${page}${read('deploy/monitoring/alerts.yaml')}`.match(/\b(vault|lockstep)_(?!traces)\w+/g) ?? [];
 const queries = [...dashboard.panels.flatMap(({ targets }) => targets), ...metricNames.map((expr) => ({ expr }))];
 
-/** Returns whether a dashboard query yields a Prometheus series with all the labels that its legend uses. */
+/**
+ * Reports whether a dashboard query returns a Prometheus series. The series must have every label that `legendFormat`
+ * uses.
+ */
 async function hasData(address: string, { expr, legendFormat = '' }: Query): Promise<boolean> {
   const query = encodeURIComponent(expr.replaceAll('$job', 'vault'));
   const response = await fetch(`http://${address}/api/v1/query?query=${query}`);

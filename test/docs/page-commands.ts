@@ -1,7 +1,10 @@
 import { dirname, join } from 'node:path';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
-/** Environment for documentation commands: the test's Node and its compile cache, which halves their run time. */
+/**
+ * Environment for running the commands in the documentation. They use the test's Node executable, and its compile cache
+ * for speed.
+ */
 export const docCommandEnv: { readonly PATH: string; readonly NODE_COMPILE_CACHE: string } = {
   PATH: `${dirname(process.execPath)}:${process.env['PATH'] ?? ''}`,
   NODE_COMPILE_CACHE: join(repositoryRoot, 'node_modules', '.cache', 'node'),

@@ -8,8 +8,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
-// Runs the seal and key rotation pages, in order, on one node with an Azure Key Vault seal. Recovery shares are files
-// in the working directory.
+// Runs the commands in the seal and key rotation documentation, in order. The test node uses an Azure Key Vault seal.
+// Recovery shares are stored in the working directory.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-seal-pages-'));
 const timeoutMs = 180_000;
 let sealed: AzureSealedNode;

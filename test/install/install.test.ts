@@ -92,7 +92,7 @@ describe.each([
     expect(ours).toContain('node_modules/@lockstep/server/src/main.js');
     const testCode = /\.(test|fixture)\.|\/(test[-/]|testdata|simulator|etcd-cases|memory-(log|peers))/;
     expect(ours.filter((file) => testCode.test(file))).toEqual([]);
-    // PEM parsers contain the header too, so require a body after it.
+    // Match the PEM header only if key data follows. The header alone also appears in the source code of PEM parsers.
     const privateKey = /BEGIN [A-Z ]*PRIVATE KEY-----(\\n|[\s'",+])*[A-Za-z0-9+/]{40}/;
     expect(files.filter((file) => privateKey.test(readFileSync(join(installed, file), 'latin1')))).toEqual([]);
   });

@@ -179,7 +179,7 @@ describe('the server', () => {
       const from = posix.dirname(edge.from).split('/');
       const to = posix.dirname(edge.to).split('/');
       const fork = from.findIndex((name, index) => name !== to[index]);
-      // A subfolder is part of its parent.
+      // Ignore imports within a folder, or between a folder and its own subfolders.
       if (fork < 0 || fork >= to.length) continue;
       const importer = from.slice(0, fork + 1).join('/');
       graph.set(importer, [...(graph.get(importer) ?? []), to.slice(0, fork + 1).join('/')]);

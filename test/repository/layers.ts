@@ -25,7 +25,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // Certificate encoding and parsing.
   x509: ['contract', 'net/ip-address'],
 
-  // Extensions depend on the contract and their own facts, never on each other.
+  // The policy, auth, seal, audit and engine packages may import shared packages, but never each other.
   policy: ['contract', 'protos'],
   auth: ['contract', 'net', 'protos', 'x509'],
   seal: ['contract', 'net', 'protos', 'x509/untrusted-key'],
@@ -63,7 +63,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
 
   'dev-cluster': ['contract', 'engine-pki', 'net', 'seal', 'server'],
 
-  // The client needs only the protos. The CLI also starts nodes, and tests policies and reads audit files offline.
+  // The client needs only the protobuf definitions.
   client: ['protos'],
   cli: [
     'audit',

@@ -14,7 +14,7 @@ export interface RuleViolation {
   readonly what: string;
 }
 
-/** Shortest fixed sleep that is forbidden in tests, because sleeps make tests slow and flaky. */
+/** Tests may not sleep for this long or longer. Fixed sleeps make tests slow and flaky. */
 const waitMsMin = 50;
 
 const bannedWords: ReadonlySet<string> = new Set(
@@ -45,7 +45,7 @@ const keyParsers = [
   /^packages\/seal\/src\/pgp-keys\.ts$/,
   // These packages do not run in a node.
   /^packages\/(cli|dev-cluster)\//,
-  // These read the node's own key files, or a certificate that the TLS handshake has already parsed.
+  // These files parse only the node's own keys, or certificates already parsed during a TLS handshake.
   /^packages\/core\/src\/peers\/(peer-pin|pinned-credentials)\.ts$/,
   /^packages\/server\/src\/features\/cluster\/join-context\.ts$/,
   /^packages\/server\/src\/features\/cluster\/pinned-request\.ts$/,

@@ -20,7 +20,7 @@ export interface SimulatedClientsOptions {
 
 type Operation = ClientOperation<RegisterInput, RegisterOutput>;
 
-/** A client write. `request` is 0 if the write is never retried. */
+/** A client write. `request` is the sequence number used to deduplicate retries, or 0 if the client never retries. */
 interface Write {
   readonly client: string;
   readonly request: number;
@@ -133,7 +133,7 @@ export class SimulatedClients {
           scheduler.after(retryDelayMs, () => attempt(other, left - 1));
           return;
         }
-        // A refused retry does not prove that an earlier attempt failed.
+        // If an earlier attempt had an unknown outcome, a refused retry leaves the outcome unknown.
         this.#recordResult(operationId, isUnknown && result.kind === 'refused' ? { kind: 'unknown' } : result);
         first.onResponse();
       });

@@ -115,7 +115,10 @@ export class FaultInjector {
     return random.pick(leaders.length > 0 && random.chance(0.5) ? leaders : nodes);
   }
 
-  /** Prefers an outgoing voter, to exercise a leader that must complete its own removal. */
+  /**
+   * Picks a node to start an election. Prefers a voter that is being removed, to test a leader that must complete its
+   * own removal.
+   */
   #pickCandidate(random: SeededRandom): SimulatedNode {
     const leaving = this.#options.nodes().filter((node) => {
       const { voters = [], votersOutgoing = [] } = node.consensus?.status().raft.membership ?? {};

@@ -23,11 +23,11 @@ export function healAndConverge(cluster: SimulatedCluster): void {
   links.reconnectAll();
   const members = listMembers(cluster).map(({ id }) => id);
   for (const node of nodes) {
-    // Restart a joining node if all the peers it knows have been removed, so that it gets the current member list.
+    // Restart a joining node whose known peers have all been removed. The restart gives it the current member list.
     if (node.isJoining && isStranded(node, members) && node.consensus?.status().membership.voters.length === 0)
       node.crash();
-    // Shut down some removed nodes and leave the rest running, which must not disrupt the cluster. A node whose removal
-    // was not acknowledged stays up, because its peers may need it to learn of the change.
+    // Shut down about half of the removed nodes. The rest keep running and must not disrupt the cluster. Keep a node up
+    // if its removal is unacknowledged, because its peers may still need its log.
     if (cluster.operators.isRemovalAcknowledged(node.id) && random.chance(0.5)) node.retire();
     else node.heal();
   }

@@ -20,7 +20,10 @@ export interface SequentialObjectModel<Input, Output, State> {
   readonly step: (state: State, input: Input, output: Output | undefined) => State | undefined;
   /** Returns a string that uniquely identifies the state. */
   readonly keyOf: (state: State) => string;
-  /** Optional pruning hint. Returns true if the operation is impossible in this state and all later ones. */
+  /**
+   * Returns true if the operation cannot succeed in this state or any later state. Lets the linearizability search
+   * backtrack early.
+   */
   readonly isPast?: (state: State, input: Input, output: Output | undefined) => boolean;
   /** Speeds up the search if every write to a key has a unique value. */
   readonly unique?: UniqueWriteHints<Input, Output>;
@@ -29,7 +32,7 @@ export interface SequentialObjectModel<Input, Output, State> {
 export interface UniqueWriteHints<Input, Output> {
   /** Returns the unique value that the operation writes, or undefined if it is not a write. */
   readonly getToken: (input: Input) => string | undefined;
-  /** Returns the write observed by this output, with the output that the write must have produced. */
+  /** Identifies the write whose value a read returned. Returns that write's unique value and its inferred result. */
   readonly getObservedWrite: (
     input: Input,
     output: Output,
@@ -67,8 +70,8 @@ export function checkHistoryLinearizability<Input, Output, State>(
     step: (state, { input, output }) => model.step(state, input, output),
     keyOf: model.keyOf,
     isPast: (state, { input, output }) => isPast?.(state, input, output) ?? false,
-    // Unconditional writes whose outcome is still unknown here were never read, so their relative order does not
-    // matter.
+    // The order of unacknowledged, unconditional writes does not matter, because no client read their values.
+    // `resolveObservedWrites` handles the writes that were read.
     isInterchangeable: ({ input }) => unique?.getToken(input) !== undefined && unique.isUnconditional(input),
   };
   const byKey = Map.groupBy(history, (operation) => operation.key);

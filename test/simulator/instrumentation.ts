@@ -20,7 +20,10 @@ export interface InstrumentationHooks {
   readonly withFrameKind: (kind: FrameKind, send: () => void) => void;
 }
 
-/** Instruments outgoing messages. Raft messages use separate frames, so that they can be duplicated and reordered. */
+/**
+ * Wraps a peer transport to trace and check outgoing messages. Sends Raft messages separately from other messages,
+ * because the simulated network may duplicate or reorder only Raft messages.
+ */
 export function instrumentPeers(
   peers: PeerTransport,
   { id, checker, effect, withFrameKind, annotate }: InstrumentationHooks,

@@ -52,7 +52,7 @@ export function applyEntry(state: KeyValueState, entry: LogEntryInput): readonly
   if (entry.index !== state.index + 1) throw new Error(`entry ${entry.index} applied to a state at ${state.index}`);
   state.index = entry.index;
   state.hash = hashNumbers(state.hash, entry.index, entry.term, hashBytes(entry.data));
-  // A restore increments versions and keeps sessions, so that retries are still deduplicated.
+  // Apply a backup restore as ordinary writes. This preserves the client sessions that deduplicate retries.
   if (entry.type === 'control') return decodeRestore(entry.data).map((write) => applyTransaction(state, write));
   if (entry.type !== 'transactions') return [];
   const { index, term, timeMs, transactions } = decodeMachineEntry(entry.data);

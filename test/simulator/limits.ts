@@ -10,7 +10,7 @@ export const eventsPerSimulationMax = 20_000_000;
 /** Simulated time within which the cluster must converge after faults stop. */
 export const convergenceTimeoutSeconds = 120;
 
-/** Maximum election timeouts until a leader is elected after faults stop. */
+/** Time allowed for electing a leader after faults stop, as a number of election timeouts. */
 export const electionTimeoutsUntilLeaderMax = 20;
 
 /** Number of writes, and of reads, that must succeed after faults stop. */

@@ -16,11 +16,14 @@ export interface SequentialModel<Operation, State> {
   /** Returns a string that uniquely identifies the state. */
   readonly keyOf: (state: State) => string;
   /**
-   * Returns true if an operation with an unknown outcome is valid in every state and never observed. The search tries
-   * such operations only in call order.
+   * Marks operations with unknown outcomes whose relative order does not matter. They must be valid in every state, and
+   * no client may have seen their effects. The search tries only one order for them.
    */
   readonly isInterchangeable?: (operation: Operation) => boolean;
-  /** Optional pruning hint. Returns true if the operation is impossible in this state and all later ones. */
+  /**
+   * Returns true if the operation cannot succeed in this state or any later state. Lets the linearizability search
+   * backtrack early.
+   */
   readonly isPast?: (state: State, operation: Operation) => boolean;
 }
 
@@ -73,7 +76,7 @@ class Search<Operation, State> {
   readonly #placed: Uint32Array;
   readonly #seen = new Set<string>();
   #remainingCount: number;
-  /** Index of the first operation not yet placed. */
+  /** Index of the first operation that is not yet linearized. */
   #firstUnplaced = 0;
   #furthest = -1;
   #stuckAt: NumberedOperation<Operation> | undefined;
@@ -98,7 +101,10 @@ class Search<Operation, State> {
     return { kind: 'linearizable' };
   }
 
-  /** Places the next valid candidate, backtracking as needed. Returns undefined when the search is exhausted. */
+  /**
+   * Appends the next valid operation to the linearization, backtracking as needed. Returns undefined if no order is
+   * left to try.
+   */
   #advance(frames: Frame<State>[]): { readonly state: State } | undefined {
     for (let frame = frames.at(-1); frame !== undefined; frame = frames.at(-1)) {
       if (frame.taken >= 0) this.#undo(frame);
@@ -117,9 +123,10 @@ class Search<Operation, State> {
   }
 
   /**
-   * Returns the operations that may come next in the sequential order: those that started before any remaining
-   * operation finished. Known outcomes come first. Returns an empty list if one can no longer succeed, which makes the
-   * search backtrack.
+   * Returns the operations that can be linearized next, with completed operations first. An operation qualifies if it
+   * started before any remaining operation finished.
+   *
+   * Returns an empty list if a completed operation can no longer succeed. The search then backtracks.
    */
   #candidates(state: State): readonly number[] {
     const completed: number[] = [];
@@ -149,7 +156,7 @@ class Search<Operation, State> {
     return [...completed, ...unknown];
   }
 
-  /** Records the earliest-returning unplaced operation at the deepest point of the search, for the failure report. */
+  /** Remembers the furthest operation that the search has reached. The failure report names this operation. */
   #recordFailurePoint(operation: NumberedOperation<Operation>): void {
     const depth = operation.returnedAt ?? 0;
     if (depth <= this.#furthest) return;
@@ -169,7 +176,7 @@ class Search<Operation, State> {
     return true;
   }
 
-  /** Encodes the set of placed operations as a cache key, omitting the fully placed prefix and trailing zeros. */
+  /** Encodes the set of linearized operations as a compact cache key. */
   #placedKey(): string {
     const from = this.#firstUnplaced >> 5;
     let until = this.#placed.length;

@@ -33,8 +33,8 @@ function sourceToString(source: LoadFnOutput['source']): string {
 }
 
 /**
- * Applies an edit. Throws `failed-precondition` unless its text occurs exactly once, which means the mutant is out of
- * date.
+ * Applies a text replacement to source code. Throws `failed-precondition` if the text to replace is missing or occurs
+ * more than once.
  */
 export function applySourceEdit(source: string, edit: SourceEdit): string {
   const parts = source.split(`${edit.from}\n`);

@@ -1,4 +1,6 @@
-/** Payload of a simulated log entry. `index` and `term` are the log position for which it was encoded. */
+/**
+ * Payload of a simulated log entry. It repeats the entry's index and term, which the state machine verifies on apply.
+ */
 export interface StateMachineEntry {
   readonly index: number;
   readonly term: number;

@@ -52,8 +52,7 @@ export interface StateMachineOptions {
 }
 
 /**
- * Fake encryption for peer messages. It checks only the associated data, since all unsealed nodes share the same
- * encryption keys.
+ * Fake cipher for peer messages. It uses no key: `seal` prepends the associated data, and `open` verifies that prefix.
  */
 const memberSealer: PeerMessageCipher = {
   mac: (message) => message,
@@ -72,7 +71,7 @@ export class SimulatedStateMachine implements StateMachine {
   #snapshotsTaken = 0;
   /** The restore entry currently being applied. */
   #restoring: CommittedEntry | undefined;
-  /** Index of the last entry passed to `control`. */
+  /** Log index of the last control entry (a backup restore) that this state machine received. */
   #lastControlIndex = 0;
 
   constructor(options: StateMachineOptions) {
@@ -226,8 +225,8 @@ export class SimulatedStateMachine implements StateMachine {
   }
 
   /**
-   * Simulates a crash: loses a random suffix of the unsynced data, and completes or discards a pending install or
-   * restore.
+   * Simulates a crash that loses a random number of the newest unsynced entries. A snapshot install or backup restore
+   * in progress either completes or is discarded.
    */
   crash(random: SeededRandom): void {
     const { meta } = this.#installing ?? {};

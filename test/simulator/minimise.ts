@@ -9,8 +9,8 @@ export type ShrinkableRun = Pick<SimulationOptions, 'seed' | 'seconds' | 'nodes'
 };
 
 /**
- * Shrinks a failing run by removing faults, time, clients and keys for as long as it violates the same rule. Returns
- * undefined if the run passes. `simulate` is injected so that the caller can load a mutant first.
+ * Minimizes a failing simulation by reducing its faults, duration, clients and keys. Keeps a reduction only if the same
+ * invariant still fails. Returns undefined if the original simulation passes.
  */
 export function minimiseFailure(
   run: ShrinkableRun,
@@ -55,7 +55,10 @@ interface Reduction {
   readonly reduce: (run: ShrinkableRun, swarm: FaultAndLoadConfig, atMs: number) => ShrinkableRun | undefined;
 }
 
-/** Lists the reductions, largest first, because a shorter run is cheaper to shrink further. */
+/**
+ * Lists the ways to shrink a failing simulation. The largest reductions come first, because they speed up later
+ * attempts.
+ */
 function listReductions(swarm: FaultAndLoadConfig): readonly Reduction[] {
   return [
     // Add one second so that the failure stays within the fault injection phase.

@@ -60,7 +60,8 @@ export class NetworkLinks {
   #send(delivery: MemoryDelivery, kind: FrameKind): void {
     const { from, to } = delivery;
     const isOrdered = kind === 'driver' || !this.swarm.isReordering;
-    // Track arrival times per frame kind, so that reordered Raft frames do not affect the order of driver frames.
+    // If reordering is enabled, track the last arrival time separately for Raft and non-Raft messages. Only Raft
+    // messages may be reordered.
     const name = this.swarm.isReordering ? `${linkKey(from, to)} ${kind}` : linkKey(from, to);
     let atMs = this.#scheduler.nowMs + this.#delay();
     if (isOrdered) atMs = Math.max(atMs, this.#lastArrival.get(name) ?? 0);

@@ -73,7 +73,7 @@ function* countUp(from: number, until: number): Generator<number> {
 }
 
 /**
- * Returns a predicate that becomes true on SIGINT or SIGTERM, so that running seeds can finish. Repeating the signal
+ * Returns a function that reports whether SIGINT or SIGTERM was received, for a graceful stop. Repeating the signal
  * kills the process.
  */
 function stopOnSignal(): () => boolean {

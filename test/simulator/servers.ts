@@ -36,8 +36,8 @@ interface AppliedEntry {
 }
 
 /**
- * Models each node's request layer: waits for writes to be applied locally and for the state to reach a read index.
- * Checks the results against the committed history.
+ * Simulates request handling on each node. A write waits until the node applies it, and a read waits until the node
+ * reaches the read index. Results are checked against the committed log.
  */
 export class SimulatedServers {
   readonly #committed: CommittedHistory;
@@ -143,7 +143,7 @@ export class SimulatedServers {
     );
     this.#observedIndex = Math.max(this.#observedIndex, index);
     const outcome = found?.outcome;
-    // The outcome is no longer stored if a later request from the same client has been applied.
+    // Only each client's latest result is stored. Report the outcome of an older request as unknown.
     return outcome === undefined ? { kind: 'unknown' } : { kind: 'applied', outcome };
   }
 

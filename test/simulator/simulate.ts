@@ -99,10 +99,10 @@ export class SimulatedCluster {
     this.trace = new SimulationTrace(options.watch);
     this.random = new SeededRandom(options.seed);
     this.swarm = options.swarm ?? getFaultAndLoadConfig(options);
-    // Discard the first child random generator, because `getFaultAndLoadConfig` derives the same one from the seed.
+    // Skip the first forked random generator. `getFaultAndLoadConfig` already uses its sequence.
     this.random.fork();
     const { scheduler, trace, swarm } = this;
-    // The shortest election timeout, minus 1 ms for turn latency and rounding.
+    // The shortest election timeout, minus a 1 ms margin for event loop delay and rounding.
     const quietMs = (swarm.electionTicks - 1) * swarm.tickMs - 1;
     this.checker = new InvariantChecker({
       nowMs: () => scheduler.nowMs,
@@ -127,7 +127,7 @@ export class SimulatedCluster {
       nodes,
       newNode: (id) => this.#startJoiningNode(id),
     });
-    // Fork the generator only if restores are enabled, so that other seeds keep their random sequences.
+    // Create the restore workload only if it is enabled. Its `random.fork()` call changes all later random values.
     const { clients } = this;
     this.#restores =
       swarm.restoreMs === 0

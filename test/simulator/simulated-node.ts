@@ -302,10 +302,14 @@ export class SimulatedNode {
     this.#context.checker.onTurnEnd(this.id, this.#running.node.load());
   }
 
-  /** Counts an I/O step, and throws `SimulatedCrashError` if the process has crashed or is due to. */
+  /**
+   * Counts one I/O step toward a scheduled crash. Throws `SimulatedCrashError` if the crash is due or has already
+   * happened.
+   */
   #effect(run: number, name: string): void {
     if (run !== this.#run || this.#isDying) throw new SimulatedCrashError();
-    // Crash only during a turn. Otherwise the exception would unwind the simulator's own stack.
+    // Throw the simulated crash only while the node's own code is running. Elsewhere, the exception would abort the
+    // simulator.
     if (this.#effectsUntilCrash === 0 || !this.#isInTurn) return;
     this.#effectsUntilCrash--;
     if (this.#effectsUntilCrash > 0) return;

@@ -36,7 +36,7 @@ export interface SimulationContext {
 export interface SimulatedNodeOptions {
   readonly context: SimulationContext;
   /**
-   * Returns the peers that the node is configured with at each start. It uses them until it learns the cluster
+   * Returns the peers in the node's startup configuration. The node uses these peers until it learns the cluster
    * membership.
    */
   readonly members: () => readonly BootstrapMember[];

@@ -124,7 +124,7 @@ export function generateFaultAndLoadConfig(random: SeededRandom, nodes: number |
     thinkMs: random.pick([10, 40, 150]),
     readProbability: random.between(0.1, 0.6),
     keys: 1 + random.below(6),
-    // Generated last, so that existing seeds keep their other settings.
+    // Generate this setting last. Moving it earlier would change the other random settings for existing seeds.
     restoreMs: maybe(0.25, 1_000, 8_000),
   };
 }

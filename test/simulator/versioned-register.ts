@@ -43,7 +43,7 @@ export const versionedRegisterModel: SequentialModel<RegisterOperation, Register
   isPast,
 };
 
-/** Returns true if the register has passed the operation's version. Versions never decrease. */
+/** Returns true if the register's version is already too high for the operation to return its recorded result. */
 function isPast(state: RegisterState, operation: RegisterOperation): boolean {
   switch (operation.kind) {
     case 'read':

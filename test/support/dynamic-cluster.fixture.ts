@@ -14,7 +14,7 @@ import { NodeProcess } from '@lockstep/dev-cluster/node-process';
 const readyTimeoutMs = 60_000;
 const pollIntervalMs = 50;
 
-/** A test cluster of auto-unsealing node processes that store their identities in their data directories. */
+/** A test cluster to which nodes can be added at run time. Each node is a separate process that auto-unseals. */
 export class DynamicTestCluster {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'lockstep-kept-'));
   readonly nodes: DynamicTestNode[] = [];

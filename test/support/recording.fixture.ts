@@ -40,7 +40,7 @@ export interface Recording {
   /** Wall-clock time at the end of the recording. */
   readonly endMs: number;
   readonly snapshot: SnapshotMeta;
-  /** Hash of every key, version and plaintext value in the snapshot. `digest` is the same hash after the last entry. */
+  /** Hash of every key, version and plaintext value in the snapshot. */
   readonly snapshotDigest: string;
   readonly digest: string;
   readonly answers: readonly { readonly asked: RecordedRequest; readonly data: JsonObject }[];
@@ -74,7 +74,7 @@ export function readRecording(folder: string): Recording {
   return JSON.parse(readFileSync(join(folder, 'recording.json'), 'utf8'));
 }
 
-/** Returns the file names of the saved snapshots that the recorded log restores. */
+/** Lists the backup snapshot files (`*.saved`) in a recording's folder. */
 export function listSavedSnapshots(folder: string): readonly string[] {
   return readdirSync(folder).filter((name) => name.endsWith('.saved'));
 }

@@ -28,9 +28,8 @@ const inFlightChoices = [1, 64, 256] as const;
 const snapshotBytes = 1024 * 1024;
 
 /**
- * Commits and linearizable reads a second of real nodes, each a process, on this machine; and in the same run the disk by itself.
- * Runs the phases in rounds and reports the median of each measurement:
- * on a shared machine a single long run says most about the neighbours.
+ * Measures commits and linearizable reads per second on a local cluster, and the disk's sync rate for comparison.
+ * Reports the median of several rounds to reduce noise from other processes.
  */
 export async function benchRaft(options: RaftBenchOptions, report: ProgressReporter): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-raft-'));

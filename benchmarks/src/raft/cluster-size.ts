@@ -18,7 +18,7 @@ export interface RaftClusterSizeOptions {
   readonly directory: string;
 }
 
-/** Commit rates to test: the three-node targets for 1, 64 and 256 requests in flight. */
+/** Commit rates to test, per second. These are the throughput targets of a three-node cluster. */
 const rates = [200, 9_000, 18_000] as const;
 const inFlightChoices = [1, 64, 256] as const;
 /** Rounds that reach less than this fraction of the requested rate are discarded. */
@@ -119,8 +119,7 @@ function summarize(options: RaftClusterSizeOptions, results: ReadonlyMap<string,
     load_average: loadavg().map(roundToTenths),
     figures,
     targets: openLoopLoads.map((load) => ratioAt(load, compareRatioToTarget)),
-    // With fixed concurrency, the two clusters reach different throughputs, so these CPU ratios are not compared with
-    // the target.
+    // These CPU ratios are informational only. At fixed concurrency, the two clusters run at different throughputs.
     each_at_its_own_speed: closedLoopLoads.map((load) => ratioAt(load, summarizeRatios)),
   };
 }

@@ -108,7 +108,10 @@ async function measure(
   };
 }
 
-/** Returns per-window medians, which smooth out garbage collections, and their slope after warm-up. */
+/**
+ * Computes the growth of each sampled size after warm-up. Uses the median of each time window to smooth out garbage
+ * collections.
+ */
 function computeTrends(samples: readonly Sample[]): object {
   const size = Math.max(1, Math.floor(samples.length / windowCount));
   const windows = Array.from({ length: Math.floor(samples.length / size) }, (_, at) =>

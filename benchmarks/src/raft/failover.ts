@@ -24,8 +24,8 @@ const jitterMs = 300;
 const recoveryMsMax = 30_000;
 const recoveryPollMs = 50;
 /**
- * Number of transactions that each surviving node must apply to count as recovered. It exceeds the number in flight
- * when the leader is killed, so that it includes new writes.
+ * Transactions that each surviving node must apply to count as recovered. The value is high enough to require writes
+ * sent after the leader was killed.
  */
 const appliedAgainMin = 10 * inFlightPerNode;
 const diskMs = 1_000;
@@ -34,8 +34,8 @@ const snapshotBytes = 1024 * 1024;
 const targetMs = { p50: 2_000, p99: 4_000 };
 
 /**
- * Repeatedly kills the leader with SIGKILL under load, using default timings. Reports the write gap: the longest time
- * without an acknowledged write on the worst surviving node.
+ * Measures failover time by repeatedly killing the leader under load. Reports the longest time that any surviving node
+ * went without an acknowledged write.
  */
 export async function benchFailover(options: FailoverBenchOptions, report: (line: string) => void): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-failover-'));

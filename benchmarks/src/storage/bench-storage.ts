@@ -29,10 +29,7 @@ const kinds: readonly WritePattern[] = [
   { entries: 512, bytes: 256 },
   { entries: 1, bytes: 16 * 1024 },
 ];
-/**
- * The write pattern used for the pass/fail check: the default log layout must use less CPU than the baseline, by at
- * least the fraction `gainMin`.
- */
+/** Write pattern that decides whether the benchmark passes. `gainMin` is the required CPU saving over the baseline. */
 const targetKind = formatPattern({ entries: 64, bytes: 256 });
 const gainMin = 0.3;
 

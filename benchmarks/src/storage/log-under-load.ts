@@ -21,9 +21,7 @@ export interface WriteCost {
   readonly histogram: Histogram;
 }
 
-/**
- * Drives a log store like a leader: one write in flight, each with hard state and an fsync, plus periodic compaction.
- */
+/** Simulates a Raft leader's use of a log store: sequential fsynced writes and periodic compaction. */
 export class LogStoreLoadGenerator {
   readonly #store: LogStore;
   readonly #settleMs: number;

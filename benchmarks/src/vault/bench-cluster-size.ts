@@ -17,7 +17,7 @@ type Cluster = Awaited<ReturnType<typeof startLockstep>>;
 type Report = (line: string) => void;
 
 interface Sample {
-  /** Leader CPU time per request, counting requests to all nodes. */
+  /** The leader's CPU time in microseconds, divided by the number of requests to the whole cluster. */
   readonly leaderMicros: number;
   readonly perSecond: number;
 }

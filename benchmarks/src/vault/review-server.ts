@@ -18,7 +18,7 @@ const account = { namespace: 'load', name: 'pod' };
 const host = '127.0.0.1';
 const daySeconds = 86_400;
 
-/** Starts a server that approves every TokenReview, so that reviews cost the same for every target. */
+/** Starts a fake Kubernetes API server that approves every TokenReview. */
 export async function startTokenReviewServer(ca: DevCa, nowMs: number): Promise<TokenReviewServer> {
   const { certificatePem: cert, privateKeyPem: key } = await ca.issue({ name: 'kubernetes', host });
   const uid = randomUUID();

@@ -39,7 +39,7 @@ class DataWriter {
     this.#fingerprints = fingerprints;
   }
 
-  /** Serializes one value. Accepts `unknown` so that a value of an unexpected type is never written unhashed. */
+  /** Serializes one value. Values of unexpected types are never written in plain text. */
   write(value: unknown, depth: number): string {
     if (value === null || value === undefined) return 'null';
     switch (typeof value) {

@@ -39,10 +39,9 @@ export class AuditBroker {
   }
 
   /**
-   * Writes a line to every device. Resolves when the first write succeeds, and rejects like `AuditTrail.record` if all
-   * fail.
+   * Writes a line to every audit device. Resolves as soon as one write succeeds, and rejects if all writes fail.
    *
-   * @param formatMembers - Returns the line's JSON members, without braces, in a device's format.
+   * @param formatMembers - Returns the line's JSON content, without the outer braces, in a device's format.
    */
   async record(type: AuditLineType, formatMembers: (form: AuditLineFormat) => string): Promise<void> {
     const [first, ...others] = this.#devices;

@@ -8,10 +8,13 @@ import { fingerprintTokens } from './fingerprint-tokens.ts';
 import { unauthenticatedTextLengthMax } from './limits.ts';
 import { type AuditLineFormat, defaultLineFormat } from './line-format.ts';
 
-// Formats audit entries in Vault's layout. Operations, paths, IDs, policies, display names, addresses, field names,
-// numbers, booleans and error messages (which contain no secrets) are logged as is. Tokens, accessors and all strings
-// in request and response data are replaced by fingerprints (HMACs). An unauthenticated client's data becomes a single
-// fingerprint, so that it cannot fill the audit log.
+// Formats audit entries in Vault's layout.
+//
+// - Replaced by HMACs: tokens, accessors and all strings in request and response data.
+// - Logged as is: operations, paths, IDs, policies, display names, addresses, field names, numbers, booleans and error
+// messages.
+//
+// An unauthenticated client's data is logged as a single HMAC, to stop such clients from filling the log.
 
 export interface AuditedRequest {
   readonly id: string;

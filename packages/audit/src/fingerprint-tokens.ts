@@ -3,8 +3,8 @@ import type { AuditHasher } from './fingerprint.ts';
 /** Matches Vault's token formats, but not host names such as `s.example.com`. */
 const tokenPattern = /(?<![\w.-])(?:hv[sbr]\.[\w-]{20,}|[sbr]\.[A-Za-z0-9]{24}(?![\w.-]))/g;
 /**
- * Matches a token that older clients put in the path. It can have any format, because `auth/token/create` accepts
- * custom tokens.
+ * Matches the token in request paths such as `auth/token/lookup/<token>`, which older clients use. Custom tokens can
+ * have any format.
  */
 const tokenPathPattern = /(?<=auth\/token\/(?:lookup|renew|revoke|revoke-orphan)\/)[^"\s]+/g;
 

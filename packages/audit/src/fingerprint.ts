@@ -17,8 +17,8 @@ export class AuditHasher {
   }
 
   /**
-   * Returns the fingerprint of a string. A value is cached only on its second occurrence, so repeated values (issuer
-   * certificates, accessors) are cheap and one-time secrets (private keys) are not retained.
+   * Returns the fingerprint (HMAC) of a string. Only strings seen at least twice are cached. This keeps one-time
+   * secrets, such as private keys, out of the cache.
    */
   hashText(value: string): string {
     const cached = this.#cache.get(value);

@@ -1,6 +1,6 @@
 /**
- * An approximate LRU cache that retains between `generationSize` entries and twice as many. When the newer of its two
- * maps is full, the older one is discarded. This is faster than evicting a Map's oldest entries one by one.
+ * An approximate LRU cache made of two maps. When the newer map reaches `generationSize` entries, the older map is
+ * discarded. This is faster than evicting entries one by one.
  */
 export class GenerationalCache<V> {
   readonly #generationSize: number;

@@ -5,14 +5,15 @@ const MiB = 1024 * KiB;
 export const auditDataDepthMax = 72;
 
 /**
- * Maximum values per audit line that get their own HMAC (about 2 µs each). Further arrays and objects are hashed whole.
+ * Maximum values hashed individually per audit line. Beyond this limit, each remaining array or object is hashed as one
+ * value.
  */
 export const hashedValuesPerLineMax = 2000;
 
 /** Maximum logged characters of an unauthenticated request's path or error. Longer than any real path. */
 export const unauthenticatedTextLengthMax = 256;
 
-/** Maximum characters per audit line. Fits a 1.5 MiB request in which every JSON property name needs escaping. */
+/** Maximum characters per audit line. Large enough for a 1.5 MiB request after worst-case JSON escaping. */
 export const auditLineCharsMax: number = 12 * MiB;
 
 /**
@@ -21,22 +22,25 @@ export const auditLineCharsMax: number = 12 * MiB;
  */
 export const fingerprintCacheSize = 512;
 
-/** Maximum length of a value in the fingerprint cache. Fits a chain of two certificates. */
+/** Maximum length of a value whose HMAC is cached. Large enough for a chain of two certificates. */
 export const fingerprintCacheValueCharsMax: number = 8 * KiB;
 
 /**
- * Size of the set of HMACs seen only once, which is used to detect repeated values worth caching. The set retains up to
- * twice this many entries, of 80 bytes each.
+ * Size of the set of recently computed HMACs, which is used to detect repeated values. The set can grow to twice this
+ * size.
  */
 export const fingerprintCandidateCacheSize = 4096;
 
-/** Maximum audit lines waiting to be written to one device. Each request needs two. Further requests are rejected. */
+/**
+ * Maximum audit lines waiting to be written to one device. Requests are rejected beyond this limit. Each request
+ * produces two lines.
+ */
 export const pendingAuditLinesMax = 40_000;
 
 /** Maximum characters queued for one file. Beyond this, the disk is assumed stalled and requests are rejected. */
 export const fileSinkQueueCharsMax: number = 64 * MiB;
 
-/** Timeout for a sink to accept a line. Well below the 30 s that clients wait. */
+/** Timeout for writing one audit line. It is well below the 30 s client timeout. */
 export const sinkWriteDeadlineMs = 5_000;
 
 /** Maximum characters per write call, so that a backlog is not copied into one buffer. */
@@ -48,12 +52,9 @@ export const verificationProblemsListedMax = 100;
 /** Interval between checks for a deleted audit file. Lines written between deletion and detection are lost. */
 export const deletedFileCheckIntervalMs = 1_000;
 
-/**
- * Maximum burst of rejected unauthenticated requests logged individually (a few hundred bytes each). Covers a broken
- * client or casual probing.
- */
+/** Burst size of the rate limit on audit lines for rejected unauthenticated requests. */
 export const unauthenticatedLineBurstMax = 500;
-/** Sustained rate of rejected unauthenticated requests logged individually: at most 1 GiB per day. */
+/** Rate limit on audit lines for rejected unauthenticated requests. It caps their volume at 1 GiB per day. */
 export const unauthenticatedLinesPerSecond = 10;
 /** Interval between summary lines for unauthenticated requests that were not logged individually. */
 export const unauthenticatedSummaryIntervalMs = 1_000;
@@ -71,8 +72,8 @@ export const auditSearchBlockBytes: number = 8 * MiB;
 /** Maximum bytes searched per page, about one second of work. A compressed file is always searched in full. */
 export const searchBytesPerPageMax: number = 64 * MiB;
 /**
- * Maximum lines that a search reads past the end of a block to find a request's response line. Covers a few seconds of
- * logging at peak load.
+ * Maximum extra lines that an audit search reads to find the response to a request. Covers a few seconds of logging at
+ * peak load.
  */
 export const responseLookaheadLines = 20_000;
 

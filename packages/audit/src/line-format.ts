@@ -5,8 +5,8 @@ import { linePrefixLengthMax } from './limits.ts';
 /** Vault-compatible options that control the content of a device's lines. */
 export interface AuditLineFormat {
   /**
-   * Whether accessors are logged in plain text (`hmac_accessor=false`), which lets readers of the log revoke those
-   * tokens.
+   * Whether token accessors are logged in plain text (`hmac_accessor=false`). A logged accessor can be used to revoke
+   * its token.
    */
   readonly showsAccessors: boolean;
   /** Whether list responses are logged as entry counts (`elide_list_responses`). */

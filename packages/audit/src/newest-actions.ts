@@ -14,14 +14,16 @@ export interface AuditPageQuery extends AuditQuery {
   readonly limit: number;
   /** Cursor from the `next` field of the previous page. */
   readonly after?: string | undefined;
-  /** Request ID to exclude: that of the query itself, which has no response line yet. */
+  /**
+   * ID of the request that runs this query. That request is excluded from the results, because it has no response yet.
+   */
   readonly except?: string | undefined;
   readonly signal: AbortSignal;
 }
 
 /**
- * One page of audit query results. Requests are ordered by their response line, or by their request line if they have
- * no response.
+ * One page of audit query results, ordered by when each response was logged. For a request without a response, the
+ * request line is used instead.
  */
 export interface AuditActionsPage {
   /** Matching actions, newest first. */
@@ -54,7 +56,7 @@ export async function listNewestAuditedActions(path: string, query: AuditPageQue
     const files = await listFilesNewestFirst(path);
     const page = await search(files, query);
     const now = await listFilesNewestFirst(path);
-    // Retry if a rotation during the search changed the file list.
+    // Return the page only if no file was rotated during the search. Otherwise search again.
     if (now.length === files.length && now.every((name, offset) => name === files[offset])) return page;
     query.signal.throwIfAborted();
   }

@@ -33,8 +33,9 @@ export async function resolveAuditFile(name: string): Promise<AuditFile> {
 }
 
 /**
- * Yields the complete lines from byte offset `from` of `files[file]`, then those of all newer files. `files` is ordered
- * newest first. A partially written line is skipped.
+ * Yields complete audit lines, starting at byte offset `from` of `files[file]` and continuing through the newer files.
+ *
+ * @param files - Audit files, newest first.
  */
 export async function* readLinesFrom(
   files: readonly string[],

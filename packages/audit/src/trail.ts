@@ -24,7 +24,10 @@ export interface AuditTrailOptions {
   readonly onFailure?: (error: unknown) => void;
 }
 
-/** The newest line that a sink accepted. A trusted copy lets a verifier detect a truncated or fully rewritten log. */
+/**
+ * Identifies the last line written to an audit log. A verifier compares the log with a trusted copy of this value to
+ * detect truncation or rewriting.
+ */
 export interface AuditChainHead {
   readonly run: string;
   readonly sequence: number;
@@ -41,8 +44,8 @@ interface PendingLine {
   readonly hash: string;
   readonly timeMs: number;
   /**
-   * Sequence numbers of earlier failed writes that this line reports. If this line also fails, a later line reports
-   * them.
+   * Sequence numbers of earlier audit lines that could not be written. They are reported in this line, or in a later
+   * one if this write fails too.
    */
   readonly lost: readonly LostRange[];
   readonly deadlineMs: number;
@@ -77,11 +80,12 @@ export class AuditTrail {
   }
 
   /**
-   * Appends a line and resolves when the sink accepts it. Lines are written in call order.
+   * Appends an audit line and resolves when the sink accepts it. Lines are written in call order.
    *
-   * @param members - JSON members, without braces.
-   * @throws {LockstepError} If the write fails or exceeds `sinkWriteDeadlineMs`: `unavailable` for a request line,
-   * because nothing has happened yet, or `internal` for a response line, because the request may have been applied.
+   * @param members - JSON content, without the outer braces.
+   * @throws {LockstepError} `unavailable` if writing a request line fails or times out. The request has not run yet.
+   * @throws {LockstepError} `internal` if writing a response line fails or times out. The request may have been
+   * applied.
    */
   record(type: AuditLineType, members: string): Promise<void> {
     if (this.#isClosed || this.#waiting.size >= pendingAuditLinesMax)

@@ -14,8 +14,9 @@ export interface UnauthenticatedAuditLimiterOptions {
 }
 
 /**
- * Rate-limits audit lines for rejected unauthenticated requests with a token bucket. Excess requests are counted by
- * address and summarized in one line per second. This is safe because they changed and revealed nothing.
+ * Rate-limits audit lines for rejected unauthenticated requests. Requests over the limit are only counted, by client
+ * address, in one summary line per second. Omitting their details is safe, because these requests neither read nor
+ * change data.
  */
 export class UnauthenticatedAuditLimiter {
   readonly #options: UnauthenticatedAuditLimiterOptions;
@@ -58,7 +59,7 @@ export class UnauthenticatedAuditLimiter {
     try {
       await this.#options.record(members);
     } catch {
-      // The audit trail reports the sink failure. Keep the counts for the next summary.
+      // The summary could not be written, so carry its counts over to the next one. `AuditTrail` reports the error.
       for (const [address, count] of counts) this.#count(address, count);
     }
   }

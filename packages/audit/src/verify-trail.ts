@@ -33,11 +33,11 @@ export interface AuditTrailReport {
   readonly lines: number;
   readonly runs: readonly VerifiedHashChain[];
   /**
-   * The node and device that wrote the files. Callers should compare it with the expected node, because any node's
-   * files pass verification.
+   * The node and device that wrote the files. Callers should check that this is the expected node: files copied from
+   * another node also pass verification.
    */
   readonly of?: Pick<RecordedChainHead, 'node' | 'device'> | undefined;
-  /** The first `verificationProblemsListedMax` problems found. */
+  /** The problems found, limited to the first `reportedProblemsMax`. */
   readonly problems: readonly AuditTrailProblem[];
   readonly problemCount: number;
 }
@@ -50,7 +50,7 @@ interface RunState {
   lastSequence: number;
   lastHash: string;
   lost: number;
-  /** Ranges of missing sequence numbers that no later line has reported as failed writes. */
+  /** Ranges of sequence numbers that are missing from the log and are not explained by a recorded write failure. */
   readonly gaps: { from: number; to: number; readonly at: LineLocation }[];
 }
 
@@ -146,8 +146,8 @@ class Verifier {
   }
 
   /**
-   * Checks that each hash chain in the files reaches the last line that the cluster recorded for it. Returns the node
-   * and device that wrote the files.
+   * Detects truncated audit files by comparing them with the latest line hashes that the cluster recorded. Returns the
+   * node and device that wrote the files.
    */
   #requireHeads(heads: readonly RecordedChainHead[]): Pick<RecordedChainHead, 'node' | 'device'> | undefined {
     const deviceKey = ({ node, device }: RecordedChainHead): string => `${node} ${device}`;
@@ -210,7 +210,10 @@ class Verifier {
   }
 }
 
-/** Removes lines that were reported as failed writes from the hash chain's unexplained gaps. */
+/**
+ * Removes a range of sequence numbers from the list of missing lines, because a recorded write failure explains the
+ * range.
+ */
 function excludeLostRange(state: RunState, [from, to]: readonly [number, number]): void {
   for (const gap of state.gaps.splice(0)) {
     const [first, last] = [Math.max(from, gap.from), Math.min(to, gap.to)];

@@ -135,7 +135,10 @@ async function call(
   );
 }
 
-/** Idle timeout for streams. Large transfers can stall, and a restore responds only after replacing the state. */
+/**
+ * Idle timeout for streaming requests. It is long because the server sends nothing until a snapshot restore has
+ * finished, and large transfers can stall.
+ */
 const streamIdleMs = 20 * 60_000;
 
 interface NodeConnection {
@@ -307,7 +310,7 @@ function notFoundText(status: number): string {
   return status === 404 ? '* not found' : '* no reason given';
 }
 
-/** Returns the hint for a 403 on a login path, where a missing token cannot be the cause. */
+/** Returns a troubleshooting hint for a login request that failed with status 403. */
 function loginHint(request: string, status: number): string | undefined {
   const [, mount] = /\/v1\/auth\/(.+?)\/login(?:\/|$)/.exec(request) ?? [];
   return mount === undefined || status !== 403

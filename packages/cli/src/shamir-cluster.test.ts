@@ -16,7 +16,7 @@ const program = join(checkout, 'packages', 'cli', 'src', 'main.ts');
 const home = mkdtempSync(join(tmpdir(), 'lockstep-shamir-'));
 /** Startup timeout. Three cold starts and an election can take minutes on a loaded machine. */
 const readyWithinMs = 180_000;
-/** Shutdown timeout. A node exits after five seconds even with requests in flight. */
+/** How long the test waits for a node to shut down. */
 const stopWithinMs = 30_000;
 const pollIntervalMs = 50;
 /** Enables the compile cache, as `scripts/lockstep` does, to speed up repeated starts. */

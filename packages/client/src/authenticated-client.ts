@@ -85,7 +85,10 @@ class Session {
   readonly #schedule: ScheduleTimer;
   /** Cancel functions of the pending timers. */
   readonly #timers = new Set<() => void>();
-  /** Callbacks that renew each lease after a new login, to detect leases that expired with the previous token. */
+  /**
+   * One renewal callback per lease. They run after each new login, to check whether the lease expired together with the
+   * old token.
+   */
   readonly #leaseRenewers = new Set<() => void>();
   #isClosed = false;
 
@@ -186,7 +189,8 @@ class Session {
     const renew = async (retryMs: number): Promise<void> => {
       const renewed = await this.#client.request('write', 'auth/token/renew-self', {}, { token });
       if (renewed.kind === 'applied') this.#renewToken(token, renewed);
-      // Retry only transient failures. Otherwise, use the token until it is rejected and then log in again.
+      // Retry the renewal after a transient failure. After a permanent failure, the client keeps the token and logs in
+      // again once the server rejects it.
       else if (isTransientFailure(renewed)) this.#setTimer(retryMs, () => renew(increaseBackoff(retryMs)));
     };
     this.#setTimer(getRenewalDelayMs(seconds), () => renew(renewalRetryDelayMsInitial));

@@ -137,8 +137,8 @@ function classifyByStatus(error: ServiceError, address: string): RequestAttemptR
 }
 
 /**
- * Returns whether a size error refers to the request. grpc-js uses the same message for oversized responses, so the
- * limit quoted in the message is compared with this client's own.
+ * Returns whether a gRPC size error was caused by the request rather than the response. grpc-js uses the same wording
+ * for both. They are distinguished by the size limit quoted in the message.
  */
 function isRequestTooLarge({ details }: ServiceError): boolean {
   const [, limit] = /Received message larger than max \(\d+ vs\.? (\d+)\)/.exec(details) ?? [];

@@ -78,7 +78,7 @@ async function isTokenValid(token: string): Promise<boolean> {
   try {
     return (await lookUpOwnToken(token)) !== undefined;
   } catch {
-    // The lookup was inconclusive, so keep the session until the next request.
+    // The lookup itself failed, for example on a network error. Assume that the token is still valid.
     return true;
   }
 }

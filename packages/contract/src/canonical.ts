@@ -4,7 +4,10 @@
 import type { FieldSpec } from './fields.ts';
 
 const lowerCase = (text: string): string => text.toLowerCase();
-/** Lowercases ASCII letters only, so that validation still rejects look-alikes such as the Kelvin sign. */
+/**
+ * Lowercases only ASCII letters. Unicode lowercasing would turn look-alikes such as the Kelvin sign into ASCII, letting
+ * them pass validation.
+ */
 const lowerAscii = (text: string): string => text.replaceAll(/[A-Z]+/g, lowerCase);
 
 /** Declares an ASCII name that is stored in lower case. Both the ACL and the handler see the lower-case form. */

@@ -9,6 +9,8 @@ export interface ClusterView {
    * has.
    */
   readonly rollback: () => StateRollback;
-  /** Looks up an auth mount by accessor. The result is not checked again at commit time. */
+  /**
+   * Looks up an auth mount by accessor. The mount may change before the request commits; such a change is not detected.
+   */
   readonly loginMount: (accessor: string) => { readonly path: string; readonly kind: string } | undefined;
 }

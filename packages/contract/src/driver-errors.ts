@@ -37,7 +37,10 @@ export function withDriverErrorHandler<T>(fail: (error: Error) => void, begin: (
   return driverScope.run({ fail }, begin);
 }
 
-/** Fails the driver operation that caused an uncaught exception. Returns false if it did not come from a driver. */
+/**
+ * Handles an uncaught exception from a third-party driver, such as a database client, by failing the operation that
+ * caused it. Returns false if the exception has another source.
+ */
 export function handleUncaughtDriverError(error: unknown): boolean {
   const work = driverScope.getStore();
   if (work === undefined) return false;

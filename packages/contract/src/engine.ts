@@ -16,10 +16,12 @@ import type { ReadableState, WritableState } from './state.ts';
 import type { TokenKind, TokenSettings } from './token-terms.ts';
 import type { Codec } from './wire.ts';
 
-/** Secrets engines mount anywhere, auth methods under `auth/`. The same kind may exist in both classes. */
+/**
+ * Whether an engine is a secrets engine or an auth method. A secrets engine and an auth method may share a type name.
+ */
 export type EngineClass = 'secret' | 'auth';
 
-/** HTTP POST and PUT are both `write`, which needs `create` or `update` (see `exists`). `scan` lists recursively. */
+/** The type of an API request. HTTP POST and PUT both map to `write`. `scan` is a recursive `list`. */
 export type Operation = 'read' | 'write' | 'patch' | 'delete' | 'list' | 'scan';
 /** A permission that an ACL policy can grant on a path. */
 export type Capability = 'create' | 'read' | 'update' | 'patch' | 'delete' | 'list' | 'scan' | 'subscribe' | 'sudo';
@@ -72,7 +74,9 @@ export interface Reply {
   readonly lease?: { readonly id: string; readonly ttlSeconds: number; readonly isRenewable: boolean };
   /** A custom HTTP status and headers, for protocols such as ACME. gRPC callers don't see them. */
   readonly http?: { readonly status: number; readonly headers: { readonly [name: string]: string } };
-  /** The single-use token whose cubbyhole holds the wrapped response. No other field is returned with it. */
+  /**
+   * The wrapping token of a wrapped response (Vault's `wrap_info`). If this is set, the client receives no other field.
+   */
   readonly wrapped?: {
     readonly token: string;
     readonly accessor: string;
@@ -110,8 +114,8 @@ export interface Decision<Fact> {
   /** Events sent to subscribers once the facts are applied; see `withEvent`. */
   readonly events?: readonly EngineEvent[];
   /**
-   * The reply, or a function that builds it from the values that `apply` returned for the facts. Such a function must
-   * use the first value as `data`, unchanged, because a retry with the same idempotency key receives that value.
+   * The reply, or a function that builds the reply from the `apply` result of each fact. The function must return
+   * `results[0]` unchanged as `data`, because an idempotent retry is answered with `results[0]`.
    */
   readonly reply: Reply | ((results: readonly (JsonObject | undefined)[]) => Reply);
   /**
@@ -132,8 +136,8 @@ export interface Decision<Fact> {
    */
   readonly isSecret?: boolean;
   /**
-   * True if the issued credential is not stored, as with a batch token. A retry could neither return nor revoke it, so
-   * requests with an idempotency key are rejected.
+   * True if the server keeps no record of the issued credential, as with a batch token. Such requests may not use an
+   * idempotency key, because a retry could not find the original credential.
    */
   readonly isUntracked?: boolean;
 }
@@ -197,7 +201,10 @@ export interface Caller {
   readonly entityId: string;
   /** The caller's identity, for templates in roles. If it changes during the request, the handler runs again. */
   readonly identity: TemplateIdentity;
-  /** Whether the caller has any capability under `prefix`. If so, it may see what is mounted there. */
+  /**
+   * Returns whether the caller has any capability on a path under `prefix`. Used to decide which mounts the caller may
+   * see.
+   */
   readonly hasAccessUnder: (prefix: string) => boolean;
 }
 
@@ -212,7 +219,10 @@ export interface CallOrigin {
   readonly requestId?: string;
 }
 
-/** A node's cached resource for a mount, such as a connection or fetched keys. Never the only copy of any data. */
+/**
+ * An object that a node caches for a mount, such as a database connection. It must never hold the only copy of any
+ * data.
+ */
 export type MountResource = object & {
   /** Called when the mount is removed, or the node is sealed or closed. */
   readonly close?: () => void | Promise<void>;
@@ -227,7 +237,7 @@ export interface Call {
   readonly mount: MountView;
   readonly cluster: ClusterView;
   readonly caller: Caller | undefined;
-  /** The caller's token as it was presented, for replies that repeat it. */
+  /** The token that the caller sent. Used by endpoints that include the token in their response. */
   readonly presentedToken: Secret | undefined;
   /**
    * The version of the fact format that the cluster currently writes. A handler must not use fact types or fields
@@ -235,8 +245,9 @@ export interface Call {
    */
   readonly factVersion: number;
   /**
-   * The values that `apply` returned for an earlier request with the same idempotency key. Set only for routes with
-   * `onRepeat: 'supersede'`, whose handler must revoke the earlier credential and issue a new one.
+   * If this request is a retry with the same idempotency key, holds the `apply` results of the earlier attempt. The
+   * handler must revoke that attempt's credential and issue a new one. Set only for routes with `onRepeat:
+   * 'supersede'`.
    */
   readonly supersedes: readonly (JsonObject | undefined)[] | undefined;
   /** The request's origin. Undefined for internal calls, such as lease expiry or scheduled work. */
@@ -253,18 +264,30 @@ export interface Call {
   readonly keep: <T extends MountResource>(name: string, make: () => T) => T;
   /** Returns a policy from `sys/policies/password`. Throws `not-found` if it doesn't exist. */
   readonly passwordPolicy: (name: string) => PasswordPolicy;
-  /** The node's Kubernetes settings: `KUBERNETES_SERVICE_HOST` and `_PORT`, `LOCKSTEP_POD_FILES`, and `pod_token_hosts` (comma-separated). */
+  /**
+   * The node's Kubernetes settings. The keys are `KUBERNETES_SERVICE_HOST`, `KUBERNETES_SERVICE_PORT`,
+   * `LOCKSTEP_POD_FILES` and `pod_token_hosts` (a comma-separated list).
+   */
   readonly environment: { readonly [name: string]: string | undefined };
   /** Database plugins from the node's configuration and the catalog. Returns the same array until they change. */
   readonly databasePlugins: () => readonly PluginFile[];
-  /** Runs `exportName` of `module` with `argument` (structured-cloneable) in a worker thread, for work that would block the loop. */
+  /**
+   * Runs CPU-intensive work in a worker thread. The worker imports `module` and calls its `exportName` function with
+   * `argument`, which must be structured-cloneable.
+   */
   readonly offload: <R>(work: {
     readonly module: URL;
     readonly exportName: string;
     readonly argument: unknown;
-    /** Marks work that can take seconds. A node runs one such task at a time, shared fairly between tokens. */
+    /**
+     * True if the work can take seconds. A node runs slow tasks one at a time, and schedules them fairly across client
+     * tokens.
+     */
     readonly isSlow?: boolean;
-    /** For user-supplied programs. Uses a process with memory and time limits; exceeding one throws `invalid-input`. */
+    /**
+     * Runs the work in a separate process with memory and time limits. Use this for user-supplied programs. Exceeding a
+     * limit throws `invalid-input`.
+     */
     readonly isIsolated?: boolean;
   }) => Promise<R>;
 }
@@ -297,8 +320,8 @@ export interface Route<Fact> {
   readonly summary: string;
   readonly fields: Fields;
   /**
-   * Existence check for writes: true requires the `update` capability, false `create`. Without it, `update` is
-   * required.
+   * Returns whether the target of a write already exists. If it does, the write requires the `update` capability;
+   * otherwise `create`. Routes without this check always require `update`.
    */
   readonly exists: ((call: Call, fields: never) => boolean) | undefined;
   /** Also requires the `sudo` capability. */
@@ -309,7 +332,7 @@ export interface Route<Fact> {
   readonly onRepeat: 'replay' | 'supersede';
   /** Receives the raw body (`call.body`) if the content type is not JSON. */
   readonly takesBody: boolean;
-  /** Allowed when disks are almost full, because it frees space or must take effect immediately. */
+  /** True if the route stays available when disks are almost full. Used for deletions and revocations. */
   readonly allowedWhenDiskFull: boolean;
   /**
    * True if the route exists only to tell callers the correct path. Such routes are omitted from the API documentation.
@@ -369,12 +392,12 @@ export function createRouteFactory<Fact>(): <S extends Fields>(definition: Route
   });
 }
 
-/** The log position and time of a fact. */
+/** The index and timestamp of the Raft log entry that is being applied. */
 export interface FactApplyContext {
   readonly index: LogIndex;
   /** The log entry's timestamp. It never decreases. */
   readonly timeMs: TimeMs;
-  /** The version that the fact was written in. */
+  /** Version of the fact format that was active when this fact was written. */
   readonly factVersion: number;
 }
 
@@ -384,8 +407,8 @@ export interface EngineSpec<Fact> {
   /** Engine type, such as `kv` or `pki`. It appears as `type` in `sys/mounts`. */
   readonly kind: string;
   /**
-   * The fact version that introduced this engine (default 1). Older builds can't apply its facts, so it can be mounted
-   * only once that version is active (`lockstep upgrade finish`).
+   * The fact format version that introduced this engine. Defaults to 1. The engine cannot be mounted until `lockstep
+   * upgrade finish` activates that version, because older nodes cannot apply its facts.
    */
   readonly since?: number;
   readonly description: string;
@@ -402,23 +425,28 @@ export interface EngineSpec<Fact> {
    */
   readonly apply: (state: WritableState, fact: Fact, at: FactApplyContext) => JsonObject | undefined;
   /**
-   * Renews a lease or login token, and returns the new settings in the decision's `lease` or `login`. Rejecting a
-   * renewal does not revoke the credential. Must be idempotent, because it runs before the renewal is committed. If it
-   * extends a credential in an external system, that credential must last at least as long as the renewed lease.
+   * Renews a lease or login token. Returns the new settings in the decision's `lease` or `login`. Rejecting a renewal
+   * does not revoke the credential.
+   *
+   * The handler must be idempotent, because it runs before the renewal is committed. A credential extended in an
+   * external system must stay valid until the renewed lease expires.
    */
   readonly renew?: (
     call: Call,
     credential: IssuedCredential & { readonly incrementSeconds: number },
   ) => Promise<Decision<Fact>>;
   /**
-   * Revokes a leased credential. Any node may retry it until it succeeds, so a missing credential is a success. An
-   * engine with `revoke` changes external systems, which is paused after a restore (see `lockstep lease resume`).
+   * Revokes a leased credential. Must succeed if the credential is already gone, because any node may retry the call.
+   *
+   * An engine that implements `revoke` is assumed to change external systems. After a snapshot restore, those changes
+   * are paused until an operator runs `lockstep lease resume`.
    */
   readonly revoke?: (call: Call, credential: IssuedCredential) => Promise<Decision<Fact>>;
   readonly gauges?: readonly EngineGauge[];
   /**
-   * True if the engine never changes external systems, even though it implements `revoke`. Its effects and scheduled
-   * jobs are then not paused after a snapshot restore.
+   * True if the engine implements `revoke` but never changes an external system. After a snapshot restore, Lockstep
+   * pauses the effects and scheduled jobs of engines that implement `revoke`. This flag exempts the engine from that
+   * pause.
    */
   readonly isSelfContained?: boolean;
   /**
@@ -427,13 +455,13 @@ export interface EngineSpec<Fact> {
    */
   readonly externalSystem?: (job: ScheduledJob, state: ReadableState) => string | undefined;
   /**
-   * Handles a timer set with `state.wake(key, atMs)`. Runs on the leader, at least once, and is retried with backoff if
-   * it throws. The timer is cleared when the returned decision is applied, unless that sets it again.
+   * Handles a timer set with `state.wake(key, atMs)`. Runs on the leader at least once, and is retried with backoff if
+   * it throws. Applying the returned decision clears the timer. To run again, the engine must set a new timer.
    */
   readonly due?: (call: Call, key: string) => Promise<Decision<Fact>>;
 }
 
-/** An engine as the host sees it. Facts are encoded as bytes, so that different engines fit in one list. */
+/** An engine whose facts are encoded as bytes. This lets the server handle all engines through one type. */
 export type Engine = EngineSpec<Uint8Array>;
 
 /**

@@ -8,7 +8,10 @@ import { LockstepError } from './errors.ts';
  */
 export const newestFactVersion = 4;
 
-/** Throws `failed-precondition` while the cluster's fact version is below `since`, the version that introduced the feature. */
+/**
+ * Throws `failed-precondition` if the cluster has not yet been upgraded to support `feature`. `since` is the fact
+ * format version that introduced the feature.
+ */
 export function requireFactVersion(active: { readonly factVersion: number }, since: number, feature: string): void {
   if (active.factVersion >= since) return;
   throw new LockstepError(

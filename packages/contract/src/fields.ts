@@ -29,8 +29,8 @@ export interface FieldSpec<T> {
   /** A string that the handler splits at commas. The ACL checks each element. */
   readonly isCommaSeparated?: boolean;
   /**
-   * For a batch field, whose items are requests themselves: the fields that an item accepts in addition to the route's.
-   * The ACL checks each item.
+   * Marks this field as a batch of sub-requests. Each item accepts the route's fields plus the fields listed here. The
+   * ACL checks each item.
    */
   readonly itemFields?: Fields;
   /** Validates and converts a raw value. Throws `invalid-input`, naming the field and the rule. */

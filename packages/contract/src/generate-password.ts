@@ -18,8 +18,8 @@ export const defaultPasswordPolicy: PasswordPolicy = {
 };
 
 /**
- * Generates a password that satisfies `policy`. It picks each charset's minimum, fills the rest from all charsets and
- * shuffles the result, so no policy can force unbounded retries.
+ * Generates a password that satisfies `policy`. First picks the required number of characters from each charset. Then
+ * fills the remaining length from all charsets, and shuffles the result.
  *
  * @param random - Source of cryptographically secure bytes.
  * @example

@@ -1,7 +1,10 @@
 import { fieldError } from './errors.ts';
 import { chargeWork } from './work-budget.ts';
 
-/** Maximum characters examined when matching every text against every pattern: at most 100 ms on the event loop. */
+/**
+ * Maximum total number of characters examined when matching a list of strings against a list of glob patterns. Keeps
+ * the matching under 100 ms.
+ */
 export const globMatchCharactersMax: number = 16 * 1024 * 1024;
 
 const activity = 'matching glob patterns';
@@ -60,7 +63,8 @@ function buildPrefixTable(text: string): Uint32Array {
 }
 
 /**
- * Throws `invalid-input` if matching every text against every pattern would stall the node. Call it before matching.
+ * Throws `invalid-input` if matching all the given strings against all the glob patterns would block the event loop for
+ * too long. Call before matching.
  */
 export function checkGlobCost(
   field: string,

@@ -10,8 +10,8 @@ export interface TemplateIdentity {
   /** All groups that the entity belongs to, directly or transitively. */
   readonly groups: readonly TemplateGroup[];
   /**
-   * True if some identity attributes are unknown. A templated `deny` rule that needs one of them then applies to every
-   * path that it could match.
+   * True if some identity attributes are unknown. To fail closed, a templated `deny` rule treats an unknown attribute
+   * as matching any value.
    */
   readonly isPartial?: boolean;
 }

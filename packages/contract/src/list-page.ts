@@ -9,7 +9,9 @@ export interface PageRequest {
   readonly limit: number;
 }
 
-/** Declares the `limit` field of a list. It parses -1 as 0, because OpenBao's clients send either for "no limit". */
+/**
+ * Declares the `limit` field of a list request. Both 0 and -1 mean "no limit", because OpenBao's clients send either.
+ */
 export function createPageLimitField(
   max: number,
   description = 'Maximum number of results; 0 returns all',

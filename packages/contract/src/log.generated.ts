@@ -13,7 +13,7 @@ export const entryBodyCodec: wire.MessageCodec<EntryBody> = wire.message({
   transactions: wire.repeatedBytes(2),
 });
 
-/** A precondition of a transaction. A node stops on an unknown kind rather than assume that it holds. */
+/** A precondition of a transaction. If a node does not recognize `kind`, it stops instead of skipping the check. */
 export interface Expect {
   readonly kind: number;
   readonly mount: string;
@@ -44,8 +44,8 @@ export const factRecordCodec: wire.MessageCodec<FactRecord> = wire.message({
 export interface IdempotencyRequest {
   readonly key: string;
   /**
-   * Response to replay on a retry, as JSON. Absent if it contained a secret, or if the result of applying the first
-   * fact is the response.
+   * JSON response to replay on a retry. Absent if the response contains a secret. Also absent if the first fact's
+   * result serves as the response.
    */
   readonly reply: string | undefined;
   /** Version of the idempotency record that this request replaces, or 0 for the first request. */
@@ -67,8 +67,8 @@ export interface Transaction {
   /** Idempotency record. Absent if the request had no idempotency key. */
   readonly idempotency: IdempotencyRequest | undefined;
   /**
-   * Log index of the last snapshot restore when the request was handled, or 0. A later restore invalidates the
-   * transaction, because the same storage keys and versions may then refer to different data.
+   * Log index of the most recent snapshot restore, or 0 for none. The transaction is rejected if another restore is
+   * applied first, because the request read data that has since been replaced.
    */
   readonly restoredIndex: number;
 }
@@ -83,11 +83,11 @@ export const transactionCodec: wire.MessageCodec<Transaction> = wire.message({
 export interface Restore {
   /** Hash of the saved snapshot file, in hex. */
   readonly savedId: string;
-  /** Log timestamp of the restore request, in Unix milliseconds. A lower bound for later timestamps. */
+  /** Time of the restore request, in Unix milliseconds. Later log entries never have an earlier timestamp. */
   readonly timeMs: number;
   /**
-   * Offset added to a log index to get the version of values written at that index. It keeps new versions from
-   * colliding with those in the snapshot.
+   * After the restore, a written value's version is its log index plus this offset. The offset keeps new versions
+   * distinct from those in the snapshot.
    */
   readonly versionOffset: number;
 }
@@ -105,7 +105,10 @@ export interface Recovery {
   readonly node: number;
   /** Time of the recovery on the node's clock, in Unix milliseconds. */
   readonly atMs: number;
-  /** Command line as entered. The next two fields record the user and host, and the Lockstep version. */
+  /**
+   * The recovery command that the operator entered. `by` holds the user and host, and `program` holds the Lockstep
+   * version.
+   */
   readonly command: string;
   readonly by: string;
   readonly program: string;
@@ -134,18 +137,18 @@ export interface ControlEntry {
   /** An encoded SealConfiguration. */
   readonly seal: Uint8Array;
   /**
-   * Encrypted EntryBody with the transactions that initialize the cluster, authenticated as index 0 and term 0. Set
-   * only in the first ControlEntry.
+   * The transactions that initialize the cluster, as an encrypted EntryBody. Set only in the first ControlEntry. The
+   * encryption uses log index 0 and term 0 as associated data.
    */
   readonly bootstrap: Uint8Array;
   /**
-   * Replaces the state with a saved snapshot at this entry's index. An empty `seal` then keeps the current seal
-   * configuration.
+   * Replaces the state with a saved snapshot when this entry is applied. If the `seal` field is empty, the seal
+   * configuration stays unchanged.
    */
   readonly restore: Restore | undefined;
   /**
-   * A forced recovery from quorum loss, which the surviving node appends to its own log. If set, all other fields are
-   * empty.
+   * Records a forced recovery from quorum loss. The surviving node appends this entry to its own log. All other fields
+   * are then empty.
    */
   readonly recovery: Recovery | undefined;
 }
@@ -209,7 +212,7 @@ export interface SealConfiguration {
   readonly wrappedRootKey: Uint8Array;
   /** The keyring, encrypted with the root key. */
   readonly sealedKeyring: Uint8Array;
-  /** ID of the cluster that adopted this configuration by force-restoring another cluster's snapshot. Otherwise empty. */
+  /** Set only after a snapshot was force-restored into a different cluster. Holds the ID of that destination cluster. */
   readonly restoredInto: string;
   /** Unique name of the seal. Defaults to the seal type. */
   readonly name: string;
@@ -217,7 +220,7 @@ export interface SealConfiguration {
   readonly otherSeals: readonly WrappedRootKey[];
   /** Automatic keyring rotation settings. The defaults apply if unset. */
   readonly rotation: KeyRotation | undefined;
-  /** Last log index at the time that the keyring's newest encryption key was created. */
+  /** Raft log index at the time of the newest encryption key's creation. */
   readonly keyFromIndex: number;
   /**
    * New root key, encrypted with the previous keyring so that unsealed nodes can adopt it. Set only if this change
@@ -280,9 +283,12 @@ export interface SavedSnapshot {
   /** Lockstep version that saved the snapshot. */
   readonly program: string;
   readonly node: string;
-  /** Encoded SealConfiguration at the time of saving. Its unseal keys decrypt the snapshot. */
+  /**
+   * The encoded SealConfiguration that was active when the snapshot was saved. Decrypting the snapshot requires the
+   * matching unseal keys.
+   */
   readonly seal: Uint8Array;
-  /** Offset added to a log index to get the version of values written at that index. */
+  /** Offset for value versions: a value's version is the log index of its last write plus this offset. */
   readonly versionOffset: number;
 }
 export const savedSnapshotCodec: wire.MessageCodec<SavedSnapshot> = wire.message({
@@ -318,7 +324,7 @@ export const appliedIndexCodec: wire.MessageCodec<AppliedIndex> = wire.message({
   index: wire.uint(1),
 });
 
-/** The ControlEntry in effect: the unencrypted log entry that holds the seal configuration. */
+/** A stored copy of the log entry that holds the current seal configuration. */
 export interface ControlRecord {
   /** Raft log index of the ControlEntry in `data`. */
   readonly index: number;
@@ -389,7 +395,7 @@ export interface SnapshotHeader {
   readonly clusterId: string;
   /** Index of the last entry included in the snapshot. */
   readonly applied: number;
-  /** Log index of the ControlEntry (seal configuration) in `control`. Both fields are unset if there is no such entry. */
+  /** Log index of the seal configuration in the `control` field. Unset if there is no seal configuration. */
   readonly controlIndex: number;
   readonly control: Uint8Array | undefined;
   readonly restored: Restored | undefined;
@@ -412,7 +418,7 @@ export interface IdempotencyRecord {
   /** JSON array with the result of each fact, or null for facts without a result. */
   readonly results: string;
   /**
-   * Response to replay on a retry, as JSON. Absent if it contained a secret, or if the first element of `results` is
+   * JSON response to replay on a retry. Absent if the response contains a secret. Also absent if `results[0]` serves as
    * the response.
    */
   readonly reply: string | undefined;
@@ -435,12 +441,12 @@ export const recoveriesCodec: wire.MessageCodec<Recoveries> = wire.message({
 
 /** State record of the last forced recovery from quorum loss. Requires fact version 4. */
 export interface LastRecovery {
-  /** Index and log time of the recovery entry. */
+  /** Index of the log entry that recorded the forced recovery. `time_ms` is that entry's timestamp. */
   readonly index: number;
   readonly timeMs: number;
   /**
-   * Log index and time of the last snapshot restore before the recovery, or zeros. A later restore makes this record
-   * obsolete.
+   * Log index of the last snapshot restore before the recovery, or 0 for none. If another restore happens, this
+   * recovery record is obsolete.
    */
   readonly restoredIndex: number;
   readonly restoredMs: number;

@@ -30,7 +30,10 @@ export function redact(text: string, secrets: readonly unknown[]): string {
   return redacted + text.slice(position);
 }
 
-/** Redacts an error in place, so that it keeps its class and code. Removes its cause, which may hold a whole request. */
+/**
+ * Removes secrets from an error by modifying it in place. Also deletes the error's `cause`, which could contain an
+ * entire request.
+ */
 export function redactError(error: unknown, secrets: readonly unknown[]): unknown {
   if (!(error instanceof Error)) return error;
   // Use `defineProperty`, because the `message` of a DOMException is read-only.
@@ -80,8 +83,8 @@ function* findMatches(text: string, form: string): Generator<{ readonly start: n
 }
 
 /**
- * Lowercases text without shifting offsets. U+0130 is replaced first because its lower case is longer, and final sigma
- * is normalized because it depends on context.
+ * Lowercases text while preserving its length. Two characters need special handling: U+0130 becomes longer in lower
+ * case, and Greek sigma has two lower-case forms.
  */
 function foldCase(text: string): string {
   return text.replaceAll('\u0130', 'i').toLowerCase().replaceAll('\u03c2', '\u03c3');

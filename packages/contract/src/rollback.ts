@@ -1,8 +1,9 @@
 import type { ReadableState } from './state.ts';
 
 /**
- * The most recent snapshot restore or forced recovery. Either may discard acknowledged writes, including recorded uses
- * of a limited-use credential, so older limited-use credentials are treated as used up.
+ * Describes the most recent snapshot restore or disaster recovery. Such a rollback can erase the record that a
+ * limited-use credential was used. Limited-use credentials created before the rollback are therefore treated as used
+ * up.
  */
 export interface StateRollback {
   /** Index of the Raft log entry that recorded the rollback. */
@@ -11,7 +12,7 @@ export interface StateRollback {
    * Time of the rollback, in milliseconds since the Unix epoch. Every later request has this timestamp or a later one.
    */
   readonly timeMs: number;
-  /** Values written before the rollback have at most this version, and later values a higher one. */
+  /** Storage version at the time of the rollback. A value with a higher version was written after the rollback. */
   readonly version: number;
 }
 
@@ -19,8 +20,8 @@ export interface StateRollback {
 export const noRollback: StateRollback = { index: 0, timeMs: 0, version: 0 };
 
 /**
- * Reports whether the value at `key` exists and was written before the last snapshot restore or recovery. A single-use
- * record that old may already have been used.
+ * Returns whether the value at `key` exists and was written before the last snapshot restore or recovery. Use this to
+ * reject single-use credentials, because the restore may have erased the record of their use.
  */
 export function predatesRollback(
   call: { readonly state: ReadableState; readonly cluster: { readonly rollback: () => StateRollback } },

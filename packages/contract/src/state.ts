@@ -18,7 +18,10 @@ export interface KeyRange {
   readonly limit: number;
 }
 
-/** The view of a mount's state that only `apply` receives. It supports point reads and writes, but no range reads. */
+/**
+ * Read and write access to a mount's storage. Only an engine's `apply` function receives it. Listing keys is not
+ * supported.
+ */
 export interface WritableState {
   readonly get: (key: string) => Uint8Array | undefined;
   readonly put: (key: string, value: Uint8Array) => void;
@@ -51,8 +54,8 @@ export function memoizeParser<T extends object>(parse: (bytes: Uint8Array) => T)
 }
 
 /**
- * Wraps the state for one request and records each key's version at its first read. The conflict check at commit then
- * uses the versions that the handler saw, even if another request writes while it awaits.
+ * Wraps the state to remember each key's version when a request first reads it. The conflict check at commit uses these
+ * versions to detect concurrent writes.
  */
 export function trackReadVersions(state: ReadableState): ReadableState {
   const versions = new Map<string, number>();

@@ -97,7 +97,7 @@ export function updateTokenSettings(
     kind: kinds.find((kind) => kind === given.token_type) ?? current.kind,
     bindsToAddress: given.token_strictly_bind_ip ?? current.bindsToAddress,
   };
-  // Permission to write a role must not allow escalation to root.
+  // Reject the `root` policy. Otherwise, anyone who can write a role could obtain a root token.
   if (terms.policies.includes('root'))
     throw fieldError('token_policies', 'cannot have "root": no login gives a root token');
   if (terms.maxTtlSeconds > 0 && terms.ttlSeconds > terms.maxTtlSeconds)

@@ -10,7 +10,10 @@ export interface Field<T> {
   readonly initial: () => T;
   /** Writes the field's tag and value. Writes nothing if the value is the proto3 default. */
   readonly write: (writer: WireWriter, value: T) => void;
-  /** Returns the field's new value (repeated fields append to `before`). */
+  /**
+   * Decodes one occurrence of the field and returns the field's value. A repeated field appends the decoded element to
+   * `before`.
+   */
   readonly read: (reader: WireReader, wireType: number, before: T) => T;
 }
 

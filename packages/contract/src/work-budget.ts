@@ -1,7 +1,6 @@
-// Limits the CPU time that one request may use on the event loop. Size limits on individual inputs are not enough,
-// because costs multiply, as when every name is matched against every pattern. Expensive functions therefore report
-// their cost with `chargeWork`. Costs are estimated from input sizes, so the outcome does not depend on the node's
-// load.
+// Limits the CPU time that one request may use on the event loop. Input size limits alone are not enough: matching N
+// names against M patterns costs N × M. Expensive functions report their cost with `chargeWorkBudget`. The cost is
+// estimated from input sizes, so it does not depend on the node's load.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { LockstepError } from './errors.ts';
 
@@ -20,7 +19,10 @@ interface Budget {
   total: number;
   yieldedAtMs: number;
   exceeded: LockstepError | undefined;
-  /** Set when the request ends. Timers and sockets inherit the budget, and may outlive the request. */
+  /**
+   * True once the request has ended. Needed because timer and socket callbacks can still reference the request's CPU
+   * budget afterwards.
+   */
   isClosed: boolean;
 }
 
@@ -29,8 +31,8 @@ const current = new AsyncLocalStorage<Budget | undefined>();
 /**
  * Runs `work` with a fresh CPU budget.
  *
- * @throws {LockstepError} `invalid-input` if the budget was exceeded, even if `work` caught that error. A security
- * check that was cut short can therefore never count as passed.
+ * @throws {LockstepError} `invalid-input` if the budget was exceeded. This is thrown even if `work` caught the original
+ * error, so that an interrupted security check cannot appear to succeed.
  */
 export async function withWorkBudget<T>(work: () => T | Promise<T>): Promise<T> {
   const budget = openBudget();

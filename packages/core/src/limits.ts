@@ -4,7 +4,10 @@ const MiB = 1024 * KiB;
 /** Maximum size of a transaction: a 1 MiB KV value (OpenBao's limit), plus 50% for its metadata and related changes. */
 export const transactionBytesMax: number = 1.5 * MiB;
 
-/** Maximum plaintext size of an entry. The encrypted entry fits a peer frame, and its fsync takes under 20 ms. */
+/**
+ * Maximum size of a Raft log entry before encryption. An entry of this size fits in one network frame and syncs to disk
+ * in under 20 ms.
+ */
 export const entryPlaintextBytesMax: number = 2 * MiB;
 
 /** Maximum transactions per entry. Keeps apply under about 10 ms, so that heartbeats are not delayed. */
@@ -19,7 +22,7 @@ export const proposalBytesWaitingMax: number = 32 * MiB;
 /** Maximum forwarded transactions awaiting the leader's response. Matches the leader's queue limit. */
 export const proposalsForwardedMax = 16_384;
 
-/** Maximum callers waiting for a read index. Exceeds the number of requests that the listeners admit. */
+/** Maximum number of reads waiting for a Raft read index. Set higher than the API's limit on concurrent requests. */
 export const readsWaitingMax = 65_536;
 
 /** Maximum in-flight ReadIndex rounds per node. More rounds would add heartbeats without reducing latency. */
@@ -34,19 +37,18 @@ export const inboxMessagesMax = 65_536;
 /** Maximum `Ready` batches per loop iteration, so that timers and sockets are not starved. */
 export const readyBatchesPerIterationMax = 16;
 
-/** Maximum size of one merged log write. Its fsync stays well below an election timeout on a slow disk. */
+/**
+ * Maximum size of one batched log write. Small enough that even a slow disk syncs it well within an election timeout.
+ */
 export const logWriteBytesMax: number = 8 * MiB;
 
 /** Maximum size of one log read while the state catches up after unseal. Bounds memory use and event loop delay. */
 export const logReplayReadBytesMax: number = 4 * MiB;
 
-/** Applied entries between two compactions (etcd: 10,000 to 100,000; hashicorp/raft: 8,192). */
+/** Number of applied entries that triggers a Raft log compaction. etcd and hashicorp/raft use similar values. */
 export const logCompactionIntervalEntries = 10_000;
 
-/**
- * Bytes of entries applied between two log compactions. The log stays near this size, plus the entries retained for
- * slow followers.
- */
+/** Number of bytes of applied entries that triggers a Raft log compaction. */
 export const logCompactionIntervalBytes: number = 64 * MiB;
 
 /** Entries retained after compaction, so that a briefly disconnected follower needs no snapshot (etcd: 5,000). */
@@ -55,26 +57,33 @@ export const logEntriesRetainedAfterCompaction = 5_000;
 /** Maximum size of the entries retained after compaction. */
 export const logBytesRetainedAfterCompaction: number = 32 * MiB;
 
-/** Entries between samples of the cumulative log size. A 10,000-entry log needs fewer than 200 samples. */
+/**
+ * Number of Raft log entries between two samples of the log's total size. The samples are used for size-based
+ * compaction.
+ */
 export const logSizeSampleIntervalEntries = 64;
 
 /**
- * Election timeouts that a sealed voter, or one with an unhealthy disk, waits before campaigning, so that better
- * candidates win first.
+ * Number of election timeouts that a node waits before campaigning if it is sealed or its disk is unhealthy. The delay
+ * lets a healthier node win the election.
  */
 export const electionTimeoutsBeforeCampaign = 3;
 
 /**
- * Maximum consecutive suppressed heartbeats. With default timings, a peer still receives two per minimum election
- * timeout.
+ * Maximum number of redundant heartbeats that the leader skips in a row. With default timings, a follower still
+ * receives at least two heartbeats per election timeout.
  */
 export const suppressedHeartbeatsMax = 4;
 
-/** Timer delay, in ticks, that indicates a process pause. The node then reads its sockets before it ticks. */
+/**
+ * If the tick timer takes longer than this many ticks to fire, the node assumes that its process was paused. The node
+ * then reads pending messages before running the next Raft tick.
+ */
 export const timerDelayTicksMax = 4;
 
 /**
- * Maximum offers of one snapshot to a follower. A new snapshot is then taken, in case the file is missing or corrupt.
+ * Maximum number of attempts to send the same snapshot to a follower. After that, the leader takes a new snapshot, in
+ * case the old file is missing or corrupt.
  */
 export const snapshotSendAttemptsMax = 6;
 
@@ -83,7 +92,7 @@ export const snapshotSendAttemptsMax = 6;
  */
 export const clockPollIntervalMs = 1_000;
 
-/** Maximum round-trip time of a clock reading. Its error is up to half the round trip. */
+/** Maximum round-trip time when polling a peer's clock. Slower responses are discarded as too imprecise. */
 export const clockRoundTripMsMax = 2_000;
 
 /** Age after which a voter's clock reading is excluded from the median. */
@@ -93,8 +102,7 @@ export const clockReadingTtlMs = 60_000;
 export const leaderClockSkewMsMax = 60_000;
 
 /**
- * Interval between checks of free disk space. Even at 100 MB/s, the data written between two checks is less than half
- * the lowest free-space threshold.
+ * Interval between checks of free disk space. Short enough to detect low space before the disk fills, even at 100 MB/s.
  */
 export const freeSpaceCheckIntervalMs = 1_000;
 
@@ -102,8 +110,9 @@ export const freeSpaceCheckIntervalMs = 1_000;
 export const freeSpaceHysteresisFactor = 1.1;
 
 /**
- * Fraction of the disk-full threshold (`stopBytes`) below which only essential writes, such as votes, are stored. The
- * remaining space is reserved for LevelDB's compactions.
+ * Sets the level at which free disk space is critically low, as a fraction of the disk-full threshold (`stopBytes`).
+ * Below this level, the node stores only essential data such as votes. The remaining space is reserved for LevelDB's
+ * compactions.
  */
 export const diskExhaustedRatio = 0.25;
 
@@ -116,27 +125,30 @@ export const statusReportAgeMsMax = 5_000;
 /** Interval between leadership transfer attempts by a leader with a full disk. A transfer takes a few round trips. */
 export const leaderTransferRetryMs = 2_000;
 
-/** Election timeouts without a disk stall before a node campaigns normally again. */
+/** How long a disk counts as unhealthy after a stall, as a number of election timeouts. */
 export const electionTimeoutsAfterDiskStall = 5;
 
-/** Maximum pending administrative requests, on the sender and on the leader. Operators send only a few at a time. */
+/**
+ * Maximum number of administrative requests waiting for the leader's response. Both the sending node and the leader
+ * enforce this limit.
+ */
 export const pendingLeaderRequestsMax = 64;
 
-/** Maximum lag of a learner at promotion: one or two seconds of catch-up (hashicorp/raft-autopilot: 250 to 1,000). */
+/** Maximum number of log entries by which a learner may trail the leader and still be promoted to voter. */
 export const promotionLagEntriesMax = 1_000;
 
 /** Interval between snapshot requests by a node with a corrupt state. Taking a snapshot needs several seconds. */
 export const snapshotRequestIntervalMs = 3_000;
 
 /**
- * Number of recent state digests retained per peer. They span several seconds, so that two nodes can compare digests at
- * the same log index.
+ * Number of recent state hashes kept for each peer. Keeping several lets two nodes find a common log index at which to
+ * compare their states.
  */
 export const stateDigestsPerPeerMax = 16;
 
 /**
- * Maximum wait for a peer to confirm this node's removal after the leader's response is lost. Streams reconnect every
- * two seconds.
+ * How long a node waits for a peer to confirm that the node was removed from the cluster. Used when the leader's
+ * response to the removal request is lost.
  */
 export const removalConfirmationTimeoutMs = 5_000;
 
@@ -146,12 +158,12 @@ export const removalConfirmationTimeoutMs = 5_000;
 export const autopilotIntervalMs = 1_000;
 
 /**
- * Maximum gap between autopilot evaluations. A longer gap indicates a pause and resets the health history. Must be
- * below any dead-member threshold.
+ * Maximum time between two autopilot health checks. After a longer gap, autopilot assumes that the process was paused
+ * and discards its health history. Must be shorter than the timeout for declaring a member dead.
  */
 export const autopilotEvaluationGapMsMax = 10_000;
 
-/** Timeout for approving an autopilot step (a linearizable read and an audit record). Matches the request timeout. */
+/** How long autopilot waits for a promotion or removal to be approved and written to the audit log. */
 export const autopilotApprovalTimeoutMs = 30_000;
 
 /** Delay after a failed autopilot step, so that it is not retried on every evaluation. */
@@ -164,13 +176,10 @@ export const autopilotRetryMs = 10_000;
 export const forgedMessageLogIntervalMs = 10_000;
 
 /**
- * Maximum term increase since startup: one election per millisecond for thirty years. Higher terms are treated as
- * forged.
+ * Maximum amount by which the Raft term may grow after the node starts. Higher terms are rejected as forged. Real
+ * elections would need decades to reach this limit.
  */
 export const raftTermIncreaseMax: number = 2 ** 40;
 
-/**
- * Highest accepted term. It is well below `Number.MAX_SAFE_INTEGER`, and reaching it with forged terms takes thousands
- * of restarts.
- */
+/** Highest Raft term that a node accepts. Keeps forged terms well below `Number.MAX_SAFE_INTEGER`. */
 export const raftTermMax: number = 2 ** 52;

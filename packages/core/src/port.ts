@@ -17,12 +17,12 @@ import type { EntryType, Member, Membership, RaftStatus, SnapshotMeta } from './
 export interface Consensus {
   /**
    * Submits a transaction to the leader, from any node. Calls `done` once with:
-   * - `appended`: not yet committed. Wait until that index is applied, then compare the term.
+   * - `appended`: not yet committed. The transaction commits if the entry applied at that index has the returned term.
    * - `refused`: nothing was appended, so a retry is safe.
    * - `unknown`: the response was lost.
    *
-   * A full disk causes a `disk-full` refusal. Set `allowedWhenDiskFull` for deletions and revocations, which are
-   * accepted until the disk is exhausted.
+   * Writes are refused with `disk-full` when disk space runs low. Set `allowedWhenDiskFull` for deletions and
+   * revocations, which are accepted until the free-space level is `exhausted`.
    */
   readonly propose: (
     transaction: Uint8Array,
@@ -90,8 +90,8 @@ export type ReadOutcome =
   | { readonly kind: 'refused'; readonly reason: RefusedReason };
 
 /**
- * A request to change the membership. One step applies directly; several use a joint configuration that is left
- * automatically. Only a caught-up learner can become a voter. A departing leader transfers leadership first.
+ * A request to change the membership. A change with several steps uses joint consensus. A learner must catch up before
+ * it can become a voter. If the change removes the leader, leadership is transferred first.
  */
 export interface MembershipRequest extends RequestedMembershipChange {
   /** Expected membership index (compare-and-set). A mismatch is refused with `membership-index-mismatch`. */
@@ -140,8 +140,8 @@ export interface EntryEncoder {
 }
 
 /**
- * Encrypts and authenticates peer messages with the cluster keys. TLS alone is insufficient, because the TLS key is
- * stored on disk.
+ * Encrypts and authenticates peer messages with the cluster keys. TLS alone is insufficient, because an attacker who
+ * steals a node's disk obtains its TLS key.
  */
 export interface PeerMessageCipher {
   /**
@@ -207,13 +207,13 @@ export interface StateMachine {
   ) => void;
   readonly receivedBytes: (id: string) => number;
   /**
-   * Verifies a received snapshot and durably installs it before calling `done(true)`. The old state serves requests
-   * until then. The snapshot is newer than the state, unless the state is corrupt.
+   * Verifies a received snapshot, durably installs it and calls `done(true)`. The old state serves requests until then.
+   * A corrupt state may be replaced by an older snapshot; otherwise the snapshot is always newer.
    */
   readonly installSnapshot: (meta: SnapshotMeta, done: (ok: boolean) => void) => void;
   /**
-   * Returns the last installed snapshot, which must be recorded atomically with the installation. The driver uses it to
-   * recover from a crash before the log reset, and refuses snapshots if this method is missing.
+   * Returns the metadata of the last installed snapshot. The state machine must store it atomically with the snapshot,
+   * because crash recovery depends on it. Without this method, the node refuses all snapshots.
    */
   readonly installedSnapshot?: () => SnapshotMeta | undefined;
   /**

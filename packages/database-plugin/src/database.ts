@@ -90,8 +90,10 @@ export interface Database {
   /** Drops an account. Succeeds if it does not exist. */
   readonly dropUser: (user: DropUserParams, signal: AbortSignal) => Promise<void>;
   /**
-   * Lists usernames. Names without 20 consecutive letters or digits may be omitted, because Lockstep recognizes its own
-   * accounts by such a sequence. Without this method, orphaned accounts (those without a lease) are not cleaned up.
+   * Lists usernames, so that Lockstep can drop accounts that it created but that have no lease. Without this method,
+   * that cleanup is skipped.
+   *
+   * The cleanup considers only names that contain 20 consecutive letters or digits. Other names may be omitted.
    */
   readonly listUsers?: (signal: AbortSignal) => Promise<readonly string[]>;
   /** Returns whether the username and password can log in. Rejects if this cannot be determined. */

@@ -1,4 +1,4 @@
-/** Timeout for one plugin call. Client requests have their own deadlines, but background work also needs one. */
+/** Timeout for one plugin call, including calls from background jobs. */
 export const pluginCallTimeoutMs = 30_000;
 /** Time for a plugin to acknowledge a cancellation, health check or shutdown before it is killed as hung. */
 export const unresponsivePluginTimeoutMs = 5_000;
@@ -26,7 +26,7 @@ export const pluginRestartDelayMsMax = 60_000;
 export const restartBackoffResetAfterMs = 60_000;
 /** Maximum processes for a plugin that needs one per connection. */
 export const processesPerPluginMax = 16;
-/** Maximum size of a gRPC response from a Vault plugin. The largest field used is a username. */
+/** Maximum size of a gRPC response from a Vault plugin. */
 export const pluginResponseBytesMax: number = 1024 * 1024;
 /**
  * Maximum bytes that a plugin may print per `pluginOutputWindowMs`. A plugin that prints more is killed, because

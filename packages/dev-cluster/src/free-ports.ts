@@ -3,7 +3,10 @@ import { createServer } from 'node:net';
 
 const host = '127.0.0.1';
 
-/** Port ranges below the ephemeral range, so that a node's ports stay free while it restarts. */
+/**
+ * Port ranges for test clusters. They avoid the ephemeral range, where the operating system could reassign a restarting
+ * node's port.
+ */
 const basePorts = { least: 10_000, ranges: 10, width: 2_000, ofOneCluster: 100 } as const;
 
 let offset = randomInt(basePorts.width - basePorts.ofOneCluster);

@@ -17,7 +17,7 @@ export interface DevCa {
   readonly issue: (node: { readonly name: string; readonly host: string }) => Promise<NodeCertificate>;
 }
 
-/** CA lifetime, long enough for a cluster to start after a year offline. */
+/** Lifetime of the CA certificate: ten years. */
 const caTtl = '87600h';
 const nodeTtl = '43800h';
 

@@ -105,8 +105,8 @@ function putStaticRole(state: WritableState, changed: StaticRole, at: FactApplyC
 }
 
 /**
- * Schedules the next rotation. If a rotation is unfinished, schedules a retry soon instead, in case the request that
- * started it fails.
+ * Schedules the next credential rotation. If a rotation is still in progress, schedules a retry instead, in case the
+ * current attempt fails.
  */
 function scheduleRotation(
   state: WritableState,

@@ -120,6 +120,6 @@ test.each([
   expect(await engine.runDue()).toContain('static-role/fixed');
   const { data } = await engine.request('read', 'static-creds/fixed');
   expect(data?.['password']).not.toBe(before?.['password']);
-  // The rotation has already verified the new password by logging in.
+  // This test does not log in, because the rotation itself verifies the new password.
   expect(data).toMatchObject({ username: name, ttl: 3600 });
 });

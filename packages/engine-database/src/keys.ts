@@ -21,8 +21,8 @@ export function parseSweepConnectionName(key: string): string {
 export const usernameHmacSecretKey = 'mark';
 
 /**
- * Returns the storage key of a leased username. It omits the connection name, because several connections may share a
- * database server.
+ * Returns the storage key that marks a username as leased. All connections use the same key, because they may point to
+ * the same database server.
  */
 export function userKey(username: string): string {
   return `user/${username}`;

@@ -7,9 +7,9 @@ export const connectionOrRoleNameLengthMax = 128;
 export const namesPerListResponseMax = 100_000;
 /** Maximum statements in each of a role's statement lists. */
 export const roleStatementsMax = 100;
-/** Maximum characters per statement. Fits a long PL/pgSQL block, yet is small relative to a log entry. */
+/** Maximum characters per SQL statement, enough for a long PL/pgSQL block. */
 export const statementLengthMax: number = 64 * 1024;
-/** Maximum length of `connection_url`. Fits several hosts and bounds the cost of pattern matching. */
+/** Maximum length of `connection_url`, enough for a URL with several hosts. */
 export const connectionUrlLengthMax = 4096;
 /** Maximum characters in a connection's settings as JSON, including certificates. */
 export const connectionDetailsLengthMax: number = 128 * 1024;
@@ -19,16 +19,13 @@ export const usernameTemplateLengthMax = 1024;
 export const templateOutputLengthMax = 1024;
 /** Maximum length argument of the `random` template function. */
 export const templateRandomLengthMax = 256;
-/**
- * Margin by which an account's expiry exceeds its lease, so that a database with a fast clock does not reject a valid
- * lease holder.
- */
+/** Extra time that a database account stays valid after its lease ends, in case the database's clock runs fast. */
 export const accountExpiryLeewayMs = 60_000;
 /** Server-side statement timeout, so that a statement cannot take effect long after its request has ended. */
 export const statementTimeoutMs = 30_000;
 /** Timeout for connecting to a database. A healthy server needs far less. */
 export const connectTimeoutMs = 10_000;
-/** Maximum size of a database response. Fits 100,000 usernames, yet a node can buffer several at once. */
+/** Maximum size of a database response, enough for a list of 100,000 usernames. */
 export const databaseResponseBytesMax: number = 8 * 1024 * 1024;
 /** Default for `max_open_connections`, per node and database, as in Vault. */
 export const openConnectionsDefault = 4;
@@ -51,12 +48,16 @@ export const usernameHmacKeyBytes = 32;
 /** Interval between sweeps for orphaned accounts. Listing accounts is cheap for the database. */
 export const orphanSweepIntervalMs: number = 10 * 60_000;
 /**
- * Maximum expected time between recording a lease and creating its account: the request timeout plus the statement
- * timeout. If a lease is revoked sooner, its account may still appear, so a scan for orphaned accounts is scheduled for
- * the end of this period.
+ * Longest expected time to create a database account: the request timeout plus the statement timeout.
+ *
+ * If the lease is revoked during this time, the account may still be created afterwards. An extra scan for orphaned
+ * accounts then removes it.
  */
 export const accountCreationMsMax: number = 30_000 + statementTimeoutMs;
-/** Minimum interval between the extra scans for orphaned accounts that follow early lease revocations. */
+/**
+ * Minimum interval between extra scans for orphaned accounts. Revoking a lease just after its creation triggers an
+ * extra scan.
+ */
 export const extraOrphanSweepIntervalMs = 10_000;
 /** Maximum orphaned accounts dropped per sweep. The rest are left for the next one. */
 export const orphanedAccountsPerSweepMax = 1_000;
@@ -66,8 +67,7 @@ export const orphanedAccountsPerSweepMax = 1_000;
  */
 export const roleTestTtlSeconds = 120;
 /**
- * Maximum attempts for a PostgreSQL transaction that conflicts with concurrent catalog updates. One transaction
- * succeeds in each round, and few run at once.
+ * Maximum attempts for a PostgreSQL transaction that keeps conflicting with concurrent updates to the system catalog.
  */
 export const transactionConflictAttemptsMax = 50;
 /** Maximum DER size of the CA certificate that issues client certificates. */
@@ -79,11 +79,9 @@ export const redisLineBytesMax: number = 64 * 1024;
 /** Maximum nesting depth of Redis arrays. An account's ACL rules need two levels. */
 export const redisReplyDepthMax = 8;
 /**
- * Maximum length of a username that the scan for orphaned accounts examines. Lockstep never generates longer names, and
- * a malicious server could use them to waste CPU.
+ * The scan for orphaned accounts skips usernames longer than this. Lockstep never generates such names, and a malicious
+ * database could send them to waste CPU.
  */
 export const ownershipCheckUsernameLengthMax = 255;
-/**
- * Usernames that the scan for orphaned accounts checks before yielding to the event loop: a few milliseconds of work.
- */
+/** Number of usernames to check before the scan for orphaned accounts yields to the event loop. */
 export const usernamesCheckedPerBatchMax = 50;

@@ -5,8 +5,8 @@ interface PathFields {
 }
 
 /**
- * Returns an event builder for an operation on `<route>/<path>`. Clients receive the event if they may subscribe to
- * `<dataPrefix>/<path>`.
+ * Returns a function that builds the event for an operation on a secret. To receive the event, a client needs
+ * permission to subscribe to `<dataPrefix>/<path>`.
  */
 export function createSecretEventBuilder(
   operation: string,
@@ -16,7 +16,10 @@ export function createSecretEventBuilder(
   return ({ path }) => ({ type: `kv-v2/${operation}`, path: `${route}/${path}`, dataPath: `${dataPrefix}/${path}` });
 }
 
-/** Returns an event builder for writes. The new version number comes from the apply result. */
+/**
+ * Returns a function that builds the event for a secret write. The new version number is filled in once the write is
+ * applied.
+ */
 export function createWriteEventBuilder(operation: string): (fields: PathFields) => EngineEvent {
   return (fields) => ({
     ...createSecretEventBuilder(operation, 'data')(fields),

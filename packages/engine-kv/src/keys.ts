@@ -12,8 +12,8 @@ export function metadataKey(path: string): string {
 }
 
 /**
- * Returns the storage key of a secret's settings. Settings are stored apart from versions, so that a write can require
- * unchanged settings without conflicting with concurrent writes of new versions.
+ * Returns the storage key of a secret's settings. Settings have their own key, so that writing a new version does not
+ * look like a concurrent change to the settings.
  */
 export function settingsKey(path: string): string {
   return `settings/${path}`;

@@ -1,6 +1,6 @@
 const MiB = 1024 * 1024;
 
-/** Maximum length of a secret's path. With the mount's prefix, it stays below the state key limit. */
+/** Maximum length of a secret's path. Keeps the full storage key within the key length limit. */
 export const secretPathLengthMax = 512;
 /** Maximum JSON size of one version, as in OpenBao. It fits in one transaction together with its metadata. */
 export const secretBytesMax: number = 1 * MiB;

@@ -34,8 +34,8 @@ function stringifySorted(value: Json | undefined, depth: number, count: { keys: 
 }
 
 /**
- * Joins strings with commas. Uses concatenation, which V8 performs lazily; `join` would copy a nested value again at
- * every nesting level.
+ * Joins strings with commas. Concatenation is faster here than `Array.join`, which would copy nested JSON again at
+ * every level.
  */
 function joinMembers(members: readonly string[]): string {
   return members.reduce((joined, member, at) => (at === 0 ? member : `${joined},${member}`), '');

@@ -52,7 +52,8 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
   kind: 'kv-v1',
   description: 'secrets without versions',
   facts: kvFacts,
-  // A write that races with an upgrade to KV v2 must not overwrite the secret's version history.
+  // Make writes conditional on unchanged mount options. Otherwise a write racing with an upgrade to KV v2 could
+  // overwrite the secret's version history.
   dependsOnOptions: true,
   routes: [
     route({ operation: 'read', path: ':path*', summary: 'Read a secret', fields, handle: readSecret }),

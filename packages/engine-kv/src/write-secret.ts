@@ -63,8 +63,8 @@ function parseCas(options: JsonObject): number | undefined {
 }
 
 /**
- * Checks a write's check-and-set value against the settings and the current version. Returns preconditions that fail
- * the write if either changes before it is applied.
+ * Validates a write's check-and-set (`cas`) value. Returns preconditions that abort the write if the settings or the
+ * checked version change concurrently.
  */
 function requireCas(call: Call, path: string, cas: number | undefined): readonly Expectation[] {
   const { state } = call;

@@ -11,8 +11,7 @@ import { type Certificate, certificateCodec } from './facts.generated.ts';
 export function applyCertificateIssued(state: WritableState, fact: CertificateIssued): JsonObject {
   const { serial, issuerId, notAfterSeconds, role, names } = fact;
   putCertificate(state, serial, { ...fact, revokedAtMs: undefined, revocation: 0 });
-  // If the request is retried with the same idempotency key, this serial number identifies the certificate that the
-  // retry replaces.
+  // Return the serial number, so that a retry with the same idempotency key can revoke this certificate.
   const result = { issued: serial };
   if (role === '') return result;
   state.put(key.inventoryKey(issuerId, role, { notAfterSeconds, serial }), emptyValue);
@@ -21,10 +20,7 @@ export function applyCertificateIssued(state: WritableState, fact: CertificateIs
   return result;
 }
 
-/**
- * Stores a certificate. A certificate without a role is not in the per-role index, so it is added to a separate expiry
- * index.
- */
+/** Stores a certificate. If the certificate has no role, also adds it to the legacy expiry index. */
 export function putCertificate(state: WritableState, serial: string, certificate: Certificate): void {
   state.put(key.certificateKey(serial), certificateCodec.encode(certificate));
   if (certificate.role === '') state.put(key.legacyExpiryKey(certificate.notAfterSeconds, serial), emptyValue);

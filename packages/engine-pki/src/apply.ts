@@ -27,7 +27,7 @@ import {
 const textDecoder = new TextDecoder();
 const textEncoder = new TextEncoder();
 
-/** Applies one fact to a mount's state. The result is passed to the decision's reply. */
+/** Applies one committed change to a PKI mount's state. Returns any data needed to build the client's response. */
 export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyContext): JsonObject | undefined {
   switch (fact.type) {
     case 'roleWritten':

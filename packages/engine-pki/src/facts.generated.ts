@@ -148,8 +148,8 @@ export const storedUrlsCodec: wire.MessageCodec<StoredUrls> = wire.message({
 export interface Issuer {
   readonly name: string;
   /**
-   * ID of the issuer's private key. Empty if the mount lacks that key, in which case the issuer is used only to build
-   * chains.
+   * ID of the issuer's private key, or empty if the mount does not have the key. An issuer without a key is used only
+   * to build chains.
    */
   readonly keyId: string;
   /** DER-encoded certificate. */
@@ -723,7 +723,7 @@ export interface ExpiryScan {
   /** Storage key in the certificate index at which the current scan continues. Empty between scans. */
   readonly cursor: string;
   readonly issuersDueMs: number;
-  /** Time at which the expiry scan next runs, or 0 if both certificate and issuer expiry events are disabled. */
+  /** Time of the next scan for expiring certificates and issuers, or 0 if expiry events are disabled. */
   readonly dueMs: number;
 }
 export const expiryScanCodec: wire.MessageCodec<ExpiryScan> = wire.message({
@@ -838,7 +838,7 @@ export const certificateCodec: wire.MessageCodec<Certificate> = wire.message({
 /** CRL configuration, stored at `config/crl`. */
 export interface CrlConfig {
   readonly expirySeconds: number;
-  /** Number of CRL changes other than revocations. Keeps CRL numbers increasing. */
+  /** Counts CRL changes that are not revocations. This counter makes the CRL number increase for those changes too. */
   readonly generation: number;
   readonly changedAtMs: number;
   readonly settings: CrlSettings | undefined;

@@ -28,7 +28,10 @@ export const clusterConfigKey = 'config/cluster';
 export const autoTidyKey = 'config/auto-tidy';
 /** Storage key of the latest tidy operation's status. It also identifies the scheduled tidy job. */
 export const tidyStatusKey = 'tidy';
-/** Storage key of the progress of the scan for expiring certificates. It also identifies the scan's scheduled job. */
+/**
+ * Storage key under which the certificate expiry scan saves its progress. Also used as the key of the scan's scheduled
+ * job.
+ */
 export const expiryScanKey = 'expiry-scan';
 export const urlsConfigKey = 'config/urls';
 export const crlConfigKey = 'config/crl';
@@ -36,12 +39,12 @@ export const crlConfigKey = 'config/crl';
 export const certificateKey = (serial: string): string => `cert/${serial}`;
 export const certificatePrefix = 'cert/';
 
-/** Returns the expiry index key of a certificate that was stored without a role, as older versions did. */
+/** Returns a certificate's key in the legacy expiry index. That index lists certificates stored without a role name. */
 export const legacyExpiryKey = (notAfterSeconds: number, serial: string): string =>
   `${legacyExpiryPrefix}${padNumber(notAfterSeconds)}/${serial}`;
 export const legacyExpiryPrefix = 'due/';
 
-/** Storage prefix of the inventory, an index of certificates by issuer, role and expiry time. */
+/** Storage prefix of the index of certificates by issuer, role and expiry time. */
 export const inventoryPrefix = 'by/';
 export const issuerRoleIndexPrefix = (issuerId: string, role: string): string =>
   `${inventoryPrefix}${issuerId}/${role}/`;
@@ -54,7 +57,7 @@ export interface InventoryKeySuffix {
   readonly serial: string;
 }
 
-/** Parses the expiry time and serial number at the end of an inventory or legacy expiry key. */
+/** Parses the expiry time and serial number at the end of a certificate index key. */
 export function parseInventoryKeySuffix(key: string): InventoryKeySuffix {
   const [notAfter = '', serial = ''] = key.split('/').slice(-2);
   return { notAfterSeconds: Number(notAfter), serial };
@@ -98,8 +101,8 @@ export interface Revocation {
 }
 
 /**
- * Builds a revocation's index key. It contains all fields of a CRL entry and sorts by ordinal, so readers can scan
- * incrementally.
+ * Builds a revocation's index key, which contains all fields of its CRL entry. Keys sort in order of revocation, so a
+ * reader can fetch only the new ones.
  */
 export function revokedKey({ issuerId, ordinal, serial, revokedAtSeconds, notAfterSeconds }: Revocation): string {
   return `${revocationStartKey(issuerId, ordinal)}/${serial}/${revokedAtSeconds}/${notAfterSeconds}`;

@@ -12,7 +12,7 @@ export const otherNameLengthMax = 1024;
 /** Maximum length of a role or issuer name, which appears in paths and state keys. */
 export const resourceNameLengthMax = 128;
 
-/** Maximum issuers per mount. Revoking an unstored certificate checks it against each of them. */
+/** Maximum issuers per mount. Bounds the search for the issuer that signed a certificate submitted for revocation. */
 export const issuersPerMountMax = 1_000;
 /** Default page size of a list. A truncated list carries a warning. */
 export const listLimitDefault = 100_000;
@@ -51,8 +51,8 @@ export const crlShardCount = 128;
  */
 export const crlPageSize = 1_000;
 /**
- * Granularity of CRL timestamps. Rounding lets all nodes build the same CRL and re-sign an unchanged one only once a
- * minute.
+ * CRL timestamps are rounded down to a multiple of this interval. All nodes therefore build the same CRL, and an
+ * unchanged CRL is re-signed only once a minute.
  */
 export const crlTimeGranularitySeconds = 60;
 /**
@@ -76,7 +76,7 @@ export const pemBundleLengthMax: number = 512 * 1024;
 /** Maximum certificates per chain. Real chains have up to five, and TLS clients accept ten or more. */
 export const caChainLengthMax = 16;
 
-/** Vault's defaults for `config/crl`. */
+/** Default lifetime of an OCSP response. This and the next two defaults match Vault's `config/crl`. */
 export const ocspExpirySecondsDefault: number = 12 * 3600;
 export const crlGraceSecondsDefault: number = 12 * 3600;
 export const deltaCrlIntervalSecondsDefault: number = 15 * 60;
@@ -87,12 +87,12 @@ export const deltaCrlIntervalSecondsDefault: number = 15 * 60;
  */
 export const tidyPageSizeDefault = 1_000;
 export const tidyPageSizeMax = 5_000;
-/** Maximum issuer and role pairs visited per tidy step. Each costs a range read of about 50 µs. */
+/** Maximum range reads in one tidy step. Tidy needs one read (about 50 µs) for each combination of issuer and role. */
 export const tidyRangeReadsPerStepMax = 500;
 /** Minimum interval between automatic tidy runs, each of which scans all issuers and roles. */
 export const tidyIntervalSecondsMin = 60;
 
-/** Maximum CRLs per `resign-crls` request, enough for one cluster per region with a few thousand entries each. */
+/** Maximum number of CRLs that one `resign-crls` request can merge. */
 export const mergedCrlsMax = 32;
 export const mergedCrlBytesMax: number = 512 * 1024;
 export const signedCrlEntriesMax = 10_000;
@@ -108,7 +108,10 @@ export const expiryScanIntervalMs = 60_000;
 /** Maximum certificate index entries that the expiry scan reads per batch. This bounds the rate of expiry events. */
 export const expiryScanBatchSizeMax = 256;
 export const expiryScanBatchIntervalMs = 500;
-/** Maximum roles in the expiry event filter, which is recorded with every scan step. */
+/**
+ * Maximum number of roles in the filter for certificate expiry events. Each scan step writes the filter to the Raft
+ * log.
+ */
 export const expiryEventFilterRolesMax = 64;
-/** Interval between repeated events for an expiring issuer, whose expiry would invalidate all its certificates. */
+/** Interval between repeated warning events for an issuer that is about to expire. */
 export const issuerExpiryReminderIntervalMs: number = 24 * 3600_000;

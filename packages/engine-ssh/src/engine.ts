@@ -198,8 +198,7 @@ const passwords: readonly Route<SshFact>[] = [
     summary: 'Verify and consume a one-time password',
     fields: { otp: textField({ description: 'One-time password to verify', default: '' }) },
     isPublic: true,
-    // Run a retried request again instead of replaying its cached response, which would accept a one-time password
-    // twice.
+    // Never answer a retry from the response cache. Replaying a success would accept the same one-time password twice.
     onRepeat: 'supersede',
     handle: verifyOtp,
   }),

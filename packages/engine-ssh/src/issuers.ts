@@ -96,7 +96,8 @@ async function generateOrImportKeyPair(
     refuse(
       'only one of public_key and private_key set; both must be set to use, or both must be blank to auto-generate',
     );
-  // SSH servers trust every line of the published key, so a second line could inject another CA.
+  // Reject multi-line public keys. SSH servers trust every line of the CA key file, so an extra line could add an
+  // attacker's CA.
   if (/[\r\n]/.test(publicKey.trim())) refuse('public_key must be one line');
   const generates = request.generate_signing_key ?? privateKey === '';
   if (generates && privateKey !== '') refuse('public_key and private_key must not be set when generate_signing_key is');

@@ -2,10 +2,7 @@ const KiB = 1024;
 
 /** Maximum length of a role or issuer name, in characters. */
 export const roleOrIssuerNameLengthMax = 128;
-/**
- * Maximum issuers per mount. They share one record that every signing request reads. Allows years of quarterly
- * rotation.
- */
+/** Maximum issuers per mount. The limit is low because every signing request reads the whole issuer list. */
 export const issuersPerMountMax = 32;
 /** Maximum length of a public key in OpenSSH format. Fits a 16,384-bit RSA key and a comment. */
 export const publicKeyLengthMax: number = 8 * KiB;

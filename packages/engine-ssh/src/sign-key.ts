@@ -194,7 +194,7 @@ function resolveOptions(request: StringMap, role: Role, which: 'critical' | 'ext
   if (names.length > certificateOptionsMax)
     throw new LockstepError('invalid-input', `there may be at most ${certificateOptionsMax} ${which}`);
   const list = isCritical ? role.allowedCriticalOptions : role.allowedExtensions;
-  // As in Vault: an empty list allows any critical option, and no extension.
+  // As in Vault, an empty allowlist permits all critical options but forbids all extensions.
   if (list.trim() === '*' || (isCritical && list.trim() === '')) return request;
   const allowed = new Set(splitCommaList(list));
   const refused = names.filter((name) => !allowed.has(name));
@@ -206,7 +206,8 @@ function resolveOptions(request: StringMap, role: Role, which: 'critical' | 'ext
         : `extensions [${refused.join(' ')}] are not on allowed list`,
     );
   if (!isCritical) return request;
-  // Setting an allowed option must not remove a restriction that the client may not set, such as force-command.
+  // Keep the role's default critical options that the client may not override. Otherwise a client could drop a
+  // restriction such as force-command.
   const fixed = role.defaultCriticalOptions.filter(({ name }) => !allowed.has(name));
   return { ...request, ...fromNameValuePairs(fixed) };
 }

@@ -35,8 +35,8 @@ function expandRoleTemplates(role: Role, identity: TemplateIdentity): Role {
     defaultUser: list(role.defaultUserTemplate, role.defaultUser),
     allowedUsers: list(role.allowedUsersTemplate, role.allowedUsers),
     allowedDomains: list(role.allowedDomainsTemplate, role.allowedDomains),
-    // A templated default user can expand to nothing. Forbid empty principals for such a role, because that certificate
-    // would be valid for every user.
+    // Require a principal if the default user is a template. The template could expand to nothing, and a certificate
+    // without principals is valid for every user.
     allowsEmptyPrincipals: role.allowsEmptyPrincipals && !(role.defaultUserTemplate && role.defaultUser !== ''),
     defaultExtensions: role.defaultExtensions.flatMap(({ name, value: text }) => {
       const value = role.defaultExtensionsTemplate ? expandTemplate(text, identity, () => true) : text;

@@ -134,8 +134,8 @@ function tune(state: WritableState, update: MountTuned): undefined {
 }
 
 function disable(state: WritableState, id: string): undefined {
-  // Mount IDs are never reused, so the mount's data is now unreachable. Flag it for background deletion, because
-  // `apply` cannot scan key ranges.
+  // Flag the mount's data for background deletion, because `apply` cannot scan key ranges. The data is unreachable in
+  // the meantime, since mount IDs are never reused.
   state.put(disabledMountKey(id), emptyValue);
   state.delete(detachedMountKey(id));
   return writeMounts(

@@ -100,7 +100,10 @@ function resolveMountPath(target: { readonly class: EngineClass; readonly path: 
   return target.class === 'auth' ? `auth/${requireMountPath(target.path)}` : requireMountPath(target.path);
 }
 
-/** Waits until a closed mount's leases are revoked and the mount is removed. Rejects at the request's deadline. */
+/**
+ * Waits until a disabled mount has been removed, which happens once its leases are revoked. Rejects if the request
+ * times out.
+ */
 export type UnmountWaiter = (call: Call, mount: MountRecord) => Promise<void>;
 
 /**
@@ -162,8 +165,8 @@ export function tuneMount(call: Call, values: TuneMountOptions): Decision<System
 }
 
 /**
- * Returns the visibility and header settings that the cluster can store. They require fact version (log format) 3,
- * because older nodes would drop them and their state would diverge.
+ * Restricts mount settings to those that every node supports. Before log format version 3, header lists are rejected
+ * and `isHidden` is ignored. Older nodes would drop these settings, and their state would diverge.
  */
 function gateCompatibilitySettings(
   call: Call,

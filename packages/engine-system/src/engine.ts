@@ -50,7 +50,8 @@ const uiMountRoutes: readonly Route<SystemFact>[] = [
       const mount =
         findMountRecordByPath(call.state, fields.path) ??
         listBuiltInMounts(call.state).find(({ path }) => `${fields.path}/`.startsWith(path));
-      // Never return 404: clients interpret it as KV v1.
+      // Return 403 even for a missing mount. Vault clients take a 404 from this endpoint to mean that the mount is KV
+      // v1.
       if (mount === undefined || call.caller?.hasAccessUnder(mount.path) !== true)
         throw new LockstepError(
           'denied',

@@ -3,7 +3,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { systemFacts } from './facts.generated.ts';
 import { factVersionKey } from './keys.ts';
 
-/** Fact version of clusters that were created before the version was stored. */
+/** Log format version to assume if the cluster has not stored one. */
 const firstFactVersion = 1;
 
 /**

@@ -41,15 +41,15 @@ export interface MountRecord {
   /** Whether leases issued under the mount's previous path are still being revoked. */
   readonly isMoving: boolean;
   /**
-   * Vault's `local` flag. It has no effect, because mounts are never replicated to another cluster. This field and the
-   * next four require fact version 3.
+   * Vault's `local` flag. It has no effect, because Lockstep has no cross-cluster replication.
+   * Fields 22 to 26 require fact version 3.
    */
   readonly isLocal: boolean;
   /** Vault's `seal_wrap` flag. It is stored but has no effect, as in OpenBao and Vault's community edition. */
   readonly isSealWrapped: boolean;
   /**
-   * Whether `listing_visibility` was explicitly set to `hidden`. This behaves like the default, but clients can read it
-   * back.
+   * Whether `listing_visibility` was explicitly set to `hidden`. Stored only so that clients can read the setting back;
+   * mounts are hidden by default.
    */
   readonly isHidden: boolean;
   readonly requestHeaders: readonly string[];
@@ -104,7 +104,10 @@ export interface MountTuned {
   readonly lockoutSeconds: number;
   readonly lockoutResetSeconds: number;
   readonly isLockoutOff: boolean;
-  /** This and the next two fields require fact version 3. */
+  /**
+   * Whether `listing_visibility` was explicitly set to `hidden`.
+   * Fields 12 to 14 require fact version 3.
+   */
   readonly isHidden: boolean;
   readonly requestHeaders: readonly string[];
   readonly responseHeaders: readonly string[];
@@ -359,8 +362,8 @@ export const quotaSettingsCodec: wire.MessageCodec<QuotaSettings> = wire.message
 });
 
 /**
- * Records that an unmounted engine has no leases left. The mount is retained for a while, to revoke credentials whose
- * creation was still in flight.
+ * Records that an unmounted engine has no leases left. The mount record is kept temporarily: an in-flight request may
+ * still create a credential that must be revoked.
  */
 export interface MountDetached {
   readonly id: string;
@@ -369,7 +372,7 @@ export const mountDetachedCodec: wire.MessageCodec<MountDetached> = wire.message
   id: wire.text(1),
 });
 
-/** Recorded when a node running this Lockstep version first becomes leader. */
+/** Records the first time that a node running a given Lockstep version became leader. */
 export interface LeaderVersionRecorded {
   readonly version: string;
 }
@@ -428,7 +431,7 @@ export const systemFacts: wire.Codec<SystemFact> = wire.facts({
   leaderVersionRecorded: [23, leaderVersionRecordedCodec],
 });
 
-/** All quotas in one value, which every request reads and which is parsed once per change. */
+/** State record of all quotas. They share one record because every request reads them. */
 export interface StoredQuotas {
   readonly quotas: readonly Quota[];
 }

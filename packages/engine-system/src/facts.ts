@@ -1,6 +1,6 @@
 import type { MountRecord } from './facts.generated.ts';
 
-/** Vault mount settings that are stored only for clients to read back. Built-in engines ignore the header lists. */
+/** Mount settings that are stored only so that Vault clients can read them back. */
 export type MountCompatibilitySettings = Pick<MountRecord, 'isHidden' | 'requestHeaders' | 'responseHeaders'>;
 
 /** An auth mount's user lockout settings. A value of 0 selects Vault's default. */

@@ -1,4 +1,4 @@
-/** Storage key of the mount table. It is one value, so that routing can use a table that is parsed once per change. */
+/** Storage key of the mount table. The whole table is stored as one value. */
 export const mountsKey = 'mounts';
 /** Storage key of the `auth/token` settings. Absent until that mount is tuned. */
 export const tokenSettingsKey = 'token-settings';
@@ -17,8 +17,8 @@ export const quotaSettingsKey = 'quota-settings';
 export const keyShareBackupKey = 'share-backup';
 export const disabledMountPrefix = 'disabled/';
 /**
- * Storage key prefix of recently unmounted mounts. They are retained to revoke credentials whose creation was still in
- * flight.
+ * Storage key prefix of recently disabled mounts. They are kept in order to revoke credentials that were still being
+ * created during the unmount.
  */
 export const detachedMountPrefix = 'left/';
 

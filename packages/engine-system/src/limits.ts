@@ -24,13 +24,13 @@ export const systemLeaseTtlSeconds: number = 768 * 3_600;
 export const lastContactThresholdSecondsMin = 1;
 /** Minimum `dead_server_last_contact_threshold`, as in Vault. A restart or reboot must not get a member removed. */
 export const deadServerThresholdSecondsMin = 60;
-/** Minimum `min_quorum` with dead server cleanup, as in Vault. Three voters still tolerate one more failure. */
+/**
+ * Lowest `min_quorum` allowed when dead server cleanup is enabled, as in Vault. Three voters can tolerate one failure.
+ */
 export const deadServerCleanupQuorumMin = 3;
 /** Upper bound of autopilot's `min_quorum` setting, equal to the maximum number of cluster members. */
 export const autopilotQuorumMax = 256;
-/**
- * Maximum audit hash chains tracked per node. Each restart begins one chain per device, so this covers months of logs.
- */
+/** Maximum audit log hash chains tracked per node. Each audit device starts a new chain when the node restarts. */
 export const auditChainsPerNodeMax = 128;
 /** Maximum number of nodes in a `sys/audit-heads` response. Far more than any real cluster has had. */
 export const auditHeadsResponseNodesMax = 1_000;
@@ -46,7 +46,7 @@ export const pluginSettingsMax = 64;
 export const pluginSettingLengthMax = 4_096;
 /** Maximum entries in `sys/version-history`. The oldest are dropped. */
 export const versionHistoryEntriesMax = 200;
-/** Maximum names in each of a mount's two header lists. It is small because all mounts share one stored value. */
+/** Maximum number of request or response headers configured on a mount. Keeps the mount table small. */
 export const mountHeadersMax = 16;
 /** Maximum length of a name in a mount's header lists. */
 export const mountHeaderLengthMax = 64;

@@ -28,8 +28,8 @@ export function trimTrailingSlashes(path: string): string {
 }
 
 /**
- * Throws `invalid-input` if `path` overlaps a reserved path or another mount, including one that is closing. The
- * comparison ignores case, because `deny` rules in policies do too.
+ * Throws `invalid-input` if `path` overlaps a reserved path or another mount, even one that is being unmounted. The
+ * comparison is case-insensitive, like `deny` rules in policies.
  */
 export function requireUnusedMountPath(table: MountTable, path: string): void {
   const folded = path.toLowerCase();

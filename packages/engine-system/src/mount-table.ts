@@ -67,15 +67,15 @@ export function findMountRecordByPath(state: TableState, path: string): MountRec
   }
 }
 
-/** Returns the active or closing mount with this id, or undefined once it is removed. */
+/** Returns the mount with this ID, even while it is being unmounted. Returns undefined once it is removed. */
 export function findMountById(state: TableState, id: string): MountEntry | undefined {
   const mount = readMountTable(state).byId.get(id);
   return mount === undefined ? undefined : resolveMount(mount);
 }
 
 /**
- * Returns a recently unmounted mount. It is hidden from clients, but can still revoke credentials whose creation was in
- * flight during the unmount.
+ * Returns a recently disabled mount, which clients can no longer see. It is kept in order to revoke credentials that
+ * were still being created during the unmount.
  */
 export function findDetachedMount(
   state: TableState,

@@ -276,7 +276,7 @@ describe('apply and lookup', () => {
     await fc.assert(
       fc.asyncProperty(fc.array(anyPath, { maxLength: 5 }), anyPath, async (paths, requestPath) => {
         const tried = system();
-        // Overlapping paths are rejected, so read back the mounts that were created.
+        // Ignore errors from overlapping paths. The mount table shows which mounts were created.
         for (const path of paths) await tried.request('write', `mounts/${path}`, kv).catch(() => undefined);
         const table = readMountTable(tried.state.readable).mounts.map((each) => each.path);
         const expected = table.filter((path) => `${requestPath}/`.startsWith(path));

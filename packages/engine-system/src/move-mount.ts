@@ -12,9 +12,8 @@ import { readMountTable } from './mount-table.ts';
 const route = createRouteFactory<SystemFact>();
 
 /**
- * Moves a mount to another path. Its data is keyed by mount id, so one fact is enough. As in Vault, the leader then
- * revokes the leases issued under the old path. Auth mounts must stay under `auth/`, because the prefix determines the
- * engine class.
+ * Moves a mount to another path. No data is copied, because storage keys use the mount ID. As in Vault, leases issued
+ * under the old path are revoked. Auth mounts must stay under `auth/`.
  */
 function moveMount(call: Call, request: { readonly from: string; readonly to: string }): Decision<SystemFact> {
   if (request.from === '' || request.to === '')

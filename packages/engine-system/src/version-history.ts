@@ -11,7 +11,10 @@ function readVersions(state: Pick<ReadableState, 'get'>): readonly LeaderVersion
   return stored === undefined ? [] : leaderVersionsCodec.decode(stored).versions;
 }
 
-/** Encodes the fact that adds the leader's version to the history. Returns undefined if it is already recorded. */
+/**
+ * Encodes a log record that adds the leader's software version to the version history. Returns undefined if the history
+ * already has that version.
+ */
 export function buildVersionHistoryFact(state: Pick<ReadableState, 'get'>, version: string): Buffer | undefined {
   if (readVersions(state).some((recorded) => recorded.version === version)) return undefined;
   return systemFacts.encode({ type: 'leaderVersionRecorded', version });

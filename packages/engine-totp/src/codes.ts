@@ -52,8 +52,8 @@ export function checkCode(call: Call, request: { readonly name: string; readonly
       'rate-limited',
       `too many wrong codes for key "${name}"; try again in ${Math.ceil((lockedUntilMs - call.now) / 1_000)}s`,
     );
-  // Both success and failure require the failure count to be unchanged, so concurrent guesses cannot bypass the
-  // lockout.
+  // Commit this attempt only if the failure count is still unchanged, even if the code is correct. Otherwise concurrent
+  // guesses could bypass the lockout.
   const expects = [failedAttemptsKey, usedCodesKey, totpRecordKey].map((buildKey) =>
     expectUnchanged(call.state, buildKey(name)),
   );
@@ -87,8 +87,8 @@ function buildFailureFacts(call: Call, name: string, count: number): readonly To
 }
 
 /**
- * Reports whether the code for time step `counter` was already valid before the last snapshot restore or recovery,
- * which may have erased the record of its use.
+ * Reports whether a code became valid before the last snapshot restore or forced recovery. Such a code may have been
+ * used already, and the restored state would not show it.
  */
 function wasValidBeforeRollback(call: Call, name: string, key: TotpKey, counter: number): boolean {
   const validFromMs = (counter - key.skew) * key.periodSeconds * 1_000;

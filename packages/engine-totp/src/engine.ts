@@ -66,8 +66,7 @@ export const totp: Engine = defineEngine<TotpFact>({
       path: 'code/:name',
       summary: 'Validate a code',
       fields: { ...name, code: textField({ description: 'Code to validate', default: '' }) },
-      // Run a retried request again instead of replaying its cached response, which would accept a one-time password
-      // twice.
+      // Validate a retried request again. Replaying the cached response would accept a one-time password twice.
       onRepeat: 'supersede',
       handle: checkCode,
     }),

@@ -268,8 +268,7 @@ function parseKeyMaterial(type: KeyType, json: UnknownObject): KeyMaterial {
         : refuse('has a key that is not valid');
     }
     case 'mldsa':
-      // Vault uses the same numeric type IDs for key types other than ML-DSA. Checking the seed and public key rejects
-      // those.
+      // Check that this really is an ML-DSA key. Vault backups use the same numeric type IDs for other algorithms.
       if (secret.length !== mlDsaSeedBytes) refuse('has a key of the wrong length');
       return requireMatchingPublicKey(buildMlDsaMaterial(type, secret));
     case 'raw':

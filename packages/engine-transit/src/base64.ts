@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 
 /**
  * Decodes base64 like Go's standard decoder: newlines are ignored and padding is required. Returns undefined for
- * invalid input. Node.js silently skips invalid characters, so they are detected by the result's length.
+ * invalid input, unlike Node.js, which silently skips invalid characters.
  */
 export function decodeBase64(text: string): Buffer | undefined {
   const plain = /[\r\n]/.test(text) ? text.replaceAll(/[\r\n]/g, '') : text;

@@ -36,7 +36,7 @@ export const batchField: FieldSpec<Batch | undefined> = {
   },
 };
 
-/** Common fields of operations that report batch failures in the HTTP status. */
+/** Common fields of batch requests that let the client choose the HTTP status for a partial failure. */
 export interface BatchRequest {
   readonly name: string;
   readonly batch_input: Batch | undefined;

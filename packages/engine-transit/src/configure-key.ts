@@ -48,8 +48,8 @@ export interface ConfigureKeyRequest {
 }
 
 /**
- * Updates the specified settings. Export and backup cannot be disabled again, because the key may already have been
- * copied.
+ * Updates a key's settings. Once export or backup is enabled, it cannot be disabled, because the key may already have
+ * been copied.
  */
 export async function configureKey(call: Call, request: ConfigureKeyRequest): Promise<Decision<TransitFact>> {
   const key = requireKey(call, request.name, `no existing key named ${request.name} could be found`);

@@ -19,9 +19,8 @@ export function deriveConvergentNonce(
 ): Buffer {
   const isOlder = version.convergentVersion < convergentSchemeVersion;
   const key = isOlder ? context : deriveContextKey(version.secret, context, bytes.key + 32).subarray(bytes.key);
-  // Vault derives the nonce from the plaintext only, so messages that differ only in associated data share a nonce,
-  // which leaks GCM's authentication key. Mixing in the associated data stays compatible, because decryption reads the
-  // nonce from the ciphertext.
+  // Unlike Vault, mix the associated data into the nonce. Otherwise equal plaintexts with different associated data
+  // would reuse a nonce, which leaks GCM's authentication key. Vault can still decrypt the result.
   const nonceKey = associatedData.length === 0 ? key : computeHmac('sha256', key, associatedData);
   return computeHmac('sha256', nonceKey, plaintext).subarray(0, bytes.nonce);
 }

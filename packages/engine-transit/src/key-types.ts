@@ -60,7 +60,10 @@ interface RawKeyType extends Traits {
   readonly signatureBytes: number;
 }
 
-/** First backup type number for Lockstep-only key types. Vault and OpenBao number theirs from 0. */
+/**
+ * Backups identify key types by number. Types that only Lockstep supports start here, well above those of Vault and
+ * OpenBao.
+ */
 const firstLockstepTypeNumber = 1_000;
 
 const encrypts = { canEncrypt: true, canSign: false, canDerive: true } as const;

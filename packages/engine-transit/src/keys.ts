@@ -1,4 +1,4 @@
-// Storage keys of a transit mount. Names come last in each key, so their characters cannot make a key ambiguous.
+// Storage keys of a transit mount. The user-chosen name always comes last, which keeps the storage keys unambiguous.
 
 export const mountSettingsKey = 'config';
 export const wrappingKeyStorageKey = 'wrapping-key';

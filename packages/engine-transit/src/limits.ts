@@ -23,8 +23,8 @@ export const backupKeyVersionMax = 100_000_000;
 /** Maximum length of a PEM certificate chain. Reading a key returns the chain of every version. */
 export const certificateChainPemLengthMax: number = 32 * KiB;
 /**
- * Maximum stored versions per key, since one operation deletes, trims or lists them all. Allows a year of hourly
- * rotation.
+ * Maximum stored versions per key: enough for a year of hourly rotation. A single request may have to list or delete
+ * every version.
  */
 export const keyVersionsMax = 10_000;
 /** Minimum and maximum sizes of an `hmac` key, as in Vault. */

@@ -55,7 +55,7 @@ export function verifyDigest(work: SignatureJob, signature: Uint8Array): boolean
   return verifyPss(encoded, { ...getModulusSizes(key), hash, digest: input }, work.saltBytes);
 }
 
-// Other implementations produce and accept both low-S and high-S signatures.
+// Do not require low-S ECDSA signatures, because other implementations also produce high-S ones.
 const digestOptions = { prehash: false, lowS: false } as const;
 
 function getSignatureFormat({ encoding }: SignatureJob): 'der' | 'compact' {
@@ -75,7 +75,7 @@ export function normalizeLowS(work: SignatureJob, signature: Uint8Array): Uint8A
     : signature;
 }
 
-/** Final arc of each hash's OID under 2.16.840.1.101.3.4.2. */
+/** Last component of each hash algorithm's OID. The common prefix is 2.16.840.1.101.3.4.2. */
 const hashArcs: { readonly [hash: string]: number } = {
   sha256: 1,
   sha384: 2,

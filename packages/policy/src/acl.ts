@@ -175,8 +175,8 @@ function getPermissions(tables: readonly RuleTable[], path: string, isList: bool
 }
 
 /**
- * Returns the most specific rule for a path, unless a `deny` rule matches the path in another letter case or, for
- * lists, with or without the trailing slash.
+ * Returns the most specific rule for a path. A `deny` rule for another spelling of the path takes precedence. Spellings
+ * may differ in letter case or, for list requests, in the trailing slash.
  */
 function findEffectiveRule(tables: readonly RuleTable[], path: string, isList: boolean): Rule | undefined {
   const found = isList ? matchListPath(tables, path) : matchPath(tables, path);
@@ -242,7 +242,7 @@ class RuleTable {
   readonly hasUpperCase: boolean;
   /** Marks a table of `deny` rules that override even more specific grants. */
   readonly overrides: boolean;
-  /** For each capability, the paths on which it is withheld even if another table grants it. */
+  /** Maps each capability to the paths on which it is denied. This overrides grants in other rule tables. */
   readonly withheld: ReadonlyMap<Capability, RuleTable> | undefined;
   readonly #rules: readonly Rule[];
   #inLowerCase: RuleTable | undefined;

@@ -11,7 +11,7 @@ const activity = "checking the policy's parameter constraints";
 
 type Spec = FieldSpec<unknown>;
 
-/** The values that a request gives one field: under any of its names, and in any item of a batch. */
+/** All values that a request supplies for one field, including values sent under an alias or in batch items. */
 interface SuppliedValues {
   /** The field's spec, or undefined if the route does not declare it. */
   readonly spec: Spec | undefined;
@@ -21,7 +21,10 @@ interface SuppliedValues {
 /** Field types to try when a parameter's type is unknown, for example on a mount that is proxied to another server. */
 const possibleTypes = [undefined, booleanField({ description: '' }), durationField({ description: '' })];
 
-/** Describes the first constraint that the canonical values violate. Returns undefined if they violate none. */
+/**
+ * Checks the normalized request values against a rule's parameter constraints. Returns a description of the first
+ * violation, or undefined.
+ */
 export function findNormalizedParameterViolation(
   constraints: RuleConstraints,
   given: AclRequestInput,
@@ -40,8 +43,8 @@ export function findNormalizedParameterViolation(
   for (const [name, listed] of allowed) {
     const found = supplied.get(getPrimaryName(fields, name));
     if (found === undefined || listed.length === 0) continue;
-    // Skip values sent under a field alias that `allowed_parameters` lists separately; they are checked in their own
-    // iteration.
+    // If a field alias has its own entry in `allowed_parameters`, skip the values sent under that alias. This loop
+    // checks them when it reaches that entry.
     const values = found.values.filter((value) => value.name === name || !allowed.has(value.name));
     if (!isAllowed({ ...found, values }, listed)) return `the value of the parameter "${name}" is not allowed`;
   }
@@ -56,7 +59,10 @@ function getPrimaryName(fields: Fields, name: string): string {
   return findSpec(fields, name)?.aliasOf ?? name;
 }
 
-/** Groups a request's values by primary name. Skips the keys of a free-form body, such as a secret's data. */
+/**
+ * Groups a request's values by field name, resolving aliases. Skips user-defined keys, such as those in a secret's
+ * data.
+ */
 function collectValues(
   { parameters, pathParameters = {} }: AclRequestInput,
   fields: Fields,
@@ -85,12 +91,12 @@ function collectValues(
 }
 
 /**
- * Reports whether a supplied value is listed in `denied_parameters`, ignoring case. A denied list matches any list that
- * contains all its elements.
+ * Reports whether a request value matches an entry of `denied_parameters`, ignoring case. If the entry is itself a
+ * list, the value must contain all of its elements.
  */
 function isDenied({ spec, values }: SuppliedValues, listed: readonly Json[]): boolean {
-  // An empty list denies the parameter only in the request body. Clients may still pass it in the URL path, where path
-  // rules apply.
+  // An empty list in `denied_parameters` forbids every value in the request body. Values in the URL are exempt, because
+  // path rules control them.
   if (listed.length === 0) return values.some(({ isInPath }) => !isInPath);
   return (spec === undefined ? possibleTypes : [spec]).some((type) => {
     const fold = (raw: unknown): readonly unknown[] =>
@@ -129,8 +135,8 @@ function toCanonicalElements(spec: Spec | undefined, raw: unknown): readonly unk
 }
 
 /**
- * Parses a value with its field's parser, or returns it unchanged if it is invalid. A value from a policy may be a glob
- * pattern, and an invalid request value is rejected later by field validation.
+ * Parses a value as its field's type, or returns it unchanged if parsing fails. Failure is expected for glob patterns
+ * in policies. Invalid request values are rejected later, by field validation.
  */
 function parseIfValid(spec: Spec | undefined, raw: unknown): unknown {
   if (spec === undefined || isUnset(spec, raw)) return raw;

@@ -74,7 +74,7 @@ interface RuleBlock {
   readonly at: number;
 }
 
-// HCL: `path "x" { … }`. JSON: {"path": {"x": { … }}}, or a list of such objects.
+// Returns a policy's `path` blocks. Accepts the HCL form, `path "x" { … }`, and its JSON equivalents.
 function extractRuleBlocks(text: string, document: HclBlock): readonly RuleBlock[] {
   return document.entries.flatMap((entry) => {
     // Vault accepts a `name` key but ignores it in favor of the name in the request.

@@ -69,8 +69,8 @@ function matchesAny(value: unknown, listed: readonly Json[]): boolean {
 }
 
 /**
- * Matches denied values inside arrays and comma-separated strings too, because list fields accept both. This is
- * stricter than Vault, where `["x"]` and `a,x` bypass a denied `x`.
+ * Reports whether a value is denied. Unlike Vault, it also checks each element of an array or comma-separated string.
+ * Otherwise a client could send the denied value `x` as `["x"]` or `a,x`.
  */
 function matchesDenied(value: unknown, listed: readonly Json[]): boolean {
   if (matchesAny(value, listed)) return true;

@@ -24,8 +24,8 @@ const legacyRulesField = aliasField(
 );
 const prefix = textField({ description: 'List only the policies in this folder', default: '' });
 /**
- * OpenBao fields that are rejected. Ignoring them would keep a temporary policy forever, or overwrite a concurrent
- * change.
+ * OpenBao fields that Lockstep does not support. They are rejected because ignoring them is unsafe: for example, a
+ * policy with a `ttl` would never expire.
  */
 const unsupportedFields = {
   ttl: unsupportedField('policies do not expire', 0),

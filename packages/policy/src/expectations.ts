@@ -77,7 +77,7 @@ export function parsePolicyTestFile(text: string): PolicyTestFile {
   return { files, expected };
 }
 
-/** HCL: `expect "x" { … }`. JSON: {"expect": {"x": { … }}}, or a list of such objects. */
+/** Returns the `expect` blocks in an entry. Accepts the HCL form, `expect "x" { … }`, and its JSON equivalents. */
 function extractExpectBlocks(text: string, entry: HclEntry): readonly HclEntry[] {
   const [label] = entry.labels;
   if (label !== undefined) return [{ ...entry, key: label }];

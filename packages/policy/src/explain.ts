@@ -21,7 +21,8 @@ export interface RequiredAccess extends PolicyPath {
   /** The request's parameters and wrapping TTL, or undefined if they are unavailable. */
   readonly given: AclRequestInput | undefined;
   /**
-   * The constraint violation recorded when the request was denied, or empty. Used if its parameters are unavailable.
+   * Description of the constraint that the original request violated, or empty. Used to explain a past denial if the
+   * request's parameters are no longer available.
    */
   readonly brokenThen?: string;
 }
@@ -67,8 +68,8 @@ export function explainAccess(
 }
 
 /**
- * Returns the rule that decides a request. Both the request path and its canonical form are checked: the first rule
- * that rejects the request wins, or else the rule for the request path.
+ * Returns the rule that allows or denies a request. This is normally the rule for the path as sent. If only the
+ * normalized path is denied, returns the rule for that path instead.
  */
 function findDecidingRule(acl: Acl, required: RequiredAccess): Rule | undefined {
   const checks = listAclPathChecks(acl, required);

@@ -97,7 +97,8 @@ class Parser {
   }
 
   /**
-   * Parses entries up to the brace that closes the one at `openOffset`, or to the end of input if that is undefined.
+   * Parses a block's entries. `openOffset` is the position of the opening brace, or undefined for the top level of the
+   * document.
    */
   entries(openOffset: number | undefined, depth: number): HclBlock {
     const entries: HclEntry[] = [];

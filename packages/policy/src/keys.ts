@@ -1,13 +1,10 @@
-/**
- * Key prefix of ACL policy texts. The mount also stores their number at `count`, and password policies under
- * `password/`.
- */
+/** Storage key prefix of ACL policies. */
 export const policyPrefix = 'acl/';
 export const policyCountKey = 'count';
 
 /**
- * Returns the storage key of an ACL policy. A write authorized by the policy must check at commit time that it is
- * unchanged.
+ * Returns the storage key of an ACL policy. If the policy authorizes a write, that write must commit only if the policy
+ * is still unchanged.
  */
 export function policyKey(name: string): string {
   return `${policyPrefix}${name}`;

@@ -29,7 +29,7 @@ export const wildcardSegmentOverheadBytes = 8;
 /** Bytes counted toward `aclSizeMax` for each value in a constraint list. */
 export const constraintValueOverheadBytes = 8;
 /**
- * Bytes counted toward `aclSizeMax` for a policy that a token names but that does not exist, because each request still
- * looks it up.
+ * Bytes counted toward `aclSizeMax` for each nonexistent policy attached to a token. Such a policy still costs a lookup
+ * on every request.
  */
 export const missingPolicyOverheadBytes = 128;

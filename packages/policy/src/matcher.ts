@@ -73,7 +73,7 @@ class TrieNode {
   literal: Map<string, TrieNode> | undefined;
   plus: TrieNode | undefined;
   #exact: Rule | undefined;
-  /** Rules whose final segment starts at this node and ends in `*`, paired with that segment's prefix. */
+  /** Rules that have only one segment left, such as `web-*`. Each is paired with the text before its `*`. */
   #prefixRules: (readonly [string, Rule])[] | undefined;
   #prefixTable: PrefixTable<Rule> | undefined;
 

@@ -17,8 +17,9 @@ export interface AclPathCheck {
 }
 
 /**
- * Returns the ACL checks that a request must pass: one for the path as sent, and one for its canonical lower-case form
- * if a rule matches that. A rule for `role/Web` can therefore restrict `role/web`, but cannot grant access to it.
+ * Returns the ACL checks that a request must pass. The path as sent is always checked. The lower-case path is checked
+ * too if any rule matches it, ignoring case. As a result, a rule for `role/Web` can restrict `role/web` but cannot
+ * grant access to it.
  */
 export function listAclPathChecks(
   acl: Acl,

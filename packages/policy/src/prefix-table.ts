@@ -7,7 +7,7 @@ interface Entry<V> {
 
 /** A table for longest-prefix matching by binary search. */
 export class PrefixTable<V> {
-  /** Entries in lexicographic order, so that each prefix is directly followed by its extensions. */
+  /** Entries in lexicographic order. Entries that start with the same prefix are therefore adjacent. */
   readonly #entries: readonly Entry<V>[];
 
   /** Builds the table. Prefixes must be unique. */

@@ -17,8 +17,8 @@ const defaultPolicy: CompiledPolicy = compilePolicy(defaultPolicyText);
 const responseWrappingPolicy: CompiledPolicy = compilePolicy(responseWrappingPolicyText);
 
 /**
- * Returns a compiled policy, cached until its text changes, or undefined if it does not exist. A write authorized by
- * the policy must check at commit time that `policyKey(name)` is unchanged.
+ * Returns a compiled policy from a cache, or undefined if the policy does not exist. If the policy authorizes a write,
+ * that write must commit only if the policy is still unchanged.
  */
 export function readPolicy(state: Pick<ReadableState, 'get'>, name: string): CompiledPolicy | undefined {
   if (name === rootPolicyName) return rootPolicy;

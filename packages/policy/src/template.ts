@@ -2,9 +2,11 @@ import type { IdentityTemplate, TemplateIdentity } from '@lockstep/contract/iden
 import { rulePathLengthMax } from './limits.ts';
 
 /**
- * Expands a path template for an identity. Returns undefined if a value is missing, the path is too long, or a value
- * could widen a grant (it is empty or contains `*`, `+` or `/`). A `deny` rule accepts such values, because they can
- * only deny more.
+ * Fills in a path template with an identity's attributes. Returns undefined if an attribute is missing or unsafe, or
+ * the path is too long.
+ *
+ * An attribute is unsafe if it is empty or contains `*`, `+` or `/`, because the rule could then grant unintended
+ * paths. `deny` rules are exempt from this check.
  */
 export function expandPathTemplate(
   template: IdentityTemplate,
@@ -21,7 +23,8 @@ export function expandPathTemplate(
 }
 
 /**
- * Returns a glob that covers every possible expansion. It ends at the first missing value, which could contain slashes.
+ * Converts a path template to a glob that matches every possible expansion. A `*` replaces the first unknown identity
+ * attribute and everything after it.
  */
 export function getWidestPathPattern(template: IdentityTemplate, identity: TemplateIdentity): string {
   const values = template.map((part) => (typeof part === 'string' ? part : part(identity)));

@@ -38,8 +38,8 @@ export function writePolicy(
 }
 
 /**
- * Decodes a base64 policy, which Vault also accepts. This is unambiguous, because every rule contains non-base64
- * characters.
+ * Decodes the policy text if it is base64, as Vault does. Plain policy text cannot be mistaken for base64, because
+ * rules contain characters such as braces.
  */
 function decodeIfBase64(text: string): string {
   return /^[A-Za-z0-9+/]+={0,2}$/.test(text) ? Buffer.from(text, 'base64').toString('utf8') : text;

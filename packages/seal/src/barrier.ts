@@ -68,8 +68,8 @@ export class Barrier {
   }
 
   /**
-   * Switches to a newer committed configuration. Does nothing if the barrier is sealed or up to date. Seals the barrier
-   * if it missed a root key change and cannot decrypt the new keyring.
+   * Switches to a newer seal configuration. Does nothing if the barrier is sealed or up to date. A node that missed a
+   * root key change cannot decrypt the new keyring, so its barrier is sealed instead.
    */
   adopt(configuration: SealConfiguration): void {
     if (this.#state.state === 'sealed' || this.#rootKey === undefined) return;
@@ -140,9 +140,13 @@ export class Barrier {
   }
 
   /**
-   * Returns a seal configuration that replaces the root key, to be committed through Raft. `buildSeals` wraps the new
-   * root key. A copy is also encrypted with the current keyring, so that unsealed nodes can switch to it; the next
-   * configuration change drops that copy. Throws `sealed` if the barrier is sealed.
+   * Builds the seal configuration for a new root key. The caller must commit it through Raft. Throws `sealed` if the
+   * barrier is sealed.
+   *
+   * The configuration includes the new root key encrypted with the current keyring, which lets unsealed nodes stay
+   * unsealed.
+   *
+   * @param buildSeals - Wraps the new root key with each seal.
    */
   async prepareRekey(
     rootKey: Secret,
@@ -248,14 +252,15 @@ export class Barrier {
   }
 }
 
-/**
- * Copies a configuration, incrementing its version and dropping the encrypted new root key left by a previous rekey.
- */
+/** Returns a copy of a seal configuration with the version incremented and `encryptedNewRootKey` cleared. */
 function nextConfiguration(configuration: SealConfiguration): SealConfiguration {
   return { ...configuration, version: configuration.version + 1, encryptedNewRootKey: new Uint8Array(0) };
 }
 
-/** Returns the additional authenticated data that binds an encrypted new root key to one configuration version. */
+/**
+ * Returns the associated data for encrypting a new root key. It binds the ciphertext to one version of the seal
+ * configuration.
+ */
 function getHandoverLocation({ version }: Pick<SealConfiguration, 'version'>): string {
   return `handed over with version ${version}`;
 }

@@ -7,7 +7,10 @@ export interface KeyRotationPolicy {
   readonly operationsMax: number;
 }
 
-/** Vault's default policy, kept for compatibility. Per-batch derived keys never approach the AES-GCM usage limit. */
+/**
+ * Default key rotation policy, the same as Vault's. The operation limit exists only for compatibility, because Lockstep
+ * derives a fresh AES-GCM key for each batch of records.
+ */
 export const defaultKeyRotationPolicy: KeyRotationPolicy = {
   isEnabled: true,
   intervalSeconds: 0,

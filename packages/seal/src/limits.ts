@@ -22,8 +22,8 @@ export const encryptionContextFieldBytesMax = 64;
 export const derivedKeyCacheSize = 1024;
 
 /**
- * Maximum node-to-node messages encrypted with one derived key. After a key rotation, this many messages (about one
- * second at peak rate) still use the old key, so that all nodes have time to receive the new one.
+ * Maximum node-to-node messages encrypted with one derived key. After a key rotation, a node also keeps using the old
+ * key for this many messages. That gives its peers time to receive the new key.
  */
 export const peerMessagesPerDerivedKeyMax = 4096;
 
@@ -58,7 +58,7 @@ export const sealsPerClusterMax = 8;
  */
 export const autoSealCallTimeoutMs = 5_000;
 
-/** Maximum attempts per seal call, and the initial backoff, which doubles. The total backoff is about 1.5 seconds. */
+/** Retry settings for calls to an auto seal. The backoff doubles after each attempt and totals about 1.5 seconds. */
 export const autoSealCallAttemptsMax = 4;
 export const autoSealRetryBackoffMs = 250;
 

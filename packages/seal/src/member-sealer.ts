@@ -10,17 +10,17 @@ interface Batch {
   sealed: number;
 }
 
-/**
- * Encrypts messages between unsealed cluster members. It is on the path of every write, so messages share a derived
- * key: derivation costs three times as much as encryption.
- */
+/** Encrypts messages between unsealed cluster members. For speed, it reuses each derived key for many messages. */
 export class PeerMessageCipher {
   readonly #records: RecordSealer;
   readonly #clusterId: string;
   #keyring: Keyring;
   #batch: Batch | undefined;
 
-  /** `clusterId` is this node's cluster. It differs from the keyring's after a restore of another cluster's snapshot. */
+  /**
+   * @param clusterId - ID of this node's cluster. The keyring has a different cluster ID if it was restored from
+   * another cluster's snapshot.
+   */
   constructor(records: RecordSealer, keyring: Keyring, clusterId: string) {
     this.#records = records;
     this.#keyring = keyring;
@@ -61,9 +61,8 @@ export class PeerMessageCipher {
   }
 
   /**
-   * Switches to a rotated keyring, but keeps encrypting with the previous key for one more batch of messages. The
-   * leader applies a rotation before its followers, which could not yet decrypt its responses to their forwarded
-   * writes.
+   * Switches to a rotated keyring. The next batch of messages is still encrypted with the previous key, because
+   * followers receive the new key later than the leader.
    */
   setKeyring(keyring: Keyring): void {
     this.#currentBatch().sealed = 0;

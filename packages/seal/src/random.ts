@@ -5,8 +5,8 @@ import { randomPoolBytes } from './limits.ts';
 export type Random = (size: number) => Buffer;
 
 /**
- * Creates a buffered secure random source, which cuts the cost of 24 bytes from 4 µs to 0.1 µs. Results are views of
- * the pool, so wiping one leaves no copy.
+ * Creates a secure random source that generates bytes in bulk for speed. Each result shares memory with the pool, so
+ * wiping the result also erases those bytes from the pool.
  */
 export function createPooledRandom(): Random {
   let pool = Buffer.alloc(0);

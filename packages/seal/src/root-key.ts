@@ -45,7 +45,8 @@ export async function wrapRootKey(options: {
   const setId = Buffer.from(random(shareSetIdBytes));
   const wrappedRootKey = await by.seal.wrap(rootKey, buildWrapContext({ clusterId, setId }), signal);
   const guarded = { name, kind, shares: 0, threshold: 0, setId, wrappedRootKey };
-  // Permission to encrypt does not imply permission to decrypt. Detect that now rather than at the next restart.
+  // Test unwrapping now. If the seal is permitted to encrypt but not to decrypt, the node could not unseal after a
+  // restart.
   const opened = await unwrapRootKeyWithAutoSeal({ clusterId, guarded }, by.seal, signal);
   const isSame = opened.equals(rootKey);
   opened.wipe();

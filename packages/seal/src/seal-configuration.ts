@@ -19,7 +19,8 @@ export interface SealConfiguration {
   readonly seals: readonly WrappedRootKey[];
   readonly sealedKeyring: Uint8Array;
   /**
-   * ID of the cluster that adopted this configuration by force-restoring another cluster's snapshot. Otherwise empty.
+   * If this configuration came from a forced restore of another cluster's snapshot, the ID of the restoring cluster.
+   * Otherwise empty.
    */
   readonly restoredInto: string;
   /** Policy for automatic keyring rotation. */
@@ -27,8 +28,8 @@ export interface SealConfiguration {
   /** Last log index at the time the active key version was created. */
   readonly keyFromIndex: number;
   /**
-   * The new root key, encrypted with the previous keyring for unsealed nodes. Empty unless this change replaced the
-   * root key.
+   * The new root key after a rekey, and otherwise empty. It is encrypted with the previous keyring, so nodes that are
+   * already unsealed can read it.
    */
   readonly encryptedNewRootKey: Uint8Array;
 }

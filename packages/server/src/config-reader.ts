@@ -16,7 +16,7 @@ export function parseConfig<T>(schema: z.ZodType<T>, content: unknown, file: str
 }
 
 function formatIssues(issues: readonly z.core.$ZodIssue[], parent: readonly PropertyKey[]): string {
-  // A misspelled key also causes a missing key. The misspelling is the more useful error.
+  // Prefer the "unrecognized key" error. A typo also causes a "missing key" error, which is less helpful.
   const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0];
   const path = [...parent, ...(issue?.path ?? [])];
   const alternatives = issue?.code === 'invalid_union' ? issue.errors : [];

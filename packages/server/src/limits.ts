@@ -9,9 +9,12 @@ export const clusterInitRetryMs = 250;
 export const requestDeadlineMsMax = 90_000;
 /** Delay between attempts to revoke a lease whose credential never reached the client. */
 export const undeliveredLeaseRevokeRetryMs = 250;
-/** Request duration after which an issued credential is revalidated, because it may have expired or been revoked. */
+/**
+ * If a request takes longer than this, the credentials that it issued are validated again before the response is sent.
+ * They may have expired or been revoked in the meantime.
+ */
 export const credentialRevalidationThresholdMs = 1_000;
-/** Maximum in-flight requests per node. At 2 ms each, a longer backlog would only time out. */
+/** Maximum in-flight requests per node. Requests in a longer backlog would time out before being served. */
 export const requestsInFlightMax = 20_000;
 /**
  * Number of recent log entries whose results are cached. A follower may apply its own write before the leader tells it
@@ -23,15 +26,15 @@ export const idempotencyTtlMs = 600_000;
 /** Maximum length of an idempotency key. Keys are hashed, so longer ones have no benefit. */
 export const idempotencyKeyLengthMax = 255;
 /**
- * Time that a retried request waits before replacing the credential of an earlier attempt, so that the node can notice
- * if its client has disconnected.
+ * Delay that gives the node time to notice a client disconnect. A retried request waits this long before it replaces a
+ * previously issued credential.
  */
 export const disconnectDetectionMs = 25;
 /** Maximum size of a reply stored in an idempotency record, to keep the log small. */
 export const idempotencyReplyBytesMax: number = 64 * 1024;
 /** The state is fsynced at least this often while it changes, so that compaction can proceed. */
 export const stateFsyncIntervalMs = 1_000;
-/** Maximum tasks, such as RSA key generation, queued for worker threads. About one second of signing. */
+/** Maximum number of tasks, such as RSA key generation, that may wait for a worker thread. */
 export const workerTaskQueueMax = 512;
 /**
  * Maximum queued worker tasks of unauthenticated clients. At 100 ms per password check, a full queue drains in less
@@ -56,8 +59,8 @@ export const effectStepsMax = 8;
 /** Maximum concurrent scheduled jobs that call external systems. */
 export const concurrentExternalJobsMax = 1_024;
 /**
- * Number of running jobs at which a new job starts only if its external system has no running job. This stops hung
- * systems from starving the others.
+ * Number of job slots shared by all external systems. When all are in use, only a system with no running job may start
+ * one. This stops an unresponsive system from starving the others.
  */
 export const sharedJobSlotsMax = 64;
 /** Maximum concurrent scheduled jobs per external system, such as one database connection. */
@@ -89,36 +92,34 @@ export const isolatedProcessMebibytesMax = 256;
  * process reaches its memory limit.
  */
 export const isolatedProcessHeapMebibytesMax = 96;
-/**
- * Timeout for one job in the isolated process, including startup on a busy machine. Interpreters set shorter timeouts.
- */
+/** Timeout for running a user-supplied program in the child process, including process startup. */
 export const isolatedProcessTimeoutMs = 15_000;
 /**
  * Maximum tokens per mount scanned to list leases. Beyond it the request fails, because a truncated list would look
  * complete.
  */
 export const listedTokensMax = 100_000;
-/** Maximum keys deleted per sweep transaction. A batch applies in a few milliseconds, so it does not stall requests. */
+/** Maximum storage keys deleted per cleanup transaction. Small batches avoid stalling requests. */
 export const cleanupBatchKeysMax = 512;
-/** Maximum tokens checked per sweep round for revoked or expired ancestors, which keeps the full scan cheap. */
+/** Maximum number of tokens that one cleanup round checks for a revoked or expired ancestor. */
 export const tokensScannedPerCleanupMax = 256;
 /**
- * Maximum number of expired or revoked tokens whose child tokens, leases and cubbyholes are deleted per cleanup round.
+ * Maximum number of expired or revoked tokens processed per cleanup round. Cleanup deletes their child tokens, leases
+ * and cubbyholes.
  */
 export const revokedTokensPerCleanupMax = 64;
-/** Maximum disabled mounts purged per sweep round. */
+/** Maximum disabled mounts purged per cleanup round. */
 export const mountsPurgedPerCleanupMax = 1;
 /**
- * How long an unmounted mount is retained, because in-flight external calls may still complete. Covers the longest
- * request and its cleanup retries.
+ * Delay before a disabled mount is permanently removed. It gives in-flight calls to external systems time to finish and
+ * clean up.
  */
 export const unmountGraceMs: number = requestDeadlineMsMax + requestDeadlineMs;
 /**
- * Interval between the leader's scans for expired records. Expired tokens are rejected immediately, and the sweep
- * revokes their leases.
+ * Interval between the leader's cleanups of expired records. An expired token is rejected even before it is cleaned up.
  */
 export const sweepIntervalMs = 1_000;
-/** Deadline for one sweep round. Exceeding it indicates a lost quorum. */
+/** Deadline for one round of cleaning up expired records. Exceeding it indicates a lost quorum. */
 export const sweepDeadlineMs = 10_000;
 /**
  * Maximum time an unmount request waits for lease revocation. Shorter than the request deadline and client timeouts.
@@ -135,7 +136,7 @@ export const unsealTimeoutMs = 25_000;
  */
 export const autoUnsealRetryMsMin = 500;
 export const autoUnsealRetryMsMax = 30_000;
-/** Interval between seal health checks. Matches Vault, and is frequent enough for one-hour tokens. */
+/** Interval between seal health checks, as in Vault. */
 export const sealCheckIntervalMs = 600_000;
 /** Idle time after which a rekey or root token generation is canceled. Long enough for key holders to coordinate. */
 export const keyCeremonyIdleTimeoutMs = 900_000;
@@ -145,8 +146,8 @@ export const keyCeremonyIdleTimeoutMs = 900_000;
  */
 export const generateRootRequestsPerMinute = 100;
 /**
- * Timeout for the auto-unseal seals to encrypt a new root key. It must expire before a follower that forwarded the
- * request stops waiting.
+ * Timeout for auto-unseal providers to encrypt a new root key. Must be shorter than a follower's timeout for a
+ * forwarded request.
  */
 export const rootKeyWrapTimeoutMs = 8_000;
 /** Interval at which the leader checks whether the keyring needs rotating. Vault checks every five minutes. */
@@ -157,8 +158,8 @@ export const auditDeviceOpenTimeoutMs = 2_000;
 /** Delay between attempts to open an audit device. */
 export const auditDeviceOpenRetryMs = 10_000;
 /**
- * Interval at which a node writes the latest hash of each audit log to the Raft log. At most the last second of audit
- * lines can be removed undetected.
+ * Interval at which a node writes the latest hash of each audit log to the Raft log. The hash reveals any later
+ * deletion of the audit lines that it covers.
  */
 export const auditHashPublishIntervalMs = 500;
 
@@ -168,8 +169,8 @@ export const auditHashPublishIntervalMs = 500;
  */
 export const shutdownTimeoutMs = 10_000;
 /**
- * How long requests wait for Raft during shutdown. Shorter than the listeners' grace period, so that they still get a
- * response and an audit line.
+ * Maximum time that a request waits for Raft during shutdown. It is shorter than the listeners' grace period, which
+ * leaves time to audit the request and respond.
  */
 export const shutdownRequestWaitMs = 3_000;
 /**
@@ -177,9 +178,7 @@ export const shutdownRequestWaitMs = 3_000;
  * hang.
  */
 export const shutdownBackgroundWaitMs = 1_500;
-/**
- * Maximum requests per page of audit search results. Each adds about 1 kB to the response, and HMACs to its audit line.
- */
+/** Maximum number of results per page of an audit log search. Each result is about 1 kB. */
 export const auditSearchPageSizeMax = 200;
 export const auditSearchPageSizeDefault = 50;
 /** Maximum queued audit searches. Sized for interactive use in the console. */
@@ -188,8 +187,8 @@ export const queuedAuditSearchesMax = 8;
 export const auditSearchTimeoutMs = 20_000;
 
 /**
- * Maximum entries after a restore that may still be encrypted with the old keys. Far more than a leader appends during
- * one commit.
+ * Maximum number of log entries after a restore that may still be encrypted with the pre-restore keys. The leader can
+ * append such entries while the restore is being committed.
  */
 export const undecryptableEntriesAfterRestoreMax = 10_000;
 /** Number of storage keys that `sys/internal/counters` reads before it yields to other requests. */

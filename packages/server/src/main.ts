@@ -47,14 +47,15 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
     log.info('stopping', { reason });
     setTimeout(forceExit, shutdownTimeoutMs, log).unref();
     startup.abort();
-    // Transfer leadership first, because one slow client can use up all the time for draining.
+    // Transfer leadership before draining requests, because a slow client could use up the whole shutdown timeout.
     if (node !== undefined)
       void node
         .stepDown()
         .then(node.close)
         .then(() => process.exit(0));
   };
-  // By default SIGUSR1 opens a debugger to every local user. Other programs use this signal to reopen their logs.
+  // Ignore SIGUSR1, which log rotation tools may send. By default, Node would open a debugger that any local user can
+  // access.
   process.on('SIGUSR1', () => log.info('signal-ignored', { signal: 'SIGUSR1' }));
   // Register this early, so that SIGHUP doesn't kill a node that is still waiting for a join token.
   process.on('SIGHUP', () => {
@@ -64,7 +65,7 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
     );
   });
   onStopSignals({ stop, forceStop: () => process.exit(exitCodeInterrupted) });
-  // A development node must not outlive the command that started it, however that ended.
+  // Stop when stdin closes, so that a development node never outlives its parent process.
   if (options.stopsWithStdin === true) process.stdin.resume().once('end', () => stop('the starting process ended'));
   const config = await resolveNodeConfig(start, { log, wallMs: () => Date.now(), signal: startup.signal });
   if (config === 'stopping') process.exit(0);
@@ -85,8 +86,8 @@ export interface ServerOptions {
   readonly stopsWithStdin?: boolean;
   readonly joinTokenFile?: string | undefined;
   /**
-   * Callback that configures a self-initializing cluster. It runs at every node start, and can make changes until the
-   * initial root token is revoked.
+   * Callback that applies the initial configuration of an automatically initialized cluster. It runs at every node
+   * start. It can no longer make changes once the initial root token is revoked.
    */
   readonly firstStart?: ((cluster: FirstStartContext) => Promise<void>) | undefined;
 }

@@ -45,7 +45,10 @@ export class CorruptionMarker {
   }
 }
 
-/** Marks a missing state as corrupt, so that its empty replacement is not mistaken for the state of a new node. */
+/**
+ * Records a missing state database as corruption. Otherwise the node would start with an empty database and appear to
+ * be new.
+ */
 export async function markStateMissing(directory: string): Promise<void> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   new CorruptionMarker(directory).mark('the state is missing from its directory');

@@ -89,7 +89,7 @@ export const scrubInitialDelayMs = 600_000;
 /** Interval at which the node checks whether to start an integrity scan. */
 export const scrubPollIntervalMs = 2_000;
 /**
- * Maximum unused bytes in a cached value's underlying buffer; with more, the value is copied. Leaves room for the
- * version number that precedes each decrypted value.
+ * Maximum unused bytes in the buffer behind a cached value. A value that wastes more is copied to a buffer of its exact
+ * size.
  */
 export const cachedBufferUnusedBytesMax = 32;

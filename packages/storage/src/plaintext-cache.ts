@@ -6,9 +6,8 @@ import type { VersionedValue } from './stored-value.ts';
 export const absentValueMarker: VersionedValue = { value: emptyValue, version: 0 };
 
 /**
- * A size-bounded cache of decrypted values that approximates LRU with two generations. Reads promote values to the
- * young generation. When it is full, it replaces the old generation, which is evicted. A hit in the young generation
- * costs one map lookup.
+ * A size-bounded, approximately LRU cache of decrypted values. It keeps two maps, young and old. Reads promote values
+ * to the young map. When the young map is full, the old map is discarded and the young map takes its place.
  */
 export class PlaintextCache {
   readonly #halfBytesMax: number;
@@ -83,7 +82,7 @@ function estimateBytes(fullKey: string, cell: VersionedValue): number {
   return cacheEntryOverheadBytes + fullKey.length + cell.value.length;
 }
 
-/** Copies a value that is a view of a much larger buffer, which the cache would retain without counting it. */
+/** Copies a value out of a larger backing buffer. Otherwise the cache would retain more memory than it accounts for. */
 function compact(cell: VersionedValue): VersionedValue {
   const { value, version } = cell;
   if (value.buffer.byteLength - value.length <= cachedBufferUnusedBytesMax) return cell;

@@ -176,8 +176,8 @@ export class StateDb {
     const writer = new EntryWriter(version, (fullKey) => this.#loadForApply(fullKey));
     apply(writer);
     const writes = writer.writes();
-    // Load all previous values and recheck integrity before changing anything. The callback may have caught a
-    // corruption error and treated it as an engine error.
+    // Load the previous values first, so that a read failure changes nothing. Then check for corruption again, because
+    // the `apply` callback may have swallowed a corruption error.
     for (const fullKey of writes.keys()) writer.before(fullKey);
     if (this.#queue.hasFailed)
       throw new LockstepError('unavailable', 'failed to read the state; this node is stopping');
@@ -290,7 +290,8 @@ export class StateDb {
       this.#requireNewerIndex(restored.index);
       const target = getDatabaseDirectory(directory, number);
       const installed = this.#installed;
-      // The snapshot's digest may use another cluster's key, so leave it for a scan to recompute.
+      // Discard the snapshot's state digest, which may have been computed with another cluster's key. A later scan
+      // recomputes the digest.
       const buildMetadata = (): StateMetadata => ({
         applied: restored.index,
         control,
@@ -320,8 +321,8 @@ export class StateDb {
   }
 
   /**
-   * Loads a value while a log entry is applied. An I/O error is fatal, but corruption is not, because a peer's snapshot
-   * can replace the state.
+   * Loads a value while a log entry is applied. An I/O error stops the node. Corruption does not, because the node can
+   * recover from a peer's snapshot.
    */
   #loadForApply(fullKey: string): VersionedValue | undefined {
     try {

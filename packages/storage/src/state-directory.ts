@@ -215,8 +215,8 @@ export async function writeStateMetadata(
 }
 
 /**
- * Syncs all LevelDB log files. A synced write covers only the current file, and just after a rotation the end of the
- * previous file may not be in a table file yet.
+ * Syncs all of LevelDB's write-ahead log files. A synced write flushes only the current file. Just after a rotation,
+ * the previous file may still hold unsynced data.
  */
 export async function syncLogFiles(path: string): Promise<void> {
   for (const name of await readdir(path)) {
@@ -329,7 +329,8 @@ async function quarantineLogsAfterGap(path: string): Promise<void> {
       await scanLevelDb(path, { gapBetweenLogs: 'refuse', tables: 'skip' });
       return;
     } catch (cause) {
-      // Rescan with gaps allowed, so that corruption within a file still throws.
+      // Check that the failure was only a gap between log files. This second scan accepts gaps but throws on corruption
+      // within a file.
       await scanLevelDb(path, { gapBetweenLogs: 'accept', tables: 'skip' });
       const logs = (await readdir(path)).filter((name) => /^\d+\.log$/.test(name));
       const newest = logs.toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10)).at(-1);

@@ -10,7 +10,10 @@ import type { VersionedValue } from './stored-value.ts';
  */
 export class StateHash {
   #hasher: StateRecordHasher | undefined;
-  /** State digest after the last entry. While the initial digest is unknown, it covers only the changes. */
+  /**
+   * State digest after the last applied entry. If the starting digest is unknown, this holds only the hash of later
+   * writes.
+   */
   readonly #digest: Buffer = Buffer.alloc(digestBytes);
   #isKnown: boolean;
   #applied: number;
@@ -80,8 +83,10 @@ export class StateHash {
   }
 
   /**
-   * Initializes an unknown state digest from a full scan. `digest` is the scan result. `changes` is the value of
-   * `changesAt` at the scanned index, which is needed to account for writes made during the scan.
+   * Sets the state digest from a full scan, unless the digest is already known.
+   *
+   * @param digest - The digest that the scan computed.
+   * @param changes - The result of `changesAt` for the scanned log index. Used to account for writes during the scan.
    */
   applyScanResult(digest: Uint8Array, changes: Uint8Array): void {
     if (this.#isKnown) return;

@@ -340,7 +340,7 @@ describe('a snapshot', () => {
     for (let n = 0; n < 20; n++) put(first, `k${n}`, n === 3 ? '' : `v${n}`);
     await close(first);
     await withRawDatabase(directory, (database) => database.del('s/root/kv/k4'));
-    // A sealed node cannot verify its state, so it serves the corrupt data.
+    // A sealed node cannot verify its state. Its snapshot therefore includes the corruption.
     const state = await open(directory, { values: () => undefined, hashKey: () => undefined });
     const failures: string[] = [];
     const other = await open(createDirectory(), { onSnapshotFailure: (error) => failures.push(String(error)) });

@@ -21,7 +21,7 @@ export interface StateIntegrityOptions {
   readonly onCorruption: (reason: string) => void;
   /** Flushes queued writes and returns the active database. */
   readonly flush: () => Promise<StateDatabase>;
-  /** Called when a scan has computed a previously unknown digest, so that it can be stored. */
+  /** Called when a scan has computed a missing state digest. The callback should store the digest. */
   readonly onDigestKnown: () => void;
 }
 
@@ -56,7 +56,7 @@ export class StateIntegrity {
     if (this.#marker.mark(reason)) this.#options.onCorruption(reason);
   }
 
-  /** Marks the state as corrupt and returns true if a read error indicates corruption. */
+  /** Reports whether a read error indicates corruption. If so, also marks the state as corrupt. */
   markIfCorruptionError(error: unknown): boolean {
     if (!isLevelDbCorruption(error) && !(error instanceof LockstepError && error.code === 'corrupt')) return false;
     this.markCorrupt(getRootCauseMessage(error));
@@ -89,7 +89,7 @@ export class StateIntegrity {
     return this.#marker.reason === undefined ? this.#hash.checkpoint() : undefined;
   }
 
-  /** Returns the state digest after a recent entry, if available. */
+  /** Returns the state digest as of a recent log index, or undefined if that digest is unavailable. */
   digestAt(index: number): Uint8Array | undefined {
     return this.#marker.reason === undefined ? this.#hash.digestAt(index) : undefined;
   }
@@ -141,7 +141,7 @@ export class StateIntegrity {
       }
       return true;
     } catch (error) {
-      // The database was replaced and closed during the scan.
+      // Ignore the error if the database was replaced during the scan. The replacement closes the old database.
       if (hash !== this.#hash) return false;
       if (!this.markIfCorruptionError(error)) throw error;
       return true;

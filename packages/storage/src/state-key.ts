@@ -24,7 +24,7 @@ export function mountPrefix(namespace: NamespaceId, mount: MountId): string {
   return `${statePrefix}${namespace}/${mount}/`;
 }
 
-/** Throws if a state key is empty, malformed or too long. The result is the same on every node. */
+/** Throws if a storage key is empty, malformed or too long. The check is deterministic across nodes. */
 export function validateStateKey(key: string): void {
   if (key.length === 0) throw new LockstepError('invalid-input', 'a state key must not be empty');
   // UTF-8 cannot encode a lone surrogate, so distinct keys would collide on disk.
@@ -36,7 +36,10 @@ export function validateStateKey(key: string): void {
     );
 }
 
-/** Returns an exclusive upper bound for keys that start with `prefix`. UTF-8 never contains the byte 0xff. */
+/**
+ * Returns an exclusive upper bound for keys that start with `prefix`. The bound ends in the byte 0xff, which never
+ * occurs in UTF-8.
+ */
 export function getPrefixUpperBound(prefix: string): Buffer {
   return Buffer.concat([Buffer.from(prefix), Buffer.from([0xff])]);
 }

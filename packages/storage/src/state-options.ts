@@ -21,8 +21,8 @@ export interface StateOptions {
   /** Called when the write queue has drained enough for more log entries to be applied. */
   readonly onCaughtUp?: () => void;
   /**
-   * Receives the error when taking, receiving or installing a snapshot fails. The Raft driver learns only that it
-   * failed.
+   * Called with the error when a snapshot cannot be taken, received or installed. The Raft driver does not receive this
+   * error.
    */
   readonly onSnapshotFailure?: (error: unknown) => void;
 }

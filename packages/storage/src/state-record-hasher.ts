@@ -5,15 +5,15 @@ export const digestBytes = 32;
 const lengthsBytes = 16;
 
 /**
- * Hashes state records (key, version and plaintext) into an incremental set digest (MSet-XOR-Hash; Clarke et al.,
- * 2003). Adding and removing a record are the same XOR operation.
+ * Computes the state digest: the XOR of the hashes of all records (MSet-XOR-Hash; Clarke et al., 2003). The same XOR
+ * operation adds or removes a record.
  *
- * Each record is hashed with SHA-256 between two copies of a dedicated secret key (the envelope method of RFC 1828).
- * The digest therefore reveals nothing about the contents, and equal records hash differently in different clusters.
+ * A record consists of its storage key, version and plaintext. Its hash is SHA-256(secret, record, secret), as in RFC
+ * 1828. The per-cluster secret keeps the digest from revealing the data.
  */
 export class StateRecordHasher {
   readonly #key: KeyObject;
-  /** Reusable hash input: secret key, lengths and version, record, secret key. */
+  /** Reusable buffer for the hash input. It holds one record between two copies of the secret key. */
   #scratch: Buffer;
   readonly #keyBytes: number;
 
@@ -44,7 +44,7 @@ export class StateRecordHasher {
     scratch.set(value, valueOffset);
     const end = valueOffset + value.length;
     scratch.copyWithin(end, 0, keyBytes);
-    // Request a string, because allocating a Buffer takes longer than the hash itself.
+    // Get the hash as a string. Allocating a Buffer would take longer than computing the hash.
     const element = hash('sha256', scratch.subarray(0, end + keyBytes), 'binary');
     for (let i = 0; i < digestBytes; i++) digest[i] = (digest[i] ?? 0) ^ element.charCodeAt(i);
   }

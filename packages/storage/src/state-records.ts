@@ -31,7 +31,7 @@ export interface LastRestoreRecord {
   readonly savedId: string;
   /** Lower bound for log timestamps after the restore. */
   readonly timeMs: number;
-  /** Offset added to a log index to get the version of values written at that index. */
+  /** Offset for value versions: a value's version is the log index of its last write plus this offset. */
   readonly versionOffset: number;
 }
 
@@ -88,8 +88,8 @@ export const installedSnapshotRecordCodec: RecordCodec<SnapshotMeta> = {
 const installedCodec = withChecksum('installed snapshot', installedSnapshotCodec);
 
 /**
- * Codec for the state digest and its index. The digest is stale if the applied index differs, which happens after
- * running a version without digests.
+ * Codec for the state digest and its log index. The digest is stale if that index differs from the applied index. Older
+ * Lockstep versions cause this, because they do not update the digest.
  */
 export const digestRecordCodec: RecordCodec<{ readonly digest: Uint8Array; readonly index: number }> = withChecksum(
   'digest',

@@ -16,8 +16,8 @@ export interface StateScrubberOptions {
 }
 
 /**
- * Periodically scans the whole state at a limited rate to detect silent disk corruption. Scans sooner and faster if the
- * digest is unknown or differs from a peer's.
+ * Periodically scans the whole state to detect silent disk corruption. Scans are rate-limited. A faster scan starts
+ * early if the state digest is unknown or differs from a peer's digest.
  */
 export class StateScrubber {
   readonly #options: StateScrubberOptions;

@@ -25,8 +25,8 @@ export class StateValueReader {
   }
 
   /**
-   * Reads a value like `load`, but also caches the absence of a key, because request handlers look up the same missing
-   * keys repeatedly.
+   * Returns a decrypted value. Unlike `load`, also caches misses, because request handlers repeatedly look up the same
+   * missing keys.
    */
   read(fullKey: string): VersionedValue | undefined {
     const cell = this.load(fullKey);

@@ -3,10 +3,10 @@ import { emptyValue } from '@lockstep/contract/state';
 import type { BatchSealer } from '@lockstep/seal/aead';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 
-// A stored value is the encryption of a 64-bit version followed by the data. Empty values, such as those of index keys,
-// are stored as the plain version, because encryption would add 65 bytes and 5 µs and hide nothing.
+// A value is stored as a 64-bit version followed by the data. Both are encrypted together. If the data is empty, only
+// the version is stored, unencrypted, to save space and time.
 //
-// An attacker with write access to the disk can therefore empty or delete a value, but cannot forge one or move it to
+// An attacker who can write to the disk can empty or delete a value. The attacker cannot forge a value or move it to
 // another key.
 
 export interface VersionedValue {

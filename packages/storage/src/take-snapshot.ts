@@ -18,9 +18,9 @@ import { appliedIndexRecordCodec, sealConfigRecordCodec, lastRestoreRecordCodec 
 const recordsPerRead = 1000;
 
 /**
- * Writes a consistent view of the database to a snapshot file, with values still encrypted. Entries may be applied
- * concurrently. If `keys` are available, verifies the data and throws on corruption, so that it does not spread to
- * peers.
+ * Writes a consistent snapshot of the database to a file. Values stay encrypted. Log entries may be applied meanwhile.
+ *
+ * On an unsealed node, throws if the data is corrupt. This keeps corruption from spreading to peers.
  */
 export async function takeSnapshot(options: {
   readonly database: StateDatabase;

@@ -116,7 +116,7 @@ export class DerReader {
     return this.bitStringElement().content;
   }
 
-  /** Reads a BIT STRING as an element, so that nested DER can be parsed with `inside`. */
+  /** Reads a BIT STRING and returns it as a `DerElement`. Use this for a BIT STRING that contains nested DER. */
   bitStringElement(): DerElement {
     const element = this.next(0x03);
     if (element.content[0] !== 0) return this.refuse('a bit string has unused bits');

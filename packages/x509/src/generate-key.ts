@@ -1,5 +1,5 @@
-// Generates key pairs. Elliptic curve keys use the caller's random source and are DER-encoded in this module, because
-// encoding them with OpenSSL takes longer than signing a certificate.
+// Generates key pairs. Elliptic curve keys use the caller's random source. This module DER-encodes them itself, because
+// OpenSSL's encoder is slow.
 import { createECDH } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -48,7 +48,7 @@ export async function generateKey(call: Pick<Call, 'random' | 'offload'>, spec: 
 
 async function generateRsaKeyPair(call: Pick<Call, 'offload'>, bits: number): Promise<KeyPair> {
   const created = await call.offload<GeneratedRsaKey>({
-    // Reuse this module's extension, so that the path resolves in both source and compiled builds.
+    // Give the worker module the same file extension as this one: .ts in the sources and .js in a build.
     module: new URL(import.meta.url.replace(/generate-key(\.[a-z]+)$/, 'generate-rsa-key$1')),
     exportName: 'generateRsaKey',
     argument: bits,

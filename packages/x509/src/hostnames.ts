@@ -14,7 +14,7 @@ export function normalizeHostname(text: string): string | undefined {
   const ascii = isAscii(text) ? text.toLowerCase() : toPunycode(text);
   if (ascii === undefined || ascii.length > hostnameLengthMax || !hostname.test(ascii)) return undefined;
   if (ascii.includes('xn--') && !isPunycode(ascii)) return undefined;
-  // URL parsers treat a name with a numeric last label as an IPv4 address (WHATWG URL standard).
+  // Reject a name whose last label is numeric. URL parsers treat such a name as an IPv4 address (WHATWG URL standard).
   return /(?:^|\.)\d+$/.test(ascii) ? undefined : ascii;
 }
 

@@ -1,4 +1,5 @@
-// Linear-time checks of encoded keys, for untrusted-key.ts. Each throws `invalid-input` naming `field`, and never quotes the key.
+// Validates encoded keys before OpenSSL parses them. Every check runs in linear time. A failed check throws
+// `invalid-input`; the message never includes key material.
 import { fieldError } from '@lockstep/contract/errors';
 import { decodeOid } from './der.ts';
 import { DerReader } from './der-reader.ts';
@@ -9,7 +10,7 @@ const rsaPss = '1.2.840.113549.1.1.10';
 const ec = '1.2.840.10045.2.1';
 const ed25519 = '1.3.101.112';
 const ed448 = '1.3.101.113';
-/** Algorithms of fixed size, without parameters: those of RFC 8410, ML-DSA (arcs 17 to 19) and SLH-DSA (20 to 31). */
+/** Matches the OIDs of algorithms with a fixed key size: X25519, X448, Ed25519, Ed448, ML-DSA and SLH-DSA. */
 const fixedSize = /^(1\.3\.101\.11[0-3]|2\.16\.840\.1\.101\.3\.4\.3\.(1[7-9]|2\d|3[01]))$/;
 
 const coordinateBytes: ReadonlyMap<string, number> = new Map([
@@ -80,7 +81,10 @@ function checkPkcs1PrivateKey(der: Uint8Array, field: string): void {
   if (!key.isAtEnd) throw fieldError(field, 'must be an RSA key with two primes');
 }
 
-/** Checks an ECPrivateKey (RFC 5915). In OpenSSL, its parameters override those of the PKCS #8 wrapper. */
+/**
+ * Checks an ECPrivateKey (RFC 5915). Its curve must match `outer`, the curve in the PKCS #8 wrapper. Otherwise OpenSSL
+ * would ignore `outer`.
+ */
 function checkSec1(der: Uint8Array, outer: NamedCurve | undefined, field: string): void {
   const key = enterKey(der, field);
   key.next(0x02);
@@ -111,7 +115,7 @@ export function checkJwk(jwk: { readonly [name: string]: unknown }, field: strin
     throw fieldError(field, 'is not a valid key: a number is too large for its curve');
 }
 
-/** Unsigned big-endian integers. `crt` holds both primes, their exponents and the coefficient. */
+/** The components of an RSA key, as unsigned big-endian integers. `crt` holds p, q, dP, dQ and qInv. */
 export interface RsaNumbers {
   readonly n: Uint8Array;
   readonly e: Uint8Array;
@@ -136,7 +140,10 @@ export function checkRsaNumbers({ n, e, d, crt = [] }: RsaNumbers, field: string
     throw fieldError(field, 'is not a valid key: a private number is too large for its modulus');
 }
 
-/** `smallOrderY` lists the y coordinates, up to sign, of the points whose order divides the cofactor. */
+/**
+ * Parameters of the Edwards curves. `smallOrderY` lists the y coordinates of the insecure low-order points, ignoring
+ * sign.
+ */
 const edwardsCurves = {
   Ed25519: {
     bytes: 32,
@@ -146,7 +153,10 @@ const edwardsCurves = {
   Ed448: { bytes: 57, p: 2n ** 448n - 2n ** 224n - 1n, smallOrderY: [0n, 1n] },
 };
 
-/** Rejects non-canonical encodings (RFC 8032, section 5.1.3) and low-order points, for which signatures need no private key. */
+/**
+ * Rejects an EdDSA public key that is not canonically encoded (RFC 8032, section 5.1.3) or has low order. Anyone can
+ * forge signatures for a low-order key.
+ */
 export function checkEdwardsPoint(curve: 'Ed25519' | 'Ed448', point: Uint8Array, field: string): void {
   const { bytes, p, smallOrderY } = edwardsCurves[curve];
   if (point.length !== bytes) throw fieldError(field, `must be ${bytes} bytes long`);
@@ -160,7 +170,10 @@ interface NamedCurve {
   readonly bytes: number;
 }
 
-/** Rejects explicit parameters: with a chosen generator, any scalar matches any public point (CVE-2020-0601). */
+/**
+ * Reads a named curve. Rejects custom curve parameters, which would let an attacker forge a private key for any public
+ * key (CVE-2020-0601).
+ */
 function readCurve(parameters: DerReader, field: string): NamedCurve {
   const oid = parameters.peek === 0x06 ? readOid(parameters) : '';
   const bytes = coordinateBytes.get(oid);

@@ -3,7 +3,10 @@
 import { createECDH, type KeyObject } from 'node:crypto';
 import { extractPublicKey } from './stored-key.ts';
 
-/** Whether the parts of a private key are consistent. An RSA key must have two factors; their primality is not tested. */
+/**
+ * Reports whether the components of a private key match each other. Does not test whether the two factors of an RSA key
+ * are prime.
+ */
 export function isConsistentKey(key: KeyObject): boolean {
   try {
     if (key.asymmetricKeyType === 'rsa') return isConsistentRsaKey(key);

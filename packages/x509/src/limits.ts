@@ -1,8 +1,8 @@
 // Limits of the x509 package and their rationale.
 
 /**
- * Maximum names per certificate. Public CAs allow 100. A certificate must fit in one log entry, and 256 full-length
- * names stay under 70 KB.
+ * Maximum names per certificate. The limit keeps the names under 70 KB, because a certificate must fit in one log
+ * entry.
  */
 export const namesPerCertificateMax = 256;
 /** Maximum hostname length, excluding the trailing dot (RFC 1035 §2.3.4). */
@@ -20,10 +20,7 @@ export const certificatePemLengthMax = 96_000;
 /** Maximum attributes in a CSR's subject. Enough for every known attribute type. */
 export const subjectAttributesMax = 64;
 
-/**
- * Minimum and maximum RSA key sizes. NIST SP 800-131A disallows smaller keys, and larger ones block the event loop for
- * milliseconds.
- */
+/** Minimum RSA key size (NIST SP 800-131A). The maximum below keeps RSA operations from blocking the event loop. */
 export const rsaBitsMin = 2048;
 export const rsaBitsMax = 8192;
 
@@ -35,8 +32,8 @@ export const intermediateCertificatesMax = 8;
  */
 export const pathValidationCostMax = 200_000;
 /**
- * Cost of one signature verification, charged against `pathValidationCostMax`. This allows 40 verifications per leaf,
- * each taking at most a few milliseconds.
+ * Amount that one signature verification counts toward `pathValidationCostMax`. This allows 40 verifications per leaf
+ * certificate.
  */
 export const signatureVerificationCost = 5_000;
 
@@ -56,7 +53,7 @@ export const ocspNonceBytesMax = 160;
 export const ocspRequestBytesMax = 4096;
 /** Iterations for deriving the PKCS #12 MAC key. This is OpenSSL's default and takes about a millisecond. */
 export const pkcs12MacIterations = 2048;
-/** The largest public exponent of an imported RSA key (as in certificates). A long exponent makes every verification slow. */
+/** Maximum public exponent of an RSA key. A larger exponent would slow down signature verification. */
 export const rsaExponentMax: number = 2 ** 32 - 1;
 
 /** Maximum size of a DER key. The largest supported one, an expanded ML-DSA-87 private key, has about 5,000 bytes. */
@@ -65,7 +62,10 @@ export const derKeyBytesMax = 8192;
  * Maximum blocks in one PEM field. Mozilla's root store has about 150, and OpenSSL parses each in under a millisecond.
  */
 export const pemBlocksMax = 200;
-/** Maximum self-signatures in an OpenPGP key, each of which may be verified. A key needs one per user ID and subkey. */
+/**
+ * Maximum self-signatures in an OpenPGP key. Limits the time spent verifying them. A key needs one per user ID and one
+ * per subkey.
+ */
 export const pgpSelfSignaturesMax = 32;
 /** Maximum self-signatures in an Ed448 OpenPGP key. OpenPGP.js verifies these in JavaScript, about ten times slower. */
 export const pgpEd448SelfSignaturesMax = 4;

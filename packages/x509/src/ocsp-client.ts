@@ -24,7 +24,7 @@ export interface OcspStatus {
 
 const what = 'OCSP response';
 
-/** Encodes an OCSP request. Uses SHA-1, which all responders support and which only identifies the issuer. */
+/** Encodes an OCSP request. The request identifies the issuer by SHA-1 hashes, because all responders support SHA-1. */
 export function writeOcspRequest(query: OcspQuery): Buffer {
   return encode(sequence(sequence(sequence(sequence(encodeCertId(query))))));
 }
@@ -39,8 +39,9 @@ function encodeCertId({ issuer, serial }: OcspQuery) {
 }
 
 /**
- * Verifies an OCSP response and returns the certificate's status. Throws `invalid-input` unless it is signed by the
- * issuer, a certificate in `alsoTrusted`, or a responder that one of them authorized (RFC 6960 §4.2.2.2).
+ * Verifies an OCSP response and returns the certificate's status. Throws `invalid-input` if the signer is not trusted.
+ * Trusted signers are the issuer, the certificates in `alsoTrusted`, and their delegated responders (RFC 6960
+ * §4.2.2.2).
  */
 export function readOcspResponse(
   der: Uint8Array,

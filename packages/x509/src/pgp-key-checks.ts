@@ -38,7 +38,7 @@ function checkPackets([primary, ...rest]: readonly Packet[], field: string): voi
     else if (packet.tag !== tags.signature && !opaqueTags.has(packet.tag))
       throw fieldError(field, 'must be public keys, one per value, without other packets');
   }
-  // A signature is verified only if it names the primary key as its issuer.
+  // Count the signatures that contain the primary key's ID. OpenPGP.js verifies only these self-signatures.
   const keyId = computeKeyId(primary.body);
   const selfSignatures = rest.filter(({ tag, body }) => tag === tags.signature && body.includes(keyId));
   const max = algorithm === algorithms.ed448 ? pgpEd448SelfSignaturesMax : pgpSelfSignaturesMax;
@@ -47,8 +47,8 @@ function checkPackets([primary, ...rest]: readonly Packet[], field: string): voi
 }
 
 /**
- * Checks a key packet and returns its algorithm ID. Subkeys of other algorithms need no check: they have a fixed size,
- * or OpenPGP.js never uses them (DSA, ElGamal).
+ * Checks a key packet and returns its algorithm ID. Checks only RSA, ECDSA and EdDSA keys. Other subkeys are harmless:
+ * they either have a fixed size or are never used by OpenPGP.js (DSA, ElGamal).
  */
 function checkKeyPacket({ tag, body }: Packet, field: string): number {
   const [version, algorithm] = [body.readUInt8(0), body.readUInt8(5)];
@@ -69,8 +69,8 @@ function checkKeyPacket({ tag, body }: Packet, field: string): number {
   } else if (algorithm === algorithms.ed25519) checkEdwardsPoint('Ed25519', key, field);
   else if (algorithm === algorithms.ed448) checkEdwardsPoint('Ed448', key, field);
   else if (isPrimary) throw fieldError(field, unsupportedAlgorithmMessage);
-  // Require canonical encoding. OpenPGP.js re-encodes a key before hashing it, so any other encoding would make its key
-  // ID differ from the one that `computeKeyId` returns.
+  // Reject non-canonical packets. OpenPGP.js re-encodes a packet before computing its key ID. For a non-canonical
+  // packet, that ID would differ from the result of `computeKeyId`.
   if (length !== key.length || (version === 6 && body.readUInt32BE(6) !== length))
     throw new RangeError('non-canonical key packet');
   return algorithm;

@@ -95,7 +95,9 @@ export function selectSignatureAlgorithm(
   return found;
 }
 
-/** RFC 4055 §2.1: verifiers accept hash identifiers with and without NULL. */
+/**
+ * RSA-PSS algorithm identifiers that omit the hash's NULL parameter. Verifiers must accept these too (RFC 4055 §2.1).
+ */
 const pssWithoutNull = [
   pss('SHA256WithRSAPSS', 'sha256', oids.sha256, []),
   pss('SHA384WithRSAPSS', 'sha384', oids.sha384, []),

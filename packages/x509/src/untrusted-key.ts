@@ -1,6 +1,9 @@
-// The entry point for keys and certificates that come from a request or a remote server. OpenSSL computes with a key's numbers while
-// it parses them, so the algorithm and sizes are checked first, and it receives only the bytes that were checked.
-// Every function throws a LockstepError `invalid-input` that names `field` and never quotes the key.
+// Parses keys and certificates from requests and remote servers.
+//
+// A malicious key can make OpenSSL's parser very slow. Each function therefore checks the algorithm and sizes first,
+// and passes only checked bytes to OpenSSL.
+//
+// Errors have the code `invalid-input` and name `field`. They never include key material.
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { fieldError } from '@lockstep/contract/errors';
 import { DerReader } from './der-reader.ts';
@@ -23,9 +26,10 @@ export { checkPgpKey } from './pgp-key-checks.ts';
 export type EncodedKey = string | Uint8Array | { readonly jwk: { readonly [name: string]: unknown } };
 
 /**
- * Parses a public key. The caller still decides which of the supported algorithms and which minimum size it accepts.
+ * Parses a public key. The caller must enforce its own allowed algorithms and minimum key size.
  *
- * @param input - DER is a SubjectPublicKeyInfo. PEM may also hold a PKCS #1 key or a certificate; the first one is used.
+ * @param input - A JWK, a DER SubjectPublicKeyInfo, or PEM text. From PEM text, the first public key or certificate is
+ * used.
  */
 export function parseUntrustedPublicKey(input: EncodedKey, field: string): KeyObject {
   if (typeof input === 'string') return parsePublicPem(input, field);
@@ -50,8 +54,8 @@ function parsePublicPem(text: string, field: string): KeyObject {
 /**
  * Parses an unencrypted private key in PKCS #8, PKCS #1, SEC 1 or JWK format.
  *
- * The public half of the result is verified against the private half, so it proves possession. SLH-DSA is the exception:
- * that check takes too long for the event loop.
+ * Checks that the embedded public key matches the private key, which proves possession. Skips this check for SLH-DSA,
+ * where it would block the event loop.
  */
 export function parseUntrustedPrivateKey(input: EncodedKey, field: string): KeyObject {
   const key = decodePrivateKey(typeof input === 'string' ? findPrivateKey(input, field) : input, field);
@@ -136,7 +140,7 @@ function parseOrThrow<T>(field: string, kind: 'key' | 'certificate', parse: () =
   try {
     return parse();
   } catch {
-    // The cause is dropped, because it may quote the key.
+    // Omit the original error, because its message may contain key material.
     throw fieldError(field, `holds data that is not a valid ${kind}`);
   }
 }

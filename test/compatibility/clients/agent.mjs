@@ -64,8 +64,8 @@ const config = {
 };
 
 /**
- * Asserts that an 8 s lease was renewed again after the agent's initial renewal, which is the case if it expires more
- * than 11 s after it was issued.
+ * Asserts that the agent keeps renewing an 8-second lease. The agent's initial renewal alone cannot extend the lease's
+ * lifetime beyond 11 seconds.
  */
 function assertRenewed({ issue_time, expire_time }) {
   assert.ok(Date.parse(expire_time) - Date.parse(issue_time) > 11_000, `issued ${issue_time}, expires ${expire_time}`);

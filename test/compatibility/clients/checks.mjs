@@ -14,7 +14,10 @@ export const readFixture = (name) => readFileSync(getFixturePath(name), 'utf8');
 export const hasDatabase = Boolean(process.env.POSTGRES_URL);
 export const hasLdap = Boolean(process.env.LDAP_URL);
 
-/** Runs one check and prints its result. One whose name starts with `ldap` or `database` is skipped without that service. */
+/**
+ * Runs one check and prints its result. Skips checks named `ldap…` or `database…` if the required server is
+ * unavailable.
+ */
 export async function runCheck(name, work) {
   if ((name.startsWith('ldap') && !hasLdap) || (name.startsWith('database') && !hasDatabase)) {
     console.log('skip', name);

@@ -1,4 +1,4 @@
-// Starts the agent or the proxy of `bao` or `vault`, whichever the first argument names.
+// Starts an agent or proxy daemon. The first command-line argument selects the executable: `bao` or `vault`.
 import { execFileSync, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { getFixturePath } from './checks.mjs';

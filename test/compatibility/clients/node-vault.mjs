@@ -6,8 +6,8 @@ import { serverAddress, caCertificate, runCheck, readFixture, rootToken } from '
 
 const require = createRequire(import.meta.url);
 /**
- * Creates a client with the root token. node-vault replaces a client's token after a login or token creation, so such
- * checks need their own client.
+ * Creates a client with the root token. Use a new client for each check that logs in or creates a token, because
+ * node-vault then overwrites the client's token.
  */
 const connect = (tls = {}) =>
   require('node-vault')({ endpoint: serverAddress, token: rootToken, requestOptions: { ca: caCertificate, ...tls } });

@@ -1,4 +1,5 @@
-// `bao proxy` and `vault proxy`: forwards requests with its auto-auth token, caches tokens and leases, and evicts them when they are revoked.
+// Tests `bao proxy` and `vault proxy`: request forwarding with auto-auth, caching of tokens and leases, and cache
+// eviction on revocation.
 import assert from 'node:assert/strict';
 import { appRoleConfig, buildAutoAuthConfig, getProgramVersion, withDaemon } from './daemon.mjs';
 import { callApi, runCheck, eventually, readFixture, sendRequest } from './checks.mjs';

@@ -19,7 +19,10 @@ export interface ScenarioResult {
 
 const commandsMax = 30;
 
-/** Compares the servers on generated sequences of a scenario's operations. A failed setup or connection is a failure too. */
+/**
+ * Runs random sequences of a scenario's operations on Lockstep and OpenBao, and compares the responses. Setup and
+ * connection errors also count as failures.
+ */
 export async function checkScenario(
   servers: DifferentialTestServers,
   scenario: Scenario,
@@ -56,8 +59,8 @@ export async function checkScenario(
 }
 
 /**
- * Turns an operation into a generator of fast-check commands. The model checks only preconditions, because the expected
- * results come from OpenBao.
+ * Returns a generator of fast-check commands for an operation. The fast-check model only decides whether a command can
+ * run. OpenBao provides the expected results.
  */
 function generateCommand({
   name,

@@ -29,8 +29,7 @@ const exceptions: readonly Exception[] = [
     reason: 'allowed_parameters treats false and "false" as one value, as the handler does',
   },
   {
-    // On an AppRole login, OpenBao returns "permission denied" only for a lockout. Invalid credentials and addresses
-    // get other messages.
+    // Matches only OpenBao's AppRole lockout. Other AppRole login failures do not return "permission denied".
     appliesTo: ({ path, body }) => path.endsWith('/login') && body?.['role_id'] !== undefined,
     openBaoError: /permission denied/,
     reason: 'failed logins do not lock an AppRole, so one client cannot lock out all others',

@@ -2,8 +2,8 @@ import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { readField } from './session.ts';
 
 /**
- * Threshold above which a TTL counts as long. Scenarios use TTLs of one hour or of at least two hours, so time elapsed
- * during a test cannot change the classification.
+ * Threshold between short and long TTLs. Scenarios use TTLs of one hour or at least two hours. The 30-minute margin
+ * allows for time that passes during a test.
  */
 const longTtlSeconds = 90 * 60;
 

@@ -33,7 +33,7 @@ export async function startFakeJwtIssuer(nowMs: number): Promise<FakeJwtIssuer> 
       .resume()
       .on('end', () => response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(body)));
   });
-  // Closing an idle connection could race with a request on it.
+  // Never close idle connections. A client could be sending a request just as the server closes one.
   server.keepAliveTimeout = 0;
   await once(server.listen(0, host), 'listening');
   const address = server.address();

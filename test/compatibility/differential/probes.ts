@@ -4,8 +4,8 @@ import { type ApiRequest, get, post } from './scenario.ts';
 const policies = ['reader', 'admin'];
 
 /**
- * Names of the scenario variables that hold the tokens whose access is checked after every command. Do not store
- * limited-use tokens in them, because each check would consume a use.
+ * Names of the scenario variables that hold tokens. The test checks each token's access after every command.
+ * Limited-use tokens do not belong here, because each check would consume a use.
  */
 export const probedTokenVariables: readonly string[] = ['token', 'otherToken'];
 

@@ -1,5 +1,5 @@
-// Patches the server's source at load time to revert the security fix named in this module's URL query. Without a
-// query, reverts all fixes, to check that every patch still applies.
+// Reverts a security fix by patching the server's source at load time. Select the fix by importing `sabotage.mjs?NAME`.
+// Without a name, all fixes are reverted, which checks that every patch still applies.
 import { patchSources } from '../../support/patch-sources.ts';
 import { revertedFixes } from './reverted-fixes.ts';
 

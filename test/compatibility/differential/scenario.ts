@@ -1,6 +1,9 @@
 import fc from 'fast-check';
 
-/** A group of related operations on a few objects. Small groups make it likely that the operations of a sequence interact. */
+/**
+ * A set of related API operations from which random test sequences are generated. Keep the set small, so that the
+ * operations often affect the same objects.
+ */
 export interface Scenario {
   readonly name: string;
   /** Steps that run before every generated request sequence. They must succeed on both Lockstep and OpenBao. */
@@ -19,8 +22,10 @@ export interface Operation {
 export type Step = ApiRequest | { readonly issuer: Partial<IssuerState> };
 
 /**
- * A request to both servers. In any string, `$name` is a variable with a separate value for each server. `$run` is unique to the
- * sequence, and `$command` to the command. A command is skipped if it uses a variable that no earlier request has saved.
+ * A request to send to both Lockstep and OpenBao.
+ *
+ * Strings may contain `$name` variables. Each server has its own values. `$run` is a unique ID of the test sequence,
+ * and `$command` is a unique ID of the current command. A command that uses an unset variable is skipped.
  */
 export interface ApiRequest {
   readonly method: 'GET' | 'POST' | 'DELETE';
@@ -33,7 +38,10 @@ export interface ApiRequest {
   readonly localAddress?: string;
   /** Maps variables to response fields, such as `{ token: 'auth.client_token' }`. */
   readonly save?: { readonly [variable: string]: string };
-  /** Later results do not depend on this request, so the sequence can continue if only one server accepts it. */
+  /**
+   * True if this request does not affect later results. The test can then continue even if only one of the two servers
+   * accepts the request.
+   */
   readonly isIndependent?: boolean;
 }
 

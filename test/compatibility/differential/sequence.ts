@@ -23,7 +23,10 @@ export type OutcomeCounter = (operation: string, outcome: string) => void;
 
 type Responses = readonly [lockstep: AdminResponse, openBao: AdminResponse];
 
-/** Runs one sequence of commands on both servers. It accepts commands only while the servers' states are equivalent. */
+/**
+ * Runs one sequence of commands on Lockstep and OpenBao. Skips the remaining commands once the two servers' states
+ * differ.
+ */
 export class CommandSequenceRunner {
   readonly #servers: DifferentialTestServers;
   readonly #lockstep: ScenarioClient;
@@ -117,8 +120,8 @@ export class CommandSequenceRunner {
 }
 
 /**
- * Generates a unique name for a test run's objects. The name affects no result, so it does not use the seeded
- * generator.
+ * Generates a unique name for test objects. The name need not be reproducible from the seed, because it does not affect
+ * results.
  */
 function generateName(): string {
   return `run${randomBytes(6).toString('hex')}`;

@@ -8,12 +8,12 @@ export interface Server {
   readonly agent: HttpClient;
 }
 
-/** Long enough that only a hung server exceeds it. */
+/** Response timeout. Only a hung server should exceed it. */
 const responseTimeoutMs = 60_000;
 /** Matches a `$name` variable. Ignores a `$` after a digit, as in the `$2b$05$…` of a bcrypt hash. */
 const variablePattern = /(?<!\d)\$([a-zA-Z]+)/g;
 
-/** Sends the requests of one sequence to one server, and holds that server's values of the variables. */
+/** Sends a test sequence's requests to one server. Stores the scenario variables, such as tokens, for that server. */
 export class ScenarioClient {
   readonly variables: Map<string, string>;
   readonly #server: Server;

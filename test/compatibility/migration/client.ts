@@ -29,7 +29,7 @@ export class MigrationClient {
     );
     const [counter, plain] = [`secret/data/live/${name}/counter`, `plain/live/${name}`];
     for (let n = 1; !signal.aborted; n++) {
-      // Check-and-set fails if a version is lost or repeated.
+      // Write with check-and-set to detect whether the migration lost or duplicated a secret version.
       await this.#write(counter, n, { data: { n }, options: { cas: n - 1 } });
       await this.#write(plain, n, { n });
       for (const path of [counter, plain])

@@ -1,4 +1,5 @@
-// `npm run test:system -- migration [--secrets N]`: imports a real OpenBao into three nodes, compares both, and switches mount by mount under load.
+// `npm run test:system -- migration [--secrets N]` imports an OpenBao server's data into a three-node cluster and
+// verifies the copy. It then moves live traffic to the cluster, one mount at a time.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -58,7 +59,8 @@ async function fill({ call }: OpenBaoDevServer): Promise<void> {
 }
 
 /**
- * Compares both servers independently of the importer. Forwarding is still off, so the cluster serves its own state.
+ * Verifies the import by reading the same paths from OpenBao and Lockstep. Runs before Lockstep starts forwarding
+ * requests to OpenBao.
  */
 async function compare(source: OpenBaoDevServer, cluster: DevCluster): Promise<void> {
   const { http: address } = await cluster.waitForLeader();

@@ -56,7 +56,8 @@ export async function createKeyOnBothServers({ name, kind, from, to, openBao }: 
   await to.request('POST', 'transit/restore', {
     backup: await from.requestField('backup', 'GET', `transit/backup/${name}`),
   });
-  // OpenBao 2.7.2 panics on a restored ML-DSA key, even from its own backup, until it loads the key from storage.
+  // Reload the transit mount to work around a bug in OpenBao 2.7.2. Without the reload, OpenBao panics when it uses a
+  // restored ML-DSA key.
   if (kind.type.startsWith('mldsa'))
     await openBao.request('POST', 'sys/plugins/reload/backend', { mounts: 'transit/' });
 }

@@ -58,8 +58,8 @@ async function checkNoLogWrites(ours: AdminClient): Promise<void> {
   const signature = await ours.requestField('signature', 'POST', 'transit/sign/quiet', { input });
   const withKey = ['encrypt', 'decrypt', 'rewrap', 'sign', 'verify', 'hmac', 'datakey/wrapped'];
   for (const path of [...withKey.map((operation) => `${operation}/quiet`), 'hash', 'random']) {
-    // Try ten times, because background work can append a Raft log entry at any time. An operation that writes to the
-    // log appends one on every try.
+    // Check that at least one of ten requests leaves the Raft log unchanged. One request is not enough, because
+    // background jobs also append log entries.
     const added: number[] = [];
     for (let left = 10; left > 0; left--) {
       const before = await index();

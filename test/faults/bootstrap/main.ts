@@ -100,7 +100,9 @@ async function writeFiles(database: PostgresqlTestServer, kubernetes: FakeApiSer
   for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content, { mode: 0o600 });
 }
 
-/** Waits until all nodes serve and vote, and no root token is left. Returns an operator's token. */
+/**
+ * Waits until every node is a voter and serves requests, and all root tokens are revoked. Returns an operator's token.
+ */
 async function waitUntilReady({ log }: ServerProcesses): Promise<string> {
   let token = '';
   for (const deadline = performance.now() + timeoutMs; ; await setTimeout(pollIntervalMs)) {

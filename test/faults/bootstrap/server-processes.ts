@@ -38,7 +38,7 @@ export class ServerProcesses {
     await Promise.all(children.filter((child) => child.kill('SIGKILL')).map((child) => once(child, 'exit')));
   }
 
-  /** Runs the command line. Returns its exit code and its output. */
+  /** Runs a Lockstep CLI command and returns its exit code and output. */
   lockstep(command: string, env: NodeJS.ProcessEnv): Promise<readonly [code: unknown, output: string]> {
     const options = { ...this.#options, env: { ...this.#options.env, ...env } };
     return new Promise((resolve) => {

@@ -75,8 +75,8 @@ export class CertificateWorkload {
   }
 
   /**
-   * Reads all stored certificates and reports requests with several live certificates, or with none despite an
-   * acknowledgement.
+   * Checks all stored certificates. Reports any request that has more than one live certificate, and any acknowledged
+   * request that has none.
    */
   async check(client: Client): Promise<{ readonly stored: number; readonly violations: readonly string[] }> {
     const live = new Map<string, string[]>();

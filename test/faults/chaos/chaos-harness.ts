@@ -61,10 +61,7 @@ export class ChaosHarness {
     this.#allowedExitCodes.set(node.name, codes);
   }
 
-  /**
-   * Marks future exits of the node as expected if corrupt state files can cause them (a LevelDB abort or a failed
-   * read).
-   */
+  /** Lets the node crash on corrupt state files without failing the test. Covers LevelDB aborts and failed reads. */
   allowCorruptionExit(node: DevNode): void {
     this.#corruptStates.add(node.name);
   }

@@ -25,8 +25,8 @@ function createCorruptionFault(name: string, folder: string, files: RegExp, chan
 }
 
 /**
- * Stops a node, corrupts one file and restarts the node. If it refuses to start, healing restores its files from a
- * backup.
+ * Stops a node, corrupts one file and restarts the node. If the node refuses to start, its files are restored from a
+ * backup when the fault ends.
  */
 async function corruptFile(
   harness: ChaosHarness,

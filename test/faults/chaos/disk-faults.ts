@@ -10,7 +10,9 @@ const fullBytes = 4_096;
 /** Maximum free space left after filling a disk. */
 const freeBytesMax = 256 * 1024;
 const observeTimeoutMs = 10_000;
-/** Delay added to each fsync. A delay above half the minimum election timeout would count as a stall. */
+/**
+ * Delay added to each fsync. Keep it below half the minimum election timeout, or the node treats its disk as stalled.
+ */
 const slowMs = 250;
 
 /** Faults for full, failing, slow and stalled disks. */

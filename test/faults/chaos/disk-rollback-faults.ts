@@ -12,7 +12,7 @@ import { pollUntil, pause, pickRandom } from '../../support/wait.ts';
  */
 const lostEntriesMin = 100;
 const writtenWithinMs = 60_000;
-/** Time to wait for a node to report its last persisted log index to its peers, which it does every second. */
+/** Time to wait for a node to report its last persisted log index to its peers. Nodes report once per second. */
 const statusReportWaitMs = 1_500;
 const detectionTimeoutMs = 15_000;
 
@@ -67,8 +67,10 @@ interface ExpectedDetection {
 }
 
 /**
- * Starts a node that has lost data, and watches the logs for the cluster to detect this. Restores the node's backup
- * only after detection, because a node that rejoined undetected would lose data again.
+ * Starts a node that has lost data, and watches the logs until the cluster detects the loss.
+ *
+ * Ending the fault restores the node's backup, but only if the loss was detected. Otherwise the node has rejoined, and
+ * the backup would erase its new writes.
  */
 function startAndExpectDetection(
   harness: ChaosHarness,

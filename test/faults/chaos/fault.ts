@@ -3,7 +3,7 @@ import type { ChaosHarness } from './chaos-harness.ts';
 /** A fault that the chaos test can inject. */
 export interface Fault {
   readonly name: string;
-  /** Whether the cluster stays available during this fault, so that it can be combined with another. */
+  /** Whether the cluster stays available during this fault. Such a fault can run together with another fault. */
   readonly isMild?: boolean;
   /** Returns the reason the fault cannot be injected in this environment, or undefined if it can. */
   readonly unavailable?: (harness: ChaosHarness) => string | undefined;

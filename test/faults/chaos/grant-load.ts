@@ -10,8 +10,8 @@ import { pickRandom } from '../../support/wait.ts';
 const probeCount = 4;
 
 /**
- * Workload that grants and revokes access. No node may deny the token before the revocation, regardless of clock skew,
- * or accept it after the revocation is acknowledged.
+ * Workload that grants and revokes access. Before the revocation, no node may deny the token, even with clock skew.
+ * After the revocation is acknowledged, no node may accept the token.
  */
 export class AccessRevocationWorkload {
   readonly counts = { made: 0, taken: 0, denied: 0, inconclusive: 0 };

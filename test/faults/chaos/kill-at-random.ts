@@ -3,11 +3,11 @@ import { pause, pickRandom } from '../../support/wait.ts';
 
 /** Fraction of faults that target the leader. The rest target a random node. */
 const leaderShare = 0.7;
-/** Maximum interval between kills and maximum downtime, both about the length of an election. */
+/** Maximum time between kills, and maximum time that a killed node stays down. Each is about as long as an election. */
 const [betweenMsMax, deadMsMax] = [2_000, 3_000];
 /**
- * Fraction of faults that pause a node instead of killing it, and the maximum pause. The pause can exceed the timeout
- * for creating a database account.
+ * 40% of the faults pause a node instead of killing it. A pause lasts up to 12 s, long enough for a database credential
+ * request to time out.
  */
 const [pausedShare, pausedMsMax] = [0.4, 12_000];
 

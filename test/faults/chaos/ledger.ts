@@ -6,7 +6,7 @@ export class CertificateLedger {
   unknown: number = 0;
   /** Number of certificates acknowledged since the last kill. */
   sinceKill: number = 0;
-  /** Latest send time (`performance.now()`) of an acknowledged request, if the load reports send times. */
+  /** Time (`performance.now()`) at which the newest acknowledged request was sent, or 0 if unknown. */
   latestSentMs: number = 0;
   #lastAcknowledgedMs = performance.now();
   #longestGapMs = 0;
@@ -20,7 +20,9 @@ export class CertificateLedger {
     this.#lastAcknowledgedMs = now;
   }
 
-  /** Restarts the gap timer, so that idle time before the load starts does not count as an outage. */
+  /**
+   * Resets the time since the last acknowledgement. Idle time before the workload starts must not count as an outage.
+   */
   resetGapTimer(): void {
     this.#lastAcknowledgedMs = performance.now();
   }

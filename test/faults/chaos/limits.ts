@@ -16,19 +16,19 @@ export const operationsPerRegisterMax = 150;
  * hundred.
  */
 export const linearizabilityCheckStepsMax = 2_000_000;
-/** Workers per workload, sized for two cores shared by the cluster and the clients. */
+/** Number of concurrent KV workers. Sized for a two-core machine that also runs the cluster. */
 export const registerWorkerCount = 8;
 export const certificateWorkerCount = 3;
 /** Pause between a worker's operations. */
 export const workerThinkTimeMs = 40;
-/** Request deadlines for single-attempt clients and for retrying clients. */
+/** Request deadline for clients that do not retry. */
 export const singleAttemptClientDeadlineMs = 3_000;
 export const retryingClientDeadlineMs = 15_000;
 /** Delay before restarting a node that exited on its own. */
 export const nodeRestartDelayMs = 300;
 /** Maximum time from the end of a fault until every node accepts a write. */
 export const clusterRecoveryTimeoutMs = 30_000;
-/** Ranges for the duration of a fault and for the interval between faults. */
+/** Range of a fault's random duration, from `least` to `least + span`. */
 export const faultDurationMs = { least: 1_000, span: 3_000 };
 export const faultIntervalMs = { least: 500, span: 1_500 };
 /** Probability that a disruptive fault is combined with one that does not affect availability, such as clock skew. */

@@ -65,7 +65,7 @@ async function demoteAndKillLeader(harness: ChaosHarness): Promise<InjectedFault
       await harness.waitUntilReady(leader);
       const roleAfter = await getRole(harness, node);
       const observed = await promote(harness, node, roleAfter !== undefined);
-      // An acknowledged demotion must have taken effect. An unacknowledged one may have.
+      // If the demotion request succeeded, the node must now be a learner. Otherwise either role is valid.
       if (response?.status === 200 && roleAfter !== 'learner') return undefined;
       return observed === undefined
         ? undefined

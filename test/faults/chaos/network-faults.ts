@@ -132,7 +132,9 @@ function resetConnections({ nodes, network, random }: ChaosHarness): InjectedFau
   };
 }
 
-/** Cuts links by calling `begin`. The number of buffered chunks confirms that the partition had an effect. */
+/**
+ * Partitions the network by calling `begin`. When healed, the fault reports how many data chunks the partition blocked.
+ */
 function injectPartition(harness: ChaosHarness, target: string, begin: () => void): InjectedFault {
   const before = harness.network.counts.held;
   begin();

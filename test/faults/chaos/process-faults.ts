@@ -9,7 +9,7 @@ const compactTimeoutMs = 5_000;
 const crashes = 5;
 /** Maximum uptime before a crash: twice the time a node needs to start and catch up. */
 const crashAfterMsMax = 3_000;
-/** Downtime that puts a node far enough behind to need a snapshot after compaction. */
+/** Time to keep a node down. The node must miss enough log entries to need a snapshot. */
 const missedMs = 1_000;
 
 /** Faults that kill, pause and restart node processes. */

@@ -12,7 +12,7 @@ export function countUnreadSocketBytes(port: number): number {
   let bytes = 0;
   for (const line of readProc('/proc/net/tcp').split('\n')) {
     const [, local = '', , state, queues = ''] = line.trim().split(/\s+/);
-    // State 01 is ESTABLISHED. For a listening socket, the field counts connections instead of bytes.
+    // Count only ESTABLISHED sockets (state 01). A listening socket reports queued connections instead of bytes.
     if (local.endsWith(suffix) && state === '01') bytes += Number.parseInt(queues.split(':')[1] ?? '0', 16);
   }
   return bytes;

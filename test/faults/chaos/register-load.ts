@@ -23,8 +23,8 @@ interface Register {
 }
 
 /**
- * Workload that treats versioned KV secrets as registers, with concurrent reads, writes and check-and-sets. A register
- * is retired after a fixed number of operations, because unknown outcomes stay pending in its history forever.
+ * Runs concurrent reads, writes and check-and-sets on KV secrets for the linearizability check. Each secret gets a
+ * limited number of operations, because operations with unknown outcomes accumulate and slow the check.
  */
 export class KvRegisterWorkload {
   readonly counts: RegisterOperationCounts = {
@@ -47,8 +47,8 @@ export class KvRegisterWorkload {
   }
 
   /**
-   * Sends one write through each client with the same idempotency key. It must be applied once and return the same
-   * version each time.
+   * Sends the same write, with one idempotency key, through every client. Checks that all successful responses report
+   * the same secret version.
    */
   async writeRepeatedly(clients: readonly Client[]): Promise<boolean> {
     const register = this.#pickRegister();

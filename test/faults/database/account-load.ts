@@ -32,7 +32,9 @@ export interface DatabaseAccountWorkloadOptions {
 
 /** Request deadline, long enough to outlast an election. */
 const deadlineMs = 20_000;
-/** Maximum number of renewed accounts. Above it, each renewal is followed by a revocation. */
+/**
+ * Maximum number of renewed database accounts to keep. Beyond this limit, the workload revokes one account per renewal.
+ */
 const retainedMax = 100;
 const renewedShare = 0.5;
 

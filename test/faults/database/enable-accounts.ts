@@ -12,8 +12,8 @@ path "sys/leases/revoke" { capabilities = ["update"] }
 `;
 
 /**
- * Creates a test table and returns an AppRole login that may request accounts to read it. Their default TTL is
- * `shortTtlSeconds`.
+ * Creates a test table and sets up database credentials that can read it, with a default TTL of `shortTtlSeconds`.
+ * Returns an AppRole login that may request these credentials.
  */
 export async function setUpDatabaseCredentials(
   cluster: DevCluster,

@@ -9,7 +9,10 @@ export interface ExternalDatabase {
   readonly path: string;
   /** Lists the usernames that the cluster generated. */
   readonly accounts: () => Promise<readonly string[]>;
-  /** Returns the reason an account cannot log in, or undefined if it can or the server is unreachable. */
+  /**
+   * Tries to log in with an account and returns the error. Returns undefined on success or if the database is
+   * unreachable.
+   */
   readonly getLoginError: (account: {
     readonly username: string;
     readonly password: string;

@@ -20,8 +20,8 @@ export const floodAttacks: readonly Attack[] = [
 ];
 
 /**
- * Source address of attackers. It must differ from addresses that have presented a valid token, such as 127.0.0.1,
- * because nodes admit those. Only Linux routes all of 127.0.0.0/8 to loopback.
+ * Source IP address of the attackers. It must differ from the test clients' addresses, because nodes admit addresses
+ * that have sent a valid token. 127.0.0.3 is available only on Linux.
  */
 const source = process.platform === 'linux' ? { localAddress: '127.0.0.3' } : {};
 

@@ -14,8 +14,8 @@ export interface FloodResult {
 }
 
 /**
- * Maximum memory growth per node: the listeners' buffer limit for unauthenticated clients, doubled for connection
- * overhead.
+ * Maximum memory growth per node during a flood. Set to twice the buffer limit for unauthenticated clients, to allow
+ * for connection overhead.
  */
 const growthMegabytesMax = 512;
 /** Maximum fraction of authenticated requests that may fail while the machine is saturated. */

@@ -36,7 +36,8 @@ for (let attacker = 0; attacker < attackers; attacker += 1) {
 allStarted.resolve();
 
 /**
- * Repeats an attack on the next node whenever its connection closes. Reconnects only after all attackers have started.
+ * Runs an attack in an endless loop, targeting the nodes round-robin. After the first attempt, waits until all
+ * attackers have started.
  */
 async function repeatAttack(attack: (typeof floodAttacks)[number], first: number): Promise<never> {
   for (let turn = first; ; turn += 1) {

@@ -40,8 +40,8 @@ export function buildRsaKeyPair(modulusBytes: number, factorBytes: number): { pr
 }
 
 /**
- * Builds a base64 OpenPGP DSA public key whose invalid self-signature is detected only by full verification (RFC 4880,
- * section 5.2.4).
+ * Builds a base64 OpenPGP DSA public key with an invalid self-signature. A parser must fully verify the signature to
+ * reject the key (RFC 4880, section 5.2.4).
  */
 export function buildPgpDsaKey(bytes: number): string {
   const join = (...parts: readonly (Buffer | readonly number[])[]): Buffer =>

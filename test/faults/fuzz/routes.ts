@@ -61,8 +61,8 @@ const writableFields = mounted.flatMap((mount) =>
 );
 
 /**
- * Strings that cause backtracking in naive parsers and regular expressions when repeated. None forms a network address
- * that the server could connect to.
+ * Strings that, when repeated, make naive parsers and regular expressions backtrack. They form no network address, so
+ * they cannot trigger outbound connections.
  */
 const repeatedUnits = [
   'a',

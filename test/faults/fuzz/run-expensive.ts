@@ -68,8 +68,8 @@ class MeasuringClient implements ScenarioClient {
     const target = { address: this.#node.http, caFile: '', agent: this.#agent, withinMs: 60_000 };
     const headers = method === 'PATCH' ? { 'Content-Type': 'application/merge-patch+json' } : {};
     const response = await sendAdminRequest({ ...target, method, path, token, headers, ...(body && { body }) });
-    // Send a second request, so that stall-probe.ts has logged any event loop stall from the first one before the log
-    // is read.
+    // Send a health request before reading the node's log. This gives the node time to log any event loop stall caused
+    // by the request above.
     await sendAdminRequest({ ...target, method: 'GET', path: 'sys/health' });
     const stallMs = this.#readLongestStallMs();
     this.sent++;

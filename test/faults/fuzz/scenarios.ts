@@ -1,4 +1,5 @@
-// Requests that are within every size limit but expensive, usually because two client-controlled sizes multiply.
+// Requests that respect every size limit but still use a lot of CPU. Usually the cost is the product of two input
+// sizes.
 import { generateKeyPairSync, sign } from 'node:crypto';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { buildDsaPrivateKey, buildPgpDsaKey, buildRsaKeyPair } from './large-keys.ts';
@@ -65,8 +66,7 @@ async function largePolicies(client: ScenarioClient): Promise<void> {
   ];
   for (const shape of shapes) {
     const names = await writePolicies(client, times(20, shape));
-    // Depending on their content, four or nine of these policies come close to the limit on a token's total policy
-    // size.
+    // The total size of a token's policies is limited. The counts 4 and 9 are chosen to come close to that limit.
     for (const count of [4, 9, 20]) {
       const token = await createToken(client, names.slice(0, count));
       await client.send('GET', 'sys/internal/ui/resultant-acl', undefined, token);
@@ -165,8 +165,8 @@ async function certificateNames(client: ScenarioClient): Promise<void> {
 }
 
 /**
- * Makes chain building expensive by importing many root CAs with the same subject and key pair, each a possible parent
- * of every intermediate.
+ * Imports many root CAs with the same subject and key pair. This makes chain building expensive, because every root is
+ * a possible issuer of every intermediate.
  */
 async function issuerChains(client: ScenarioClient): Promise<void> {
   for (const mount of ['source', 'bundle']) await client.write(`sys/mounts/${mount}`, { type: 'pki' });

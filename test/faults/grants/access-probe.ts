@@ -11,7 +11,10 @@ export interface AccessProbe {
   readonly denialCodes: readonly string[];
 }
 
-/** Result of an access probe. `inconclusive` is inconclusive. */
+/**
+ * Result of a request that tests a credential. `inconclusive` means that the request failed for another reason, such as
+ * a timeout.
+ */
 export type AccessProbeResult = 'served' | 'denied' | 'inconclusive';
 
 export async function sendAccessProbe(
@@ -37,8 +40,8 @@ export interface RevocableAccess {
 }
 
 /**
- * Functions that grant access, keyed by the way it is later revoked. Each creates its own tokens, policies or roles
- * under the given name.
+ * Setup functions for revocation tests, keyed by revocation method. Each function creates its own tokens, policies or
+ * roles, named `name`.
  */
 export interface RevocableAccessFactories {
   readonly [change: string]: (client: Client, name: string) => Promise<RevocableAccess>;

@@ -14,14 +14,16 @@ const grants: RevocableAccessFactories = {
 };
 
 /**
- * Names of the ways to revoke access. The revocation test repeats its fault schedule periodically, so keep the number
- * of names coprime to 60 to pair each with every fault.
+ * Names of the ways to revoke access. The test cycles through this list and through a fault schedule of 60 trials. Keep
+ * the list length coprime to 60, or some combinations are never tested.
  */
 export const revocationMethods: readonly string[] = Object.keys(grants);
 
 /**
- * Grants access that can later be revoked in the way named by `change`, one of `revocationMethods`. `name` must be
- * unique.
+ * Grants access for a revocation test.
+ *
+ * @param change - How the access will be revoked: one of `revocationMethods`.
+ * @param name - Unique name for the created objects.
  */
 export async function grantRevocableAccess(client: Client, change: string, name: string): Promise<RevocableAccess> {
   const make = grants[change];

@@ -19,8 +19,8 @@ export interface LoginCheckResult {
 }
 
 /**
- * Checks every token and lease against its expected lifetime on every node, then looks for ones that no request
- * accounts for.
+ * Checks every token and lease against its expected lifetime on every node. Also reports tokens and leases that no
+ * client request could have created.
  */
 export async function checkTokenAndLeaseLifetimes(
   cluster: DevCluster,
@@ -102,8 +102,8 @@ function formatViolation(name: string, verdict: ReturnType<ExpectedLifetime['jud
 }
 
 /**
- * Polls until every listed token and lease is either held by a service or explained by a request with an unknown
- * outcome.
+ * Polls until the cluster lists no unexpected tokens or leases. Each must belong to a service or match a request whose
+ * response was lost.
  */
 async function checkRemaining(client: Client, ledger: LoginLedger): Promise<LoginCheckResult> {
   const livesByAccessor = new Map(ledger.tokens.map(({ accessor, lifetime: life }) => [accessor, life]));
@@ -144,8 +144,8 @@ function findOverdue(
 }
 
 /**
- * Reports tokens that no client holds and that cannot have come from a request whose response was lost. Ignores the
- * root token.
+ * Reports unexpected tokens in the cluster. A token is expected if it is the root token, belongs to a client, or
+ * matches a request whose response was lost.
  */
 async function findUnexplainedTokens(
   client: Client,

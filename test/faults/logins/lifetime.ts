@@ -7,8 +7,8 @@ export interface RequestTimeSpan {
 export type LifetimeVerdict = 'ok' | 'died early' | 'lives too long';
 
 /**
- * Allowed difference between this machine's clock and the timestamps in the Raft log. The leader estimates the time
- * from the nodes' earlier clock reports, so it can lag and delay expiry.
+ * Allowed difference between this machine's clock and the cluster's clock. The cluster's clock can lag, because the
+ * leader derives it from times that the nodes reported earlier.
  */
 const clockToleranceMs = 1_000;
 /** Maximum time after which an abandoned request can still be applied. Matches the node's request timeout. */
@@ -17,12 +17,15 @@ export const abandonedRequestApplyDelayMsMax = 30_000;
 const never = Number.POSITIVE_INFINITY;
 
 /**
- * Bounds on when a token or lease ends, as known to its holder: it must be valid before the earliest end and invalid
- * after the latest. Lost responses widen the interval.
+ * Tracks the earliest and latest time at which a token or lease may become invalid. The range grows when the response
+ * to a renewal or revocation is lost.
  */
 export class ExpectedLifetime {
   #expires: { readonly earliestEndMs: number; readonly latestEndMs: number };
-  /** Latest expiry from a renewal with an unknown outcome, which may be applied after later renewals. */
+  /**
+   * Latest expiry time that an unacknowledged renewal could set. Such a renewal may still take effect after newer
+   * renewals.
+   */
   #maybeExpiresMs = 0;
   #revoked = { fromMs: never, byMs: never };
   #parent: ExpectedLifetime | undefined;
@@ -68,7 +71,7 @@ export class ExpectedLifetime {
     this.#revoked = { ...this.#revoked, fromMs: Math.min(this.#revoked.fromMs, requestedMs) };
   }
 
-  /** Records that the parent was revoked without its children. */
+  /** Records that this token became an orphan. Its parent no longer limits its lifetime. */
   orphaned(): void {
     this.#parent = undefined;
   }

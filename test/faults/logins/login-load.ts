@@ -78,7 +78,7 @@ export class LoginWorkload {
     for (const lease of leases) if (this.#chance(0.3)) await this.#revoke('sys/leases/revoke', lease);
     for (const child of children) if (this.#chance(0.2)) await this.#revoke('auth/token/revoke', child);
     if (this.#chance(0.4)) return;
-    // Only orphan the children of long-lived tokens: a short-lived one may already have expired with its children.
+    // Use revoke-orphan only on long-lived tokens. A short-lived token and its children may already have expired.
     if (ttlClass === 'long' && this.#chance(0.2)) await this.#revokeOrphan(held, children);
     else
       await this.#revoke(pickRandom(['auth/token/revoke', 'auth/token/revoke-accessor', 'self'], this.#random), held);

@@ -17,8 +17,8 @@ export interface UnownedCredential {
 const clockToleranceMs = 2_000;
 
 /**
- * Returns the credentials that cannot have been created by a request whose response was lost. Each such request
- * accounts for at most one credential, and requests are matched in order of their end time.
+ * Matches credentials to requests whose responses were lost, by path and time. Returns the credentials without a match.
+ * Each request matches at most one credential.
  */
 export function findUnexplainedCredentials(
   credentials: readonly UnownedCredential[],

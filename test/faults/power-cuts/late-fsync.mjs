@@ -1,5 +1,5 @@
-// Deliberate bug that the power-cut test must detect: the node acknowledges writes and syncs them up to 1.5 s later. It
-// records its last synced index correctly, so it does not notice the loss itself.
+// Deliberate bug that the power-cut test must detect: the node acknowledges writes up to 1.5 s before it fsyncs them.
+// The node cannot detect the resulting data loss itself.
 import { patchSources } from '../../support/patch-sources.ts';
 
 patchSources([

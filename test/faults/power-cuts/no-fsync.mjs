@@ -1,5 +1,5 @@
-// Deliberate bug that the power-cut test must detect: the node never syncs its log, which survives SIGKILL but not a
-// power cut. Nodes usually detect the loss themselves, because they record the last synced index in a separate file.
+// Deliberate bug that the power-cut test must detect: the node never fsyncs its Raft log. Unsynced data survives
+// SIGKILL but not a power cut.
 import { patchSources } from '../../support/patch-sources.ts';
 
 patchSources([

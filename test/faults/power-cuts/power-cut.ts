@@ -30,7 +30,7 @@ export interface PowerCutModel {
 
 export interface PowerCutCounts {
   readonly syncs: number;
-  /** Number of directory entries lost in the power cut. `namesBack` counts deleted entries that reappeared. */
+  /** Number of directory entries lost in the power cut. */
   readonly namesLost: number;
   readonly namesBack: number;
   readonly bytesLost: number;

@@ -37,7 +37,7 @@ export interface PowerCutResult {
 
 /** Range of the random time under load before each cut. */
 const uptimeMs = { least: 800, span: 2_200 };
-/** Minimal pause between operations, so that many writes are in flight at each cut. */
+/** Pause between a worker's operations. Kept short, so that many writes are in flight at each power cut. */
 const thinkTimeMs = 3;
 
 /** Repeatedly cuts power to the whole cluster under load, then verifies every acknowledged result. */
@@ -85,7 +85,7 @@ interface CutContext {
   readonly report: (line: string) => void;
 }
 
-/** Runs the cuts. Returns the reason the cluster failed to recover, or undefined if it always recovered. */
+/** Cuts the power repeatedly. Returns an error message if the cluster fails to recover, otherwise undefined. */
 async function cutRepeatedly(
   { cluster, supply, random, report }: CutContext,
   cuts: number,

@@ -8,14 +8,14 @@ export interface DirectoryEntry {
 /** Snapshot of all directory entries, by path. */
 export type DirectoryTree = ReadonlyMap<string, DirectoryEntry>;
 
-/** A completed sync, with the directory entries that existed when it began. */
+/** Record of a completed fsync call. Includes the directory entries that existed when the call began. */
 export type SyncRecord =
   | { readonly kind: 'file'; readonly path: string; readonly inode: string; readonly names: DirectoryTree }
   | { readonly kind: 'directory'; readonly path: string; readonly names: DirectoryTree };
 
 /**
- * Parses the journal written by unsynced.c. A killed process may leave a partial record, and a later process may append
- * to the same file, starting with a `P` line.
+ * Parses the journal of fsync calls that unsynced.c writes. A `P` line marks the start of a new process. The last
+ * record of a killed process may be incomplete.
  */
 export function readSyncJournal(text: string): readonly SyncRecord[] {
   const lines = text.split('\n').values();

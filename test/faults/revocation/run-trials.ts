@@ -34,7 +34,7 @@ export interface RevocationResult {
   readonly failedTrials: number;
 }
 
-/** Only every Nth trial faults the leader, because that causes an election. */
+/** Inject a fault into the leader only once per this many trials, because each such fault causes an election. */
 const leaderEvery = 20;
 /** Maximum delay between the revocation and the end of the fault. */
 const releaseMsMax = 40;

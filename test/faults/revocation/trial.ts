@@ -23,8 +23,8 @@ export interface TrialContext {
   /** Root client for each node, by node name. */
   readonly clients: ReadonlyMap<string, Client>;
   /**
-   * A read whose token is never revoked. It is sent just before the revocation, to check that later requests do not
-   * reuse its stale Raft read index.
+   * A read with a valid token, sent just before the revocation. It makes the node fetch a Raft read index. Requests
+   * that arrive after the revocation must not reuse that stale index.
    */
   readonly decoy: AccessProbe;
 }
@@ -39,8 +39,8 @@ export interface ProbeRecord {
 const rounds = 3;
 
 /**
- * Runs one trial: confirms access on every node and transport, revokes it through one node, and probes every node once
- * the revocation is acknowledged. A paused node also gets probes that are sent before the revocation but read after it.
+ * Runs one revocation test. Grants access, revokes it through one node, then tries to use it on every node. If a node
+ * is paused, also queues requests for that node before the revocation.
  */
 export async function runRevocationTrial(context: TrialContext, plan: TrialPlan): Promise<readonly ProbeRecord[]> {
   const client = context.clients.get(plan.revokingNode.name);

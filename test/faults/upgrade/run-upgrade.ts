@@ -8,8 +8,8 @@ import { exerciseEngines } from './use-engines.ts';
 import { WriteWorkload } from './write-load.ts';
 
 /**
- * Number of writes per node that takes at least three seconds, so that the nodes have time to exchange their versions
- * and state checksums, which they do every second.
+ * Number of writes per node to wait for, which takes at least three seconds. Meanwhile, the nodes exchange their
+ * versions and state checksums once per second.
  */
 const writesForReports = 150;
 const exitWithinMs = 60_000;

@@ -19,7 +19,7 @@ const directory = mkdtempSync(join(tmpdir(), 'lockstep-advisories-'));
 let cluster: DevCluster;
 
 beforeAll(async () => {
-  // No case depends on TLS, and each of the thousands of requests would need a handshake.
+  // Use plain HTTP to avoid thousands of TLS handshakes. No test case depends on TLS.
   const choice = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
   cluster = await DevCluster.start(choice, { report: () => undefined });
   const { requestOk: must } = createAdvisoryTestClient(cluster, await cluster.waitForLeader());

@@ -108,7 +108,10 @@ function median(failures: readonly FailedLogin[]): number {
 
 /** Number of users to time. Each gets one attempt fewer than the lockout threshold. */
 const userCount = 4;
-/** Maximum ratio between median login latencies. Skipping the password hash exceeds it, but machine load does not. */
+/**
+ * Maximum ratio between median login latencies. High enough to tolerate machine load, but low enough to detect a login
+ * that skips password hashing.
+ */
 const latencyRatioMax = 3;
 
 /** Regression tests for published vulnerabilities in userpass login. */

@@ -71,7 +71,7 @@ test('an enabled device receives every line until it is disabled, across restart
   const accessor = String(
     ((await node.call('GET', 'auth/token/lookup-self')).body['data'] as { accessor: string }).accessor,
   );
-  // A response waits for only one device, so the others may receive the line slightly later.
+  // Poll for the audit line. The server responds as soon as one audit device has written it, and other devices may lag.
   await vi.waitFor(() => expect(readFileSync(file, 'utf8')).toContain(`"accessor":"${accessor}"`));
   expect(node.audited).not.toContain(accessor);
   await vi.waitFor(() => expect(collected).toMatch(/"path":"auth\/token\/lookup-self"[^\n]*"response"/));
@@ -110,7 +110,7 @@ test('logs the configured headers and always hashes credentials', async () => {
   });
   const before = node.audited.length;
   await node.call('GET', 'auth/token/lookup-self', { headers: { 'X-Ticket': 'OPS-7', 'X-Secret': 'hunter2' } });
-  // A response waits for only one device, so this file can lag behind.
+  // Poll for the audit line. The server responds as soon as one audit device has written it, and this file may lag.
   const findLine = (): string | undefined => /^.*lookup-self.*\n/m.exec(node.audited.slice(before))?.[0];
   const line = await vi.waitUntil(findLine, { timeout: 10_000 });
   expect(JSON.parse(line).request.headers).toEqual({

@@ -112,7 +112,8 @@ test(
     for (const file of trail)
       for await (const { text } of readAuditLines(file)) {
         const { type, request, response } = JSON.parse(text);
-        // Do not count the response line of a rejected request or a withheld response.
+        // Count the audit lines per path. Skip response lines that contain no response, such as those of rejected
+        // requests.
         if (type === 'request' || response !== undefined) lines.set(request.path, (lines.get(request.path) ?? 0) + 1);
       }
     expect(load.acknowledged.length).toBeGreaterThan(400);

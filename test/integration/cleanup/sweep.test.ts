@@ -78,7 +78,7 @@ describe('tokens', () => {
 
 test('purges a disabled mount from disk over several transactions', async () => {
   await node.call('POST', 'sys/mounts/brief', { body: { type: 'kv', options: { version: '2' } } });
-  // Each write stores a version in addition to the secret's metadata.
+  // Write more keys than one cleanup batch can delete. Each secret uses two storage keys: its data and its metadata.
   await node.call('POST', 'brief/config', { body: { max_versions: cleanupBatchKeysMax } });
   const writes = Array.from({ length: cleanupBatchKeysMax + 1 }, (_, n) => n);
   for (let at = 0; at < writes.length; at += 10)

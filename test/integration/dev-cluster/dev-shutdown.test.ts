@@ -71,8 +71,8 @@ test(
   async () => {
     const { child, nodePid, ended } = await startDev('twice', 23_120);
     process.kill(nodePid, 'SIGSTOP');
-    // Signals in quick succession count as one Ctrl-C, because both the terminal and the shell forward it. A later
-    // signal forces the exit.
+    // Send SIGINT repeatedly to force an exit. Two signals may not suffice, because the CLI treats signals in quick
+    // succession as one Ctrl-C.
     const signalTimer = setInterval(() => child.kill('SIGINT'), pollIntervalMs);
     expect(await ended).toEqual([130, null]);
     clearInterval(signalTimer);

@@ -153,8 +153,8 @@ test('a restore ends subscriptions, and pauses webhooks until an operator resume
   expect((await fetch(url, { method: 'POST', headers, body })).ok).toBe(true);
   await put('1');
   expect(await listener.ended()).toMatch(/^1008 .*no longer stored/);
-  // Wait for a subscription with a 3 s token to expire, which gives the leader time to check its webhooks several
-  // times.
+  // Give the leader 3 s to check its webhooks. An event subscription serves as the timer: it ends when its token
+  // expires.
   const short = await node.call('POST', 'auth/token/create', { body: { ttl: 3 } });
   await (await subscribeToEvents(node, 'none', (short.body['auth'] as { client_token: string }).client_token)).ended();
   await expectStatus('a', { state: 'paused' });
@@ -171,7 +171,7 @@ test('a webhook that falls behind the stored history counts a gap and continues'
   await write(`${hooks}/a`, { ...unused, path: 'secret' });
   await put('lost');
   await expectStatus('a', { state: 'failing' });
-  // Each delete event lists these versions, so few requests are needed to fill the history.
+  // Use a long version list to make each delete event large. Large events fill the event history quickly.
   const versions = Array.from({ length: 1000 }, (_, at) => 10 ** 14 + at).with(0, 1);
   for (let bytes = 0; bytes < eventHistoryBytesMax; bytes += 50 * JSON.stringify(versions).length)
     await Promise.all(Array.from({ length: 50 }, () => write('noisy/delete/a', { versions })));

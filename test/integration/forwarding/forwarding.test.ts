@@ -88,7 +88,7 @@ test(
     expect((await node.call('GET', 'secret/data/b', { token })).status).toBe(403);
     expect((await node.call('GET', 'auth/token/lookup-self', { token })).body['data']).toMatchObject({ accessor });
     expect((await node.call('PUT', 'auth/token/renew-self', { token, body: {} })).status).toBe(200);
-    // A token's first request may exceed the body limit for unauthenticated clients.
+    // A large body with a valid token must be accepted, even if the node has never seen that token.
     const large = { data: { text: 'x'.repeat(200_000) } };
     const writer = (await old.call('POST', 'auth/token/create', { policies: ['writer'] }))['auth'] as {
       client_token: string;

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { type OpenBaoDevServer, startOpenBaoDevServer } from '../../support/old-vault.fixture.ts';
 
-// Revocations and token restrictions across one node and a real OpenBao.
+// Tests token revocation and restrictions when a Lockstep node forwards requests to a real OpenBao server.
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 120_000 });
 type Server = 'local' | 'old';
 type Body = { readonly [name: string]: unknown };

@@ -65,8 +65,8 @@ describe('startup on a full disk', () => {
   });
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-  // A limit of 0 fails the node's first write. A limit of 30 bytes allows its small pointer file but fails LevelDB's
-  // first files.
+  // With a file size limit of 0, the node's first write fails. With 30 bytes, startup fails later, when LevelDB creates
+  // its files.
   test.for([0, 30])('exits with 74 if files are limited to %i bytes', async (bytes, context) => {
     if (!hasPrlimit) context.skip('prlimit is not installed');
     const files = await openClusterFiles({ directory, nodes: 1, basePort: nextBasePort(), plainHttp: true });

@@ -10,12 +10,12 @@ import { startWebhookReceiver } from '../events/receiver.fixture.ts';
 import { requestDeadlineMs, shutdownBackgroundWaitMs, shutdownTimeoutMs } from '@lockstep/server/limits';
 import { RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
-// This also covers a node that is sealed during a background write, since it never applies that write either.
+// This test blocks the write by removing the quorum. Sealing the node during the write would have the same effect.
 test('a node stops without waiting out a background write that is never applied', { timeout: 120_000 }, async () => {
   const { leader, token, stopFollowers } = await openCluster();
   await stopFollowers();
-  // Send a request that is rejected without a quorum but still audited. The node then starts a background Raft write of
-  // its latest audit hash.
+  // Trigger a background write. The node audits this rejected request, then tries to store the new audit log hash
+  // through Raft.
   expect((await leader.call('OPTIONS', 'sys/mounts', { token })).status).toBe(405);
   const started = performance.now();
   await leader.stop();
@@ -24,8 +24,8 @@ test('a node stops without waiting out a background write that is never applied'
 
 test('a stopping node responds to a write that cannot reach a quorum', { timeout: 120_000 }, async () => {
   const { leader, token, stopFollowers } = await openCluster();
-  // The handler fetches the JWKS URL between reading state and writing. Delay that response to lose the quorum in
-  // between.
+  // Hold back the JWKS response to pause the handler just before its write. The test stops the followers during this
+  // pause.
   const fetched = Promise.withResolvers<ServerResponse>();
   await using issuer = await startWebhookReceiver(fetched.resolve);
   await leader.call('POST', 'sys/auth/jwt', { token, body: { type: 'jwt' } });

@@ -205,7 +205,10 @@ const plugins: readonly SystemFact[] = [
   { type: 'pluginDeregistered', name: 'recorded', version: 'v1.2.3' },
 ];
 
-/** Read requests whose recorded responses must stay the same when a later release replays the recorded log. */
+/**
+ * Read requests for the backward compatibility test. After replaying an old Raft log, a node must return the recorded
+ * responses.
+ */
 export const accessReplayQueries: readonly RecordedRequest[] = [
   'sys/plugins/catalog/database/recorded',
   'auth/people/users/ada',

@@ -1,8 +1,8 @@
 import type { PkiFact } from '@lockstep/engine-pki/facts.generated';
 
 /**
- * ACME directory of the scenario. Its facts are recorded directly, because the recording node has no listener for an
- * ACME client.
+ * Name of the ACME directory in this scenario. The test node cannot serve ACME clients, so the scenario writes the ACME
+ * state changes directly to the log.
  */
 const directory = 'acme';
 const config = {

@@ -3,8 +3,8 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { RecordedRequest } from '../../support/recorded-node.fixture.ts';
 
 /**
- * Produces every fact type for LDAP login and OIDC identity tokens. Uses `record` for facts that would require an LDAP
- * server.
+ * Writes every type of state change (fact) for LDAP login and OIDC identity tokens. Changes that would need an LDAP
+ * server go directly to the log through `record`.
  */
 export async function runLdapScenario(
   send: (request: RecordedRequest) => Promise<{ readonly data?: JsonObject }>,
@@ -44,7 +44,10 @@ export async function runLdapScenario(
   );
 }
 
-/** Read requests whose recorded responses must stay the same when a later release replays the recorded log. */
+/**
+ * Read requests for the backward compatibility test. After replaying an old Raft log, a node must return the recorded
+ * responses.
+ */
 export const ldapReplayQueries: readonly RecordedRequest[] = [
   'auth/ldap/config',
   'auth/ldap/users/ada',

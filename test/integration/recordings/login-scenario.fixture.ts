@@ -25,8 +25,8 @@ RIirvCCNdgi7Mtk=
 `;
 
 /**
- * Produces every fact type for AppRole, Kubernetes, JWT and OIDC login. Uses `record` for facts that would require an
- * identity provider.
+ * Writes every type of state change (fact) for AppRole, Kubernetes, JWT and OIDC login. Changes that would need an
+ * identity provider go directly to the log through `record`.
  */
 export async function runLoginScenario(
   send: SendRequest,
@@ -81,7 +81,10 @@ export async function runLoginScenario(
   }
 }
 
-/** Read requests whose recorded responses must stay the same when a later release replays the recorded log. */
+/**
+ * Read requests for the backward compatibility test. After replaying an old Raft log, a node must return the recorded
+ * responses.
+ */
 export const loginReplayQueries: readonly RecordedRequest[] = [
   'auth/approle/role/web',
   'auth/approle/role/web/role-id',

@@ -81,10 +81,7 @@ function withNulls(data: unknown, fields: RegExp): object {
   );
 }
 
-/**
- * Updates a recorded response for intentional API changes: Vault's format for durations and roles, and OCSP signing on
- * every issuer.
- */
+/** Adjusts a response recorded by an older release to reflect intentional API changes made since then. */
 function upgradeExpectedResponse(path: string, data: unknown): unknown {
   if (path === 'pki/config/crl') return { ...(data as object), expiry: '48h' };
   if (path === 'auth/token/roles/nomad')

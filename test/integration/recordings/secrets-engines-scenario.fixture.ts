@@ -49,7 +49,10 @@ export async function runSecretsEnginesScenario(send: SendRequest): Promise<void
   await write('totp/code/ada', { code: 'wrong!' });
 }
 
-/** Read requests whose recorded responses must stay the same when a later release replays the recorded log. */
+/**
+ * Read requests for the backward compatibility test. After replaying an old Raft log, a node must return the recorded
+ * responses.
+ */
 export const secretsEngineReplayQueries: readonly RecordedRequest[] = [
   'plain/app/db',
   'transit/keys/app',

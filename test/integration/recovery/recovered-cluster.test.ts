@@ -133,7 +133,8 @@ test('an unsealed node that missed a key rotation catches up', { timeout: readyT
   await nodeAt(2).process.kill();
   await until(async () => (await call(survivor(), 'POST', 'sys/rotate')).status === 204);
   await Promise.all([survivor().process.stop(), nodeAt(1).process.kill()]);
-  // The lagging node is unsealed before it has a leader. After a restart, the leader encrypts with the new key.
+  // Unseal the node that missed the key rotation first, while there is no leader. Then restart the other node, which
+  // encrypts with the new key.
   for (const node of [nodeAt(2), survivor()]) {
     node.process.start();
     await until(() => tryUnseal(node));

@@ -68,7 +68,8 @@ describe('path parameters', () => {
     expect(await isDenied('GET', `${folder}/${requested}`)).toBe(!isAllowed);
   });
 
-  // OpenBao 2.7 gives the opposite results (docs/auth/policies.md).
+  // This case-sensitivity behavior differs from OpenBao 2.7, which allows only the lowercase rule (see
+  // docs/auth/policies.md).
   test.each([
     ['MyApp', true],
     ['myapp', false],

@@ -104,7 +104,7 @@ test('requests to a slow database succeed late or time out, without delaying oth
   timeout: testTimeoutMs,
 }, async () => {
   await getAccount('slow');
-  // Delay each response until another connection has issued an account.
+  // Hold each response from the slow database until a request to the healthy database has succeeded.
   let served = 0;
   wire.beforeResponse = async () => {
     await getAccount('PostgreSQL');

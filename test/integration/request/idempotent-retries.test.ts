@@ -2,8 +2,8 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
-// A retry with the same idempotency key replaces the credential issued earlier. An abandoned attempt must not do so,
-// because the client holds the credential from a later attempt.
+// A retry with the same idempotency key replaces the credential issued earlier. These tests check that a delayed,
+// abandoned request cannot replace the credential that the client got from its retry.
 let node: RealNode;
 
 beforeAll(async () => {

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// Sends canary values wherever a secret is accepted, in successful and failing requests. They may appear only in
-// successful responses.
+// Sends recognizable fake secrets to every input that accepts a secret, in valid and invalid requests. The secrets must
+// appear nowhere except in successful responses.
 const timeoutMs = 120_000;
 let node: RealNode;
 let count = 0;

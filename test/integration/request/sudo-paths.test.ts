@@ -54,7 +54,7 @@ const sensitiveRoutes = [
 ];
 
 function needsSudo(operation: Operation, path: string): boolean {
-  // Policies match the path of a list request with a trailing slash.
+  // Append a slash for list requests, because policies match list paths in that form.
   const input = operation === 'list' ? `${path}/` : path;
   if (vaultSudoPaths.some((pattern) => matches(pattern, path) || matches(pattern, input))) return true;
   if (sensitiveRoutes.includes(`${operation} ${path}`)) return true;

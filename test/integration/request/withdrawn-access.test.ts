@@ -157,7 +157,7 @@ describe('renewal', () => {
     expect((await renew(auth)).lease_duration).toBeLessThanOrEqual(300);
   });
 
-  // OpenBao 2.7 grants the same policies.
+  // The expected policies match those that OpenBao 2.7 grants.
   test.each([
     [{ disallowed_policies: 'default' }, ['a'], ['a']],
     [{ allowed_policies_glob: 'a*' }, [], ['default']],

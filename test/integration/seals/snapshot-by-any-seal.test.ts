@@ -2,7 +2,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 import { openAzureSealedNode, type AzureSealedNode } from '../../support/azure-sealed-node.fixture.ts';
 
-// Restores a snapshot protected by a key file, Azure Key Vault and key shares into a cluster that lacks the key file.
+// Tests restoring a snapshot into a cluster that lacks the original key file. The snapshot has two other seals: Azure
+// Key Vault and key shares.
 const timeoutMs = 120_000;
 const snapshot = 'sys/storage/raft/snapshot';
 let saved: AzureSealedNode;

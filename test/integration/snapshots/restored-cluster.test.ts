@@ -204,7 +204,8 @@ describe('a cluster', () => {
         ({ status }) => status,
         () => undefined,
       );
-      // Kill the leader as soon as a follower has the file, when the restore is about to be proposed.
+      // Kill the leader as soon as a follower has received the snapshot file. At that point, the leader is about to
+      // propose the restore.
       const other = cluster.nodes.find((node) => node !== leader)!;
       const id = await readSavedId(file);
       await until(() => existsSync(join(folder, 'own', other.name, 'data', 'restores', `${id}.saved`)));

@@ -15,7 +15,8 @@ const currentBuild: BuildInfo = { supportedVersion: next, program: '2.0.0' };
 const previousBuild: BuildInfo = { supportedVersion: next - 1, program: '1.0.0' };
 
 /**
- * Builds the upgrade status of a cluster whose members run these builds. Undefined stands for an unreachable member.
+ * Builds the upgrade status response for a cluster. `builds` has each member's version, or undefined if the member is
+ * unreachable.
  */
 function buildReply(
   activeVersion: number,

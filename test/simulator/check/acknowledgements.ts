@@ -19,10 +19,10 @@ export function assertVoteIsDurable(
 }
 
 /**
- * Asserts that an acknowledged entry is durable. The entry is identified from the leader's log, because a later leader
- * may have overwritten the node's in-memory log.
+ * Asserts that a follower wrote an entry to disk before acknowledging it.
  *
- * @param leaderTerm - Term of the leader's entry at that index; undefined if the leader stepped down or compacted it.
+ * @param leaderTerm - The entry's term in the leader's log, or undefined if unavailable. The follower's own copy is
+ * less reliable, because a newer leader may have overwritten it.
  */
 export function assertAcknowledgedEntryIsDurable(
   node: ObservedNodeState,
@@ -47,8 +47,8 @@ export function assertAcknowledgedEntryIsDurable(
     return;
   }
   const ownTerm = log.termAt(index);
-  // If the leader's log is unavailable, take the entry's term from the node's own log. Skip the term check if an entry
-  // from a later term has replaced it, because the reply is then stale.
+  // Detect whether a newer leader has overwritten the acknowledged entry. If so, the node's own log cannot supply that
+  // entry's term.
   const isReplaced = ownTerm !== undefined && ownTerm > term;
   const entryTerm = leaderTerm ?? (isReplaced ? undefined : ownTerm);
   assertInvariant(

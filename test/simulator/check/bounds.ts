@@ -13,8 +13,7 @@ export function assertQueuesWithinLimits(status: RaftNodeLoad, limits: RaftLimit
   const { raft, proposalsWaiting } = status;
   const assertWithin = (label: string, value: number, max: number): void =>
     assertInvariant(rule, value <= max, () => `node ${raft.id}: ${label} is ${value}, at most ${max} is allowed`);
-  // Skip the memory limit if all in-memory entries are unapplied, since those cannot be evicted. The leader's limit on
-  // new proposals bounds them instead.
+  // Unapplied entries cannot be evicted from memory. Skip the memory limit if all in-memory entries are unapplied.
   const isTailPinned = raft.tailFirstIndex > raft.applied;
   assertWithin('the in-memory log size', isTailPinned ? 0 : raft.tailBytes, limits.tailBytesMax);
   assertWithin('the uncommitted byte count', raft.uncommittedBytes, limits.uncommittedBytesMax + entryBytesMax);

@@ -37,7 +37,9 @@ function batch(params: Partial<PersistBatch>): PersistBatch {
   };
 }
 
-/** Builds a node view with all the writes in memory and the synced ones on disk. */
+/**
+ * Builds the checker's state for a node. Its in-memory log has all the writes, and its disk has only the synced writes.
+ */
 function node(
   ...writes: readonly { readonly write: Partial<PersistBatch>; readonly isSynced: boolean }[]
 ): ObservedNodeState {

@@ -55,7 +55,7 @@ export class InvariantChecker {
     const existing = this.#nodes.get(id);
     const view = createObservedNodeState({ id, run: (existing?.run ?? 0) + 1, applied }, image);
     this.#nodes.set(id, view);
-    // A log without a membership implies the bootstrap membership, unless the node is joining.
+    // If the log lists no voters, use the cluster's initial membership. A joining node keeps its empty membership.
     if (image.membership.voters.length === 0 && !params.isJoining)
       view.voting = this.committed.votingAt(0) ?? view.voting;
     assertNoEntryAboveCurrentTerm(id, view.log);
@@ -85,11 +85,11 @@ export class InvariantChecker {
     else if (node.leaderTerm !== ready.term) this.#onElected(node, ready.term);
     const commit = persist?.hardState?.commit ?? 0;
     if (commit > node.commit) this.#onCommit(node, ready, commit);
-    // Reads confirmed before the leader stepped down in this turn remain valid.
+    // If the leader has just stepped down, check its confirmed reads against the term in which it was leader.
     const readTerm = node.leaderTerm ?? previousLeaderTerm;
     for (const { id: read, index } of ready.reads) this.#onReadConfirmed(node, { read, index, term: readTerm });
     for (const read of ready.readsDropped) node.reads.onDrop(read);
-    // The driver applies membership changes after `ready()`, so the checks above use the previous membership.
+    // Apply membership changes last, as the Raft driver does. The checks above must see the previous membership.
     for (const { type, index } of ready.committed) if (type === 'membership') this.#applyMembership(node, index);
   }
 
@@ -106,8 +106,7 @@ export class InvariantChecker {
   onWriteStart(id: NodeId, batches: readonly PersistBatch[]): void {
     const node = this.#node(id);
     node.unsynced.push(...batches);
-    // Batch 0 is written during startup recovery and bypasses `onReady`, so apply it to the checker's copy of the log
-    // here.
+    // Add the startup recovery write (sequence 0) to the checker's copy of the log. `onReady` adds all other writes.
     for (const batch of batches) {
       if (batch.sequence !== 0) continue;
       node.log.apply(batch);
@@ -133,7 +132,7 @@ export class InvariantChecker {
     node.durable.compact(index);
   }
 
-  /** Asserts that a leader does not compact entries that a peer will need after installing its snapshot. */
+  /** Asserts that a leader does not compact its log past a snapshot that a follower is still installing. */
   onCompactStart(id: NodeId, index: number, role: Role): void {
     if (role !== 'leader') return;
     for (const [peer, offered] of this.#node(id).offeredSnapshots) {
@@ -187,7 +186,7 @@ export class InvariantChecker {
     node.reads.onReceive(message);
     node.commitBound.onReceive(message);
     recordSnapshotAck(node, message);
-    // Count only heartbeats as leader contact: snapshots are deferred, and a node with a full disk drops appends.
+    // Count only heartbeats as contact with the leader. The node may delay or drop snapshots and appends.
     if (message.type !== 'heartbeat' || message.term < (node.last?.term ?? 0)) return;
     node.lastHeartbeatMs = this.#options.nowMs();
     if (node.campaign === 'done') node.campaign = 'own';
@@ -335,8 +334,8 @@ export class InvariantChecker {
       lastTerm !== undefined,
       () => `node ${id} committed ${commit}; its log ends at ${log.lastIndex}`,
     );
-    // Apply the leader's commit rule only if the node was already leader in the previous event loop turn. A newly
-    // elected node may have advanced its commit index as a follower.
+    // A leader may advance its commit index only to an entry of its own term. Skip this check for a node that was just
+    // elected, because it may have advanced the index as a follower.
     const hasLed = last?.role === 'leader' && last.term === ready.term && ready.role === 'leader';
     if (hasLed)
       assertInvariant(
@@ -378,7 +377,7 @@ export class InvariantChecker {
     );
   }
 
-  /** Asserts that a pre-vote is not sent before the election timeout. Leadership transfers skip the pre-vote. */
+  /** Asserts that a node waits for the election timeout before it sends a pre-vote. */
   #onCampaign(node: ObservedNodeState): void {
     const quietMs = this.#options.nowMs() - (node.lastHeartbeatMs ?? Number.NEGATIVE_INFINITY);
     assertInvariant(

@@ -57,24 +57,25 @@ export class CommittedHistory {
   }
 
   /**
-   * Returns the last index committed before `term`, which every leader of `term` or later must have.
+   * Returns the last index that was committed during a term before `term`. Every leader of `term` or later must have
+   * that entry (Raft §5.4.3).
    *
-   * Uses the term in which an entry was committed, not the entry's own term. A leader of a stale term may lack entries
-   * committed in later terms, but cannot commit anything itself (Raft §5.4.3). Rule 13 guarantees that the first node
-   * to commit an entry is the leader.
+   * An entry can be committed in a later term than the one in which it was created. This function uses the term of the
+   * commit.
    */
   lastIndexBeforeTerm(term: number): number {
     return this.#records.findLastIndex((record) => record.commitTerm < term) + 1;
   }
 
-  /** Returns the membership in effect after the known entries up to `index`. */
+  /** Returns the committed membership as of log index `index`. */
   votingAt(index: number): VotingConfig | undefined {
     return this.#memberships.findLast((existing) => existing.index <= index)?.voting;
   }
 
   /**
-   * Records that a node committed `index`, and returns true if it is the first. `change` is the payload of a membership
-   * entry.
+   * Records that a node committed `index`. Returns true if no node had committed that index before.
+   *
+   * @param change - The entry's payload, if the entry is a membership change.
    */
   recordCommit(index: number, record: CommitRecord, change: Uint8Array | undefined): boolean {
     const existing = this.#records[index - 1];

@@ -11,7 +11,7 @@ interface Leader {
 /** Records the votes and leader of every term in a simulation, across node restarts. */
 export class ElectionHistory {
   readonly #leaders = new Map<number, Leader>();
-  /** For each term, each voter's candidate. */
+  /** Votes cast, as a map from term to voter to candidate. */
   readonly #votes = new Map<number, Map<NodeId, NodeId>>();
   readonly #campaignTerms = new Set<number>();
   count = 0;
@@ -33,7 +33,10 @@ export class ElectionHistory {
     votes.set(voter, candidate);
   }
 
-  /** Records that `term` has a candidate. Its own vote is recorded only on election, because a crash may lose it. */
+  /**
+   * Records that an election started in `term`. Does not record the candidate's vote for itself yet, because a crash
+   * may lose that vote.
+   */
   recordCampaign(term: number): void {
     this.#campaignTerms.add(term);
   }
@@ -71,7 +74,8 @@ export class ElectionHistory {
   /** Asserts that the sender of a leader-only message is the leader of `term`. */
   recordLeaderMessage(leader: Leader, term: number): void {
     const existing = this.#leaders.get(term);
-    // A node that was elected and stepped down within one turn has not been recorded yet.
+    // Record the sender as leader if none is known. The checker misses an election if the winner steps down in the same
+    // event loop turn.
     if (existing === undefined) this.#leaders.set(term, leader);
     assertInvariant(
       '1 one leader in a term',

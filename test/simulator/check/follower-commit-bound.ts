@@ -2,8 +2,8 @@ import type { Message, Role } from '@lockstep/core/raft/types';
 import { assertInvariant } from '../violation.ts';
 
 /**
- * Tracks the highest index that received messages allow a follower to commit: the minimum of the leader's commit index
- * and the last new entry (Raft figure 2). Committing further is a bug even if the entries happen to match.
+ * Checks that a follower commits no further than the leader's messages allow. The limit is min(leaderCommit, index of
+ * last new entry), as in figure 2 of the Raft paper.
  */
 export class FollowerCommitBound {
   #indexMax: number;
@@ -17,7 +17,9 @@ export class FollowerCommitBound {
     this.#indexMax = Math.max(this.#indexMax, getCommitBound(message));
   }
 
-  /** Asserts that a follower's commit index is justified by a received message or by its snapshot. */
+  /**
+   * Asserts that a follower's commit index does not exceed what the leader's messages or the follower's snapshot allow.
+   */
   checkCommit(
     node: number,
     params: { readonly role: Role; readonly commit: number; readonly snapshotIndex: number },

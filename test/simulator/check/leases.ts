@@ -9,10 +9,7 @@ export interface ReadLease {
   readonly index: number;
 }
 
-/**
- * Asserts that, when a node commits an entry, no other node holds a lease that would let it serve reads without that
- * entry.
- */
+/** Asserts that no other node could use a read lease to serve a read that misses a newly committed entry. */
 export function assertNoStaleReadLeases(
   committer: { readonly node: NodeId; readonly commit: number },
   leases: readonly ReadLease[],
@@ -26,7 +23,7 @@ export function assertNoStaleReadLeases(
   }
 }
 
-/** Asserts that a node's read lease, if any, covers all committed entries. */
+/** Asserts that a lease-based read on this node would see all committed entries. */
 export function assertReadLeaseIsCurrent(
   { node, index }: { readonly node: NodeId; readonly index: number | undefined },
   committed: number,

@@ -26,7 +26,7 @@ export interface ObservedNodeState {
   leaderTerm: number | undefined;
   commit: number;
   applied: number;
-  /** The configuration in effect on this node, with all changes up to `votingIndex`. */
+  /** The node's current Raft membership, as of log index `votingIndex`. */
   voting: VotingConfig;
   votingIndex: number;
   /** True after a failed write. The node must then send no messages. */
@@ -34,13 +34,13 @@ export interface ObservedNodeState {
   /** Time of the last heartbeat from a current leader, or undefined if there was none since startup. */
   lastHeartbeatMs: number | undefined;
   /**
-   * Cause of the node's next election: `own` for its election timeout, or `forced` by the simulator. After a forced
-   * election starts, the value is `done` until the next heartbeat.
+   * How the node's next election starts. `own`: by election timeout. `forced`: by the simulator. `done`: a forced
+   * election has started, and no heartbeat has arrived since.
    */
   campaign: 'own' | 'forced' | 'done';
   /** The leader's match index for each peer at the last check. */
   readonly match: Map<NodeId, number>;
-  /** Index of the outstanding snapshot offer for each peer. */
+  /** For each follower that is being sent a snapshot, the log index of that snapshot. */
   readonly offeredSnapshots: Map<NodeId, number>;
 }
 

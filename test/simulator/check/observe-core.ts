@@ -12,7 +12,7 @@ export interface RaftObserver {
  * a function that removes the patch.
  */
 export function observeRaftInstances(observer: RaftObserver): () => void {
-  // Called with its own `this` below.
+  // Detaching these methods is safe, because the wrappers below invoke them with `.call(this)`.
   // oxlint-disable-next-line typescript/unbound-method
   const { ready: originalReady, readIndex: originalRead } = Raft.prototype;
   Raft.prototype.ready = function observed(this: Raft): Ready {

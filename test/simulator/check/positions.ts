@@ -5,7 +5,7 @@ import { assertInvariant } from '../violation.ts';
 import { formatVotingConfig } from './membership-model.ts';
 import type { ObservedNodeState } from './node-view.ts';
 
-/** Checks a node's log indexes, term, vote and membership at the end of a turn. */
+/** Checks a node's log indexes, term, vote and membership after each event loop turn. */
 export function checkLogIndexes(node: ObservedNodeState, load: RaftNodeLoad): void {
   const status = load.raft;
   checkOrder(node, load);
@@ -31,7 +31,7 @@ function checkOrder({ id, log, applied }: ObservedNodeState, { raft: status, has
   );
   assertInvariant(
     '12 positions are in order',
-    // If the event loop turn ended with work left over, some entries have not been passed to storage yet.
+    // The Raft core's log may be ahead of storage only while the node has pending work (`hasMore`).
     lastIndex === log.lastIndex || (hasMore && lastIndex > log.lastIndex),
     () => `node ${id}: the core's log ends at ${lastIndex}, but its Ready output ends at ${log.lastIndex}`,
   );
@@ -61,7 +61,10 @@ function checkMonotonic(before: RaftStatus, after: RaftStatus): void {
   );
 }
 
-/** Clears a snapshot offer as soon as the peer acknowledges it, because the leader may compact in the same turn. */
+/**
+ * Marks a snapshot transfer as complete when the follower acknowledges it. From then on, the leader may compact its log
+ * past that snapshot.
+ */
 export function recordSnapshotAck({ offeredSnapshots }: ObservedNodeState, message: Message): void {
   if (message.type !== 'append-reply' || message.rejected) return;
   if (message.index >= (offeredSnapshots.get(message.from) ?? Number.POSITIVE_INFINITY))

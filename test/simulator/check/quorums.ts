@@ -4,8 +4,8 @@ import type { VotingConfig } from './membership-model.ts';
 type NodePredicate = (node: NodeId) => boolean;
 
 /**
- * Returns true if the counted nodes form a quorum. Independent of the core's implementation, so that it can detect bugs
- * there.
+ * Returns true if the nodes that satisfy `isCounted` form a quorum. Does not reuse the production quorum code, because
+ * that code is under test.
  */
 export function hasQuorum(membership: VotingConfig, isCounted: NodePredicate): boolean {
   const { voters, votersOutgoing } = membership;

@@ -12,7 +12,7 @@ export class ReadIndexChecker {
   #now = 0;
   #term = 0;
   readonly #requestedAt = new Map<number, number>();
-  /** Logical time at which each ReadIndex round number was first sent in a heartbeat of the current term. */
+  /** Maps each heartbeat round of the current term to the logical time at which it was first sent. */
   readonly #sent = new Map<number, number>();
   /** Send time of the latest heartbeat that each peer acknowledged. */
   readonly #acknowledged = new Map<NodeId, number>();

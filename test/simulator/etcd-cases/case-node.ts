@@ -57,7 +57,7 @@ interface AppendWork {
   readonly term: number;
 }
 
-/** Output accumulated since the last handled Ready. It corresponds to a single Ready in etcd. */
+/** Raft output that the test has not processed yet. Equivalent to one `Ready` struct in etcd. */
 interface PendingReady {
   readonly batches: PersistBatch[];
   readonly replies: Message[];
@@ -120,7 +120,7 @@ export class EtcdTestNode {
     return this.options.id;
   }
 
-  /** Collects all output of the Raft core, so that each event takes effect immediately, as in etcd. */
+  /** Moves all pending output of the Raft core (writes, messages and committed entries) into this node's queues. */
   drainReady(): void {
     while (this.raft.hasReady()) {
       const ready = this.raft.ready();
@@ -148,7 +148,8 @@ export class EtcdTestNode {
   handleReady(): readonly MessageEnvelope[] {
     this.drainReady();
     const pending = this.#takePending();
-    // Capture the commit index now. Entries committed by this Ready's own writes belong to the next Ready.
+    // Read the commit index before persisting, which may advance it. Newly committed entries must wait for the next
+    // `Ready`.
     const commit = this.raft.commit;
     if (this.options.isAsync) {
       if (pending.batches.length > 0 || pending.replies.length > 0)
@@ -186,8 +187,8 @@ export class EtcdTestNode {
   }
 
   /**
-   * Acknowledges writes up to `sequence`. As in etcd, an acknowledgement from an earlier term is ignored; a later one
-   * covers its writes.
+   * Tells the Raft core that writes up to `sequence` are durable. As in etcd, does nothing if the writes were requested
+   * in an earlier term.
    */
   persisted({ term, sequence }: { readonly term: number; readonly sequence: number }): void {
     if (term >= this.raft.term) this.raft.persisted(sequence);
@@ -219,7 +220,10 @@ export class EtcdTestNode {
     this.snapshot = { id: '', index: entry.index, term: entry.term, membership };
   }
 
-  /** Applies one batch of entries on an asynchronous node. Returns the index and size to pass to `applied`. */
+  /**
+   * Applies a batch of entries in asynchronous storage mode. Returns the last applied index and the batch size in
+   * bytes.
+   */
   applyAll(entries: readonly Entry[]): { readonly index: LogIndex; readonly bytes: number } {
     let bytes = 0;
     for (const entry of entries) {

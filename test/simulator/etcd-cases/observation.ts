@@ -3,8 +3,8 @@ import { createCaseFileError } from './arguments.ts';
 import type { Entry, HardState, Membership, MembershipStep, Role } from '@lockstep/core/raft/types';
 
 /**
- * A node's state changes during one directive, in etcd's output format. Lists are in order; other fields hold the
- * latest value.
+ * A node's state changes during one test command, in etcd's output format. List fields hold every change in order.
+ * Other fields hold only the latest value.
  */
 export interface NodeObservation {
   softState: string | undefined;

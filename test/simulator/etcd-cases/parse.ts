@@ -17,8 +17,11 @@ export interface DirectiveArg {
 }
 
 /**
- * Parses cockroachdb/datadriven's format: comments and blank lines, a directive line (`\` continues it), input up to `----`, output
- * up to a blank line, or up to a second pair of `----` when the output itself has blank lines.
+ * Parses a test file in the cockroachdb/datadriven format. Each case has a command line, optional input, a `----` line
+ * and the expected output.
+ *
+ * A trailing `\` continues the command line. The output ends at a blank line, unless it is enclosed in double `----`
+ * lines.
  */
 export function parseDataDrivenFile(text: string): readonly TestDirective[] {
   const lines = text.split(/\r?\n/);

@@ -11,7 +11,7 @@ const voteNames = { won: 'VoteWon', lost: 'VoteLost', pending: 'VotePending' } a
  */
 export function runQuorumDirective(directive: TestDirective): string | undefined {
   const actual = evaluateQuorum(directive);
-  // etcd prints an empty voter set on the result line and appends the voters to errors. Neither is compared.
+  // Compare only the result. Ignore etcd's `<empty majority quorum>` label and the voter list in its error messages.
   const expected = (directive.expected.at(-1) ?? '').replace('<empty majority quorum>', '');
   const isSame = actual === mismatchedInputError ? expected.startsWith(mismatchedInputError) : expected === actual;
   return isSame ? undefined : `got ${actual}, expected ${expected}`;

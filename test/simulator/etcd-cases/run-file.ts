@@ -84,10 +84,7 @@ function filterErrors(lines: readonly string[]): readonly string[] {
   return lines.filter((line) => errorMessages.includes(line));
 }
 
-/**
- * Returns errors and the lines printed by `status` and `raft-state`. Entries printed by `raft-log` are excluded because
- * they look like those of a Ready.
- */
+/** Keeps only error messages and the output of the `status` and `raft-state` commands. */
 function filterStateLines(lines: readonly string[]): readonly string[] {
   return lines.filter((line) => /^\d+: State|^log is empty/.test(line) || errorMessages.includes(line));
 }

@@ -9,7 +9,7 @@ export interface SourceEdit {
 /** A deliberate bug, injected at load time, that the simulator must detect. */
 export interface Mutant {
   readonly name: string;
-  /** Position in the list of 30 scored mutants. Absent for additional mutants. */
+  /** Number of this mutant among the 30 that count toward the mutation test score. Absent if it does not count. */
   readonly listed?: number;
   readonly description: string;
   readonly edits: readonly SourceEdit[];

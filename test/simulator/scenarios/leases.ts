@@ -4,8 +4,8 @@ import type { Message } from '@lockstep/core/raft/types';
 import { assertInvariant } from '../violation.ts';
 
 /**
- * The 90 ms read lease is one tick shorter than the election timeout, because a follower's first tick can occur right
- * after a heartbeat.
+ * The read lease (90 ms) must end before a follower can start an election. Ten 10 ms ticks can pass in only 90 ms,
+ * because the first tick may come right after a heartbeat.
  */
 const [electionTicks, tickMs, lengthMs] = [10, 10, 90];
 
@@ -72,7 +72,8 @@ export const leaseScenarios: { readonly [name: string]: () => void } = {
     cluster.shouldDrop = (message) => message.type === 'timeout-now' && held.push(message) > 0;
     cluster.raft(leader).transferLeader(NodeId(to));
     cluster.settle();
-    // Let the transfer time out while heartbeats succeed, which would normally renew the lease.
+    // Let the leadership transfer time out. Heartbeats still succeed, and without a transfer they would renew the read
+    // lease.
     leased.tick(electionTicks + 3);
     cluster.partition([leader], others);
     for (const message of held) cluster.raft(to).step(message);

@@ -16,7 +16,7 @@ function addLearners(harness: ScenarioHarness): void {
     harness.changeUntilApplied({ steps: [addLearner(id)], members: [toMember(node)] });
     harness.advanceUntil(() => (node.machine?.state.index ?? 0) >= harness.cluster.checker.committed.lastIndex);
   }
-  // Wait for the leader to record the IDs of the new nodes' data directories, which takes another membership change.
+  // Wait for one more membership change, in which the leader records the new nodes' data directory IDs.
   harness.advance(1_000);
 }
 

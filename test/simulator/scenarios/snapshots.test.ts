@@ -19,7 +19,8 @@ function crashDuringInstall(count: number): boolean {
   harness.advance(100);
   behind.crashAtEffect(count);
   harness.healPartition();
-  // Routine messages also count as I/O steps, so stop waiting once the install completes.
+  // Wait until the follower crashes or finishes installing the snapshot. Waiting longer would let unrelated I/O trigger
+  // the scheduled crash.
   const isOver = (): boolean => !behind.isUp || (behind.machine?.state.index ?? 0) >= 32;
   harness.advanceUntil(isOver);
   const hasDied = !behind.isUp;

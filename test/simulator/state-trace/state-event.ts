@@ -2,7 +2,10 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { RaftState } from '@lockstep/core/raft/core';
 import type { Membership, MembershipStep, Message } from '@lockstep/core/raft/types';
 
-/** Node state in a trace event. Captured before a receive event and after any other event. */
+/**
+ * Raft state of a node in a trace event. Events for received messages hold the state before the event. All others hold
+ * the state after it.
+ */
 export interface TracedNodeState {
   readonly term: number;
   readonly vote: NodeId;
@@ -105,7 +108,10 @@ export function toTraceMessage(
   }
 }
 
-/** Builds a node's response to itself, which etcd sends as a message but this core handles internally. */
+/**
+ * Builds the vote or append acknowledgement that an etcd node sends to itself. Lockstep sends no such message, but
+ * etcd's trace format expects one.
+ */
 export function buildSelfResponse(
   node: NodeId,
   type: 'MsgAppResp' | 'MsgVoteResp',

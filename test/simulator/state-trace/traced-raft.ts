@@ -59,7 +59,7 @@ export function createTracedRaft(options: RaftOptions, emit: (event: StateTraceE
 class CoreTracer {
   readonly #core: RaftState;
   readonly #onEvent: (event: StateTraceEvent) => void;
-  /** The node's in-flight responses to itself, as JSON. */
+  /** Vote and append acknowledgements that the node has sent to itself but not yet received, as JSON. */
   readonly #pendingSelfResponses = new Set<string>();
 
   constructor(core: RaftState, emit: (event: StateTraceEvent) => void) {
@@ -74,7 +74,8 @@ class CoreTracer {
     const hadVoted = core.votes.has(core.id);
     this.trace(run, undefined, () => {
       if (before.role === 'StateLeader') this.#traceSelfReceive('MsgAppResp', before, core.log.stable);
-      // A candidate's votes are cleared when it wins, so also check the role.
+      // Detect whether the candidate just counted its own vote. Becoming leader also implies this, because winning
+      // clears `votes`.
       const isOwnVote =
         before.role === 'StateCandidate' && !hadVoted && (core.votes.has(core.id) || core.role === 'leader');
       if (isOwnVote) this.#traceSelfReceive('MsgVoteResp', before, LogIndex(0));
@@ -100,7 +101,10 @@ class CoreTracer {
     return ready;
   }
 
-  /** Runs a call and emits its events. `emitCause` runs before the resulting state changes are emitted. */
+  /**
+   * Runs a call to the Raft core and emits trace events for its effects. `emitCause` can emit the triggering event
+   * first.
+   */
   trace<Result>(run: () => Result, received?: Message, emitCause: () => void = () => undefined): Result {
     const core = this.#core;
     const before = captureNodeState(core);
@@ -124,7 +128,7 @@ class CoreTracer {
     if (traced !== undefined) this.#emit(`Receive${traced.kind}`, before, { msg: traced.msg });
   }
 
-  /** Emits a role change, with the log as it was before any append in the new role. */
+  /** Emits a trace event if the node's role or term changed. The event reports the log as it was before the change. */
   #traceRoleChange(before: TracedNodeState, { term, vote, role, membership }: TracedNodeState): void {
     if (before.term === term && before.role === role) return;
     const seen = { ...before, term, vote, role, membership };

@@ -4,7 +4,10 @@ import { isObject } from '@lockstep/contract/fields';
 import { HttpConnection } from './http-connection.ts';
 import type { BenchmarkTarget, VaultRequest } from './target.ts';
 
-/** Long enough for initialization on a busy machine. A timeout there would lose the root token. */
+/**
+ * Response timeout, long enough for `sys/init` on a busy machine. If that request timed out, the root token would be
+ * lost.
+ */
 const responseTimeoutMs = 120_000;
 const triesMax = 100;
 const retryDelayMs = 50;

@@ -6,7 +6,8 @@ import { type HttpResponse, parseHttpResponse } from './http-response.ts';
 const responseTimeoutMs = 10_000;
 
 /**
- * Minimal HTTP/1.1 client for one request at a time. `node:http` would use more CPU than the server needs for a read.
+ * Minimal HTTP/1.1 client for benchmarks, with one request at a time. Avoids `node:http`, which uses more CPU per read
+ * than the server under test.
  */
 export class HttpConnection {
   readonly #socket: Socket;

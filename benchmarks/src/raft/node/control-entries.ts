@@ -2,7 +2,7 @@ import type { ConsensusNode } from '@lockstep/core/node-options';
 
 /** Maximum proposals before yielding to the event loop. */
 const perTurn = 256;
-/** Maximum unapplied entries, so that the benchmark measures the log rather than queues. */
+/** Maximum entries appended but not yet applied. The limit keeps queueing delays out of the measurement. */
 const inFlightMax = 4_096;
 
 /**
@@ -18,7 +18,7 @@ export async function appendControlEntries(
   let isRefused = false;
   while (taken < options.count && !isRefused) {
     const { raft, appliedIndex } = node.status();
-    // Only the leader reports a proposal's outcome synchronously.
+    // Stop if leadership is lost. The loop below needs synchronous proposal results, which only the leader provides.
     if (raft.role !== 'leader') break;
     const room = Math.min(options.count - taken, perTurn, inFlightMax - (raft.lastIndex - appliedIndex));
     for (let slot = 0; slot < room && !isRefused; slot++)

@@ -13,8 +13,8 @@ const retryDelayMs = 5;
 const offerMs = 1;
 
 /**
- * Generates load inside the node's process. A write completes when it is applied locally, and a read when its read
- * index is applied.
+ * Generates Raft reads or writes from inside the node's process. An operation completes when the local state machine
+ * has applied the write or reached the read index.
  */
 export class RaftLoad {
   readonly #parts: { readonly node: ConsensusNode; readonly machine: BenchStateMachine };
@@ -46,7 +46,10 @@ export class RaftLoad {
   }
 
   /**
-   * Starts enough operations to maintain a rate of `perSecond` since `fromMs`. `begun` is the number started so far.
+   * Starts operations at a fixed rate.
+   *
+   * @param fromMs - Start time of the load.
+   * @param begun - Number of operations started so far.
    */
   #offer(perSecond: number, fromMs: number, begun: number): void {
     if (this.#isStopped) return;

@@ -16,7 +16,7 @@ export interface BenchState {
 
 export const emptyBenchState: BenchState = { index: 0, transactions: 0, digest: 0, timeMs: 0 };
 
-/** A snapshot's first bytes hold the state as JSON, padded. */
+/** Size of the snapshot header, which holds the state as padded JSON. */
 const headBytes = 4096;
 const fillBytes = 1024 * 1024;
 

@@ -17,11 +17,13 @@ export interface FileSinkOptions {
 }
 
 /**
- * Opens a sink that appends lines to a file. If the file is later deleted (not renamed), the write that detects this
- * fails and the next write recreates the file.
+ * Opens a sink that appends lines to a file. If the file is deleted later, one write fails and the next recreates the
+ * file.
  *
- * @throws {LockstepError} `invalid-input` if the directory is missing, the path is a symbolic link or is neither a
- * regular file nor a character device, or no mode is given and the file's permissions exceed 0600.
+ * @throws {LockstepError} `invalid-input` in these cases:
+ * - The directory is missing.
+ * - The path is a symbolic link, or is neither a regular file nor a character device.
+ * - No mode is given and the file's permissions exceed 0600.
  */
 export async function openFileSink(path: string, options: FileSinkOptions = {}): Promise<AuditSink> {
   const target = await openTarget(path, options.mode);
@@ -98,7 +100,7 @@ class FileSink implements AuditSink {
   /** Syncs the file to disk without blocking writes. */
   async sync(): Promise<void> {
     const { file } = this.#target;
-    // Ignore the error if a rotation closed the file in the meantime, because rotation syncs it.
+    // Ignore the error if log rotation has closed the file. Rotation has then already synced the data.
     await file.datasync().catch((error: unknown) => {
       if (file === this.#target.file) throw error;
     });
@@ -188,7 +190,8 @@ class FileSink implements AuditSink {
       this.#target.bytes += bytes.length;
     } catch (error) {
       const stat = await file.stat();
-      // The whole batch fails, so remove the part that was written. A partial line would corrupt the next one.
+      // The batch was only partly written. Record where to truncate the file, because a partial line would corrupt the
+      // next line.
       if (written > 0 && stat.isFile()) this.#tornAt = Math.max(0, stat.size - written);
       await this.#truncatePartialLine();
       throw error;

@@ -44,7 +44,7 @@ export class FileRotator {
    * stays in use under its original name.
    */
   async rotate<T>(inode: number, openNew: () => Promise<T>): Promise<T> {
-    // An external tool may have rotated the file already.
+    // Skip the rename if an external tool has already rotated the file.
     const found = await stat(this.#path).catch(() => undefined);
     if (found?.ino !== inode) return await openNew();
     const rotatedPath = await chooseRotatedFileName(this.#path, this.#options.wallMs());

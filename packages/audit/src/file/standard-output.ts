@@ -13,7 +13,8 @@ export function createStdoutSink(output: Writable): AuditSink {
   return {
     kind: 'file',
     write: (line) => {
-      // The stream would buffer without limit if the reader is slow.
+      // Reject the line if too much output is pending. A slow reader would otherwise make the buffer grow without
+      // limit.
       if (output.writableLength + line.length > sinkQueueCharsMax)
         return Promise.reject(writeError(`more than ${sinkQueueCharsMax} characters are queued`));
       return new Promise((resolve, reject) => {

@@ -93,10 +93,7 @@ export function createDatagramConnection({ host, port }: HostAndPort, timeoutMs:
   };
 }
 
-/**
- * Runs a callback-style operation with a timeout. Node's errors pass through, because they already name the address and
- * cause.
- */
+/** Runs a callback-style operation with a timeout. Errors from the operation are passed on unchanged. */
 function withTimeout(timeoutMs: number, run: (done: (error?: Error) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error(`not accepted within ${timeoutMs} ms`)), timeoutMs);

@@ -13,9 +13,11 @@ import {
 import { accessorKey, deletedRoleKey, roleIdKey, saltStorageKey, secretIdKey, usesKey } from './keys.ts';
 
 /**
- * Applies an AppRole fact to the mount's state. The result is saved in case the client retries the request with the
- * same idempotency key: it identifies a newly issued secret ID, so that the retry can replace it, or holds a secret ID
- * whose last use was consumed, so that the retried login still succeeds.
+ * Applies an AppRole fact to the mount's state.
+ *
+ * @returns Data for handling a client retry with the same idempotency key:
+ * - After issuing a secret ID: a reference to that ID, which the retry replaces.
+ * - After a login uses up a secret ID: the ID's record, which lets the retried login succeed.
  */
 export function applyAppRoleFact(
   state: WritableState,

@@ -87,7 +87,10 @@ function findBySecretId(call: Call, fields: BySecretId): FoundSecretId | undefin
   return findSecretId(call, { uid: role.uid, secretId: fields.secret_id });
 }
 
-/** Returns the accessor's secret ID, or throws `not-found` with Vault's message, which clients match on. */
+/**
+ * Looks up a secret ID by accessor, or throws `not-found`. The error text matches Vault's, because clients depend on
+ * it.
+ */
 function requireByAccessor(call: Call, fields: ByAccessor): FoundSecretId {
   const { role } = requireRole(call.state, fields.role_name);
   if (fields.secret_id_accessor === '') throw new LockstepError('invalid-input', 'missing secret_id_accessor');

@@ -15,7 +15,10 @@ export function findRoleByRoleId(
   return key === undefined ? undefined : appRoles.findByKey(state, Buffer.from(key).toString('utf8'));
 }
 
-/** Returns the role with exactly this name, or throws `not-found` with Vault's message, which clients match on. */
+/**
+ * Returns the role with exactly this name, or throws `not-found`. The error text matches Vault's, because clients
+ * depend on it.
+ */
 export function requireRole(state: ReadableState, name: string): FoundRole<AppRole> {
   const found = appRoles.find(state, name);
   if (found === undefined) throw new LockstepError('not-found', `role "${name}" does not exist`);

@@ -26,8 +26,8 @@ export function findSecretId(
 }
 
 /**
- * Finds a secret ID whose last use was consumed by an earlier login request with the same idempotency key. This lets a
- * client with a single-use secret ID retry a login whose response was lost.
+ * Finds the secret ID that an earlier attempt of this login used up. Attempts are matched by idempotency key. This lets
+ * a client retry with a single-use secret ID after a lost response.
  */
 export function findSecretIdForRetriedLogin(
   call: Call,

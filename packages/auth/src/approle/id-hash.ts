@@ -2,9 +2,8 @@ import { createHmac, createSecretKey } from 'node:crypto';
 import { formatUuid } from '@lockstep/contract/uuid';
 
 /**
- * Hashes an ID for storage, using HMAC-SHA256 keyed with the mount's secret salt. State keys therefore reveal no
- * credentials, and lookup timing reveals nothing about other IDs. `scope` separates role IDs from each role's secret
- * IDs.
+ * Hashes a role ID or secret ID with HMAC-SHA256, keyed with the mount's secret salt. Hashing keeps credentials out of
+ * storage keys and prevents timing attacks on lookups. `scope` provides domain separation.
  */
 export function hashAppRoleCredential(
   salt: Uint8Array,

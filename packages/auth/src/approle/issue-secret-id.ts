@@ -104,8 +104,8 @@ function listSupersededHashes(call: Call, { uid }: AppRole): readonly string[] {
 }
 
 /**
- * Throws if the secret ID was destroyed, has expired or was used. A retried issue request replaces that secret ID, and
- * must not turn it into a fresh one.
+ * Throws if the secret ID was destroyed, has expired or was used. Otherwise a client could get a fresh replacement by
+ * retrying the request that issued the secret ID.
  */
 function requireUnused(call: Call, name: Pick<IssuedSecretId, 'uid' | 'hash'>): readonly Expectation[] {
   const [record, uses] = [observe(call.state, secretIdKey(name)), observe(call.state, usesKey(name))];

@@ -43,8 +43,8 @@ export function logIn(
       issued === undefined || issued.numUses === 0
         ? []
         : [...restoreForRetry(call, issued, unspent), buildUseFact(issued)],
-    // The last use deletes the secret ID. Requiring its record to be unchanged stops two concurrent logins from sharing
-    // that use.
+    // Commit only if the role and secret ID are unchanged. This stops two concurrent logins from both taking the secret
+    // ID's last use.
     expects: secretId === undefined ? [found.unchanged] : [found.unchanged, secretId.unchanged],
     reply: {},
     login: buildGrant(role, {
@@ -69,8 +69,8 @@ function mayHaveLostUses(call: Call, { numUses, createdMs }: IssuedSecretId): bo
 }
 
 /**
- * Recreates a used-up secret ID with one use, for a retried login. The login consumes that use at once, which saves the
- * secret ID for any further retry.
+ * Returns a fact that restores a used-up secret ID for a retried login. The restored ID has one use, which that login
+ * consumes immediately.
  */
 function restoreForRetry(
   call: Call,
@@ -107,8 +107,8 @@ function buildGrant(role: AppRole, login: AppRoleLogin): LoginGrant {
   return {
     alias: { name: role.roleId, metadata },
     groups: [],
-    // As in OpenBao, the token's CIDR blocks do not restrict the login address, so one host can obtain a token for
-    // another.
+    // Allow login from outside the token's bound CIDRs, as OpenBao does. One host can then obtain a token for another
+    // host.
     allowsAnyLoginAddress: true,
     displayName: '',
     metadata,

@@ -10,7 +10,10 @@ import { updateRole } from './write-role.ts';
 
 type SettingName = keyof typeof roleFields;
 
-/** Role subpaths that read, write or reset a single field. A second field name is a deprecated alias. */
+/**
+ * Endpoints that read, write or reset a single role field. Each row lists the subpath, the field name and an optional
+ * deprecated name.
+ */
 const settings: readonly (readonly [path: string, ...names: readonly [SettingName, ...SettingName[]]])[] = [
   ['policies', 'token_policies', 'policies'],
   ['period', 'token_period', 'period'],

@@ -7,8 +7,8 @@ import { trustedCertificateCodec } from './facts.generated.ts';
 const getCache = memoizeParser((): { anchors?: readonly PathCertificate[] } => ({}));
 
 /**
- * Returns the trusted certificates of the role stored at `key`. Yields to the event loop after parsing them, because
- * one login may load every role.
+ * Returns the trusted certificates of the role stored at `key`. Yields to the event loop after parsing, so that a login
+ * that tries many roles does not block other requests.
  */
 export async function loadTrustAnchors(state: ReadableState, key: string): Promise<readonly PathCertificate[]> {
   const stored = state.get(key);

@@ -14,8 +14,8 @@ export interface CertificateNames {
 const kinds = { dns: 'DNS', emails: 'email', uris: 'URI' } as const;
 
 /**
- * Extracts a certificate's names. The DER `subject` is decoded here because Node 24's `toLegacyObject` crashes the
- * process on a key that OpenSSL cannot decode.
+ * Extracts a certificate's names. Avoids `toLegacyObject`, which crashes Node 24 if OpenSSL cannot decode the
+ * certificate's public key.
  */
 export function readCertificateNames(certificate: X509Certificate, subject: Uint8Array): CertificateNames {
   const alternatives = parseAlternativeNames(certificate.subjectAltName ?? '');
@@ -31,8 +31,8 @@ export function readCertificateNames(certificate: X509Certificate, subject: Uint
 }
 
 /**
- * Parses Node's `subjectAltName` string. Node JSON-quotes names with commas or quotes, so one name cannot be read as
- * two.
+ * Parses Node's comma-separated `subjectAltName` string. A name that contains a comma or quote is encoded as a JSON
+ * string.
  */
 function parseAlternativeNames(text: string): readonly { readonly kind: string; readonly value: string }[] {
   const names = text.matchAll(/(?:^|, )([\w ]+):("(?:[^"\\]|\\.)*"|[^,]*)/g);

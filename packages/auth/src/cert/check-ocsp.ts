@@ -24,11 +24,13 @@ export async function passesOcspCheck(
   certificate: X509Certificate,
   [leaf, issuer]: Chain,
 ): Promise<boolean> {
-  // A directly trusted leaf has no known issuer, so it cannot be checked.
+  // An OCSP request needs the issuer's certificate. Skip the check if the role trusts the leaf directly, without an
+  // issuer.
   if (!role.ocspEnabled || leaf === undefined || issuer === undefined) return true;
   const request = { issuer, serial: leaf.serial };
   const cache = call.keep('ocsp', () => new OcspCache());
-  // Cache per role version, because each version may trust different responders.
+  // Include the role's version in the cache key, because updating the role may change which OCSP responders are
+  // trusted.
   const key = [role.name, call.state.version(roleKey(role.name)), issuer.fingerprint, leaf.serial].join(' ');
   const cached = cache.find(key, call.now);
   if (cached !== undefined) return cached;

@@ -72,7 +72,7 @@ function buildCrlFact(
 ): CertFact & StoredCrl {
   const der = toCrlDer(options.bytes);
   const { issuer, nextUpdateMs } = readCrl(der, 'crl');
-  // Throws on a malformed issuer name now, instead of at every login.
+  // Validate the issuer name before storing the CRL. A malformed name would make every login fail.
   canonicalizeDistinguishedName(issuer);
   const soonest = call.now + crlRefreshMsMin;
   const next = Math.min(Math.max(nextUpdateMs ?? soonest, soonest), call.now + crlRefreshMsMax);

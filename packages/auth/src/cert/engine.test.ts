@@ -122,8 +122,8 @@ describe('a chain with client-supplied intermediates', () => {
     for (const name of names)
       await tried.request('write', name, { certificate: (await TestCertificate.root('root', nowMs)).pem });
     await logInAs(web);
-    // Without an authority key identifier, chain building must try every CA with the issuer's name and exceeds its work
-    // limit.
+    // This certificate has no authority key identifier. The chain builder therefore tries every CA with a matching name
+    // until it hits its work limit.
     await expect(logInAs(await TestCertificate.root('root', nowMs))).rejects.toThrow('too complex');
   });
 });

@@ -8,7 +8,7 @@ export const allowedNamesMax = 256;
 export const crlsPerMountMax = 64;
 /** Maximum size of a CRL: roughly ten thousand entries, and well below the log entry size limit. */
 export const crlBytesMax: number = 512 * 1024;
-/** Bounds of the CRL refresh interval: one minute for an overdue CRL, one day for a long-lived one. */
+/** Minimum delay before a CRL is downloaded again, even if its next update is overdue. */
 export const crlRefreshMsMin = 60_000;
 export const crlRefreshMsMax = 86_400_000;
 /** Timeout for OCSP and CRL requests, so that a login does not outlast the client's own timeout. */

@@ -27,7 +27,10 @@ interface PresentedChain {
   readonly certificate: X509Certificate;
   readonly names: CertificateNames;
   readonly intermediates: readonly PathCertificate[];
-  /** Chain builder shared by all roles, so that its work limit applies to the whole request. */
+  /**
+   * Certificate chain builder. One instance serves all roles that the login tries, which caps the total work per
+   * request.
+   */
   readonly chains: ChainBuilder;
 }
 
@@ -98,8 +101,10 @@ function hasAllowedNames(names: CertificateNames, role: TrustedCertificate): boo
 }
 
 /**
- * Renews a token with the role's current settings. The role must still exist and trust the certificate. Unless
- * `disable_binding` is set, the client must present the key used at login, so a stolen token cannot be renewed.
+ * Renews a token with the role's current settings. The role must still exist and trust the certificate.
+ *
+ * The client must authenticate with the same key as at login, unless `disable_binding` is set. This prevents renewal of
+ * a stolen token.
  */
 export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<CertFact>> {
   const [name = '', der = '', ...authorities] = Buffer.from(held.payload).toString().split('\n');

@@ -22,7 +22,7 @@ const web = san('DNS:web.shop.test');
 const unknown = '1.2.3.4=critical,ASN1:NULL';
 const explicitPolicy = ca('policyConstraints=critical,requireExplicitPolicy:0', 'certificatePolicies=1.2.3');
 
-/** Extensions of each certificate from the anchor to the leaf, and further options for the leaf. */
+/** A path validation test case. `chain` lists each certificate's extensions, from the trust anchor to the leaf. */
 type Case = readonly [name: string, isValid: boolean, chain: readonly string[], leafOptions?: string];
 
 // biome-ignore format: a table

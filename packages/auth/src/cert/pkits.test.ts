@@ -14,15 +14,15 @@ const folder = (process.env['PATH'] ?? '')
   .find((path) => existsSync(path));
 
 /**
- * Cases that require a current, correctly scoped CRL for each certificate. They are skipped because a mount treats CRLs
- * as deny lists.
+ * Skipped PKITS cases, which expect a login to fail if no valid CRL covers the certificate. Lockstep uses CRLs only as
+ * deny lists.
  */
 const needsCrlCoverage = /^Invalid(?!BasicSelfIssued).*(CRL|cRL|distributionPoint|onlyContains|onlySomeReasons)/;
 const invalid = /^Invalid|^DifferentPoliciesTest(4|5|7|8|9|12)EE/;
 const unsupported = /^ValidDSA/;
 /**
- * Test cases that RFC 5280 accepts but OpenBao rejects, because it also excludes subdomains of an excluded email or URI
- * host.
+ * Test cases that are valid under RFC 5280 but that OpenBao rejects. OpenBao applies email and URI name exclusions to
+ * subdomains too.
  */
 const belowExcludedHost = /^Valid(RFC822nameConstraintsTest25|URInameConstraintsTest36)EE/;
 const needsCrls = /Revoked|LongSerial|BasicSelfIssued/;
@@ -32,7 +32,10 @@ function readFiles(directory: string) {
   return readdirSync(directory).map((name) => ({ name, der: readFileSync(join(directory, name)) }));
 }
 
-/** Normalizes a name more loosely than RFC 5280, so that the client also presents CAs whose names nearly match. */
+/**
+ * Normalizes a distinguished name, ignoring case, spaces and attribute order. The test uses it to choose the CA
+ * certificates to send.
+ */
 const normalizeName = (name = ''): string => name.toLowerCase().replaceAll(/[ \\]/g, '').split('\n').sort().join();
 
 it('certificate login gives the results that PKITS specifies', async (context) => {

@@ -13,9 +13,9 @@ import { clockSkewMs, rolesTriedPerLoginMax } from './limits.ts';
 /**
  * Verifies a downloaded CRL. CRLs usually travel over plain HTTP, and a forged or replayed one would undo revocations.
  *
- * @param previousDer - The CRL that this one is to replace.
- * @returns A warning if no role has the issuer's certificate, so that the signature cannot be verified.
- * @throws {LockstepError} `invalid-input` if the CRL must not be stored.
+ * @param previousDer - The currently stored CRL.
+ * @returns A warning if the signature was not checked because no role has the issuer's certificate.
+ * @throws {LockstepError} `invalid-input` if verification fails.
  */
 export async function verifyCrl(call: Call, der: Uint8Array, previousDer?: Uint8Array): Promise<readonly string[]> {
   const crl = readCrl(der, 'crl');

@@ -100,9 +100,8 @@ interface MembershipChanges {
 }
 
 /**
- * Ends the group memberships granted through an alias that is being changed or deleted, and removes any alias that
- * `after` replaces. Incrementing a group's `memberEpoch` invalidates all its login-granted memberships in one write.
- * The returned facts must precede the alias change itself.
+ * Returns facts that end the group memberships granted through a changed or deleted alias. If the new alias replaces a
+ * group's old alias, the facts also remove the old one. They must be applied before the alias change.
  */
 function resetGroups(call: Call, before: Alias | undefined, after: Alias | undefined): MembershipChanges {
   if (before?.isGroupAlias === false) return leaveExternalGroups(call, before, after);
@@ -120,8 +119,8 @@ function resetGroups(call: Call, before: Alias | undefined, after: Alias | undef
 }
 
 /**
- * Removes an entity from an auth mount's external groups when it loses its alias on that mount. Memberships are
- * otherwise updated only at login, which the entity can no longer do there.
+ * Removes an entity from an auth mount's external groups when the entity loses its alias on that mount. Without an
+ * alias, no later login would remove these memberships.
  */
 function leaveExternalGroups(call: Call, before: Alias, after: Alias | undefined): MembershipChanges {
   const { ownerId: entityId, mountAccessor } = before;

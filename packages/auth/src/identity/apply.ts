@@ -115,8 +115,8 @@ function storeAlias(state: WritableState, stored: Alias): undefined {
 }
 
 /**
- * Adds aliases to the case-insensitive name index. An alias that predates the index is added when it or its entity is
- * next written.
+ * Adds aliases to the case-insensitive name index. Aliases from older releases are indexed on the next write to the
+ * alias or its entity.
  */
 function indexAliases(
   state: WritableState,
@@ -138,9 +138,7 @@ function unindexAlias(state: WritableState, stored: Alias): void {
   if (id !== undefined && Buffer.from(stored.id).equals(id)) state.delete(lowercaseAliasIndexKey(stored));
 }
 
-/**
- * Updates an alias's metadata without rewriting its name index entries, which would conflict with concurrent logins.
- */
+/** Updates an alias's metadata. Leaves the name index untouched to avoid write conflicts with concurrent logins. */
 function updateAliasMetadata(state: WritableState, update: Pick<Alias, 'id' | 'metadata' | 'updatedMs'>): undefined {
   const before = read(state, aliasKey(update.id), aliasCodec);
   if (before === undefined) return;

@@ -165,7 +165,7 @@ export const groupRoutes: readonly Route<IdentityFact>[] = [
     operation: 'write',
     path: 'group/name/:name',
     summary: 'Create or update a group by name',
-    // No `id` field: permission on this path must not allow updating a different group.
+    // Do not accept an `id` field here. A caller could use it to update a group other than the one named in the path.
     fields: { name, ...settings },
     handle: async (call, fields) => await writeGroup(call, { ...fields, id: '' }),
   }),

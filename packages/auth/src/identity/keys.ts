@@ -35,17 +35,14 @@ export function aliasNameKey(alias: {
   return `${alias.isGroupAlias ? 'group' : 'entity'}-known-as/${alias.mountAccessor}/${alias.name}`;
 }
 
-/**
- * Returns the case-insensitive index key for an alias whose name contains capital letters. The index exists since log
- * format (fact) version 4.
- */
+/** Returns an alias's key in the case-insensitive name index. Only names with capital letters are indexed there. */
 export function lowercaseAliasIndexKey(alias: Parameters<typeof aliasNameKey>[0]): string {
   return `folded-${aliasNameKey({ ...alias, name: lowercaseAliasName(alias.name) })}`;
 }
 
 /**
- * Returns the index keys that may hold an alias's ID. The exact name is first, because older data may have both `Ann`
- * and `ann`.
+ * Returns the index keys to try, in order, when looking up an alias by name. An exact match takes priority, because
+ * older data may contain both `Ann` and `ann`.
  */
 export function aliasLookupKeys(alias: Parameters<typeof aliasNameKey>[0]): readonly string[] {
   return [
@@ -58,8 +55,8 @@ export function aliasLookupKeys(alias: Parameters<typeof aliasNameKey>[0]): read
 }
 
 /**
- * Lowercases an alias name, except for letters that do not round-trip. Otherwise a look-alike such as the Kelvin sign
- * would become `k` and match another user's alias.
+ * Lowercases an alias name, but leaves Unicode look-alikes unchanged. For example, lowercasing the Kelvin sign to `k`
+ * could match another user's alias.
  */
 export function lowercaseAliasName(name: string): string {
   return name.replaceAll(/\p{Lu}/gu, (upper) =>
@@ -73,8 +70,8 @@ export function membershipsKey(memberId: string): string {
 }
 
 /**
- * Returns the storage key prefix of a group's members. Each value is the group's membership generation (`memberEpoch`)
- * at the time the member joined; empty means 0.
+ * Returns the storage key prefix of a group's members. Each entry stores the value of the group's `memberEpoch` counter
+ * when the member joined. An empty entry means 0.
  */
 export function membersPrefix(groupId: string): string {
   return `members/${groupId}/`;

@@ -22,12 +22,11 @@ export const listResultsMax = 10_000;
 export const oidcKeysOrRolesMax = 1_000;
 /** Maximum allowed client IDs per signing key. */
 export const clientIdsPerSigningKeyMax = 1_000;
-/**
- * Maximum published versions of an OIDC signing key. Automatic rotation needs about ten, because a retired version
- * stays published for at most ten rotation periods.
- */
+/** Maximum published versions of an OIDC signing key. Automatic rotation keeps at most about ten versions published. */
 export const signingKeyVersionsMax = 32;
-/** Cache lifetime of the JWKS. The next key is published well before it is used to sign. */
+/**
+ * How long clients may cache the JWKS. Caching is safe because each signing key is published well before its first use.
+ */
 export const jwksCacheSeconds = 30;
 /** Maximum length of an identity token, in characters. */
 export const signedTokenLengthMax = 65_536;

@@ -9,15 +9,15 @@ import { findAliasByName, listDirectGroups, readAlias, readEntity, readGroup } f
 
 /** The entity resolved for a login, the facts to record, and the state keys that the result depends on. */
 export interface LoginEntityResolution {
-  /** Empty if the auth method supplied no alias. */
+  /** ID of the user's entity. Empty if the auth method supplied no alias. */
   readonly entityId: string;
   readonly facts: readonly IdentityFact[];
   readonly keys: readonly string[];
 }
 
 /**
- * Finds the entity for a login's alias, or creates it on first login, and syncs its external groups with those the auth
- * method reported. Returns no facts if nothing changed.
+ * Finds the entity for a login, or creates one on first login. Updates the entity's external groups to match the groups
+ * reported by the auth method.
  *
  * @throws {LockstepError} `denied` if the entity is disabled.
  */
@@ -41,8 +41,8 @@ export function resolveLoginEntity(options: {
   else if (JSON.stringify(existing.metadata) !== JSON.stringify(metadata))
     facts.push({ type: 'aliasMetadataUpdated', id: existing.id, metadata, updatedMs: now });
   facts.push(...diffExternalGroups(state, { mountAccessor, groups: login.groups, entityId }));
-  // Require these groups to be unchanged at commit time, so that the entity cannot join through a group alias that was
-  // changed concurrently.
+  // Check these groups for concurrent changes at commit time. Otherwise the entity could join a group through an
+  // outdated group alias.
   const groupKeys = facts.flatMap((fact) => (fact.type === 'membersChanged' ? [groupKey(fact.groupId)] : []));
   return {
     entityId,
@@ -69,7 +69,7 @@ function buildNewEntityFacts(options: {
   ];
 }
 
-/** Returns the facts that sync an entity's external groups on this mount with those the auth method reported. */
+/** Returns facts that update an entity's external group memberships to match the groups reported by one auth mount. */
 export function diffExternalGroups(
   state: Pick<ReadableState, 'get'>,
   options: { readonly mountAccessor: string; readonly groups: readonly string[]; readonly entityId: string },
@@ -77,7 +77,7 @@ export function diffExternalGroups(
   const { mountAccessor, entityId } = options;
   const reportedIds = [...new Set(options.groups)]
     .flatMap((name) => findAliasByName(state, { mountAccessor, name, isGroupAlias: true }) ?? [])
-    // Ignore aliases that their group no longer uses; older releases did not delete them.
+    // Ignore stale group aliases. Older releases did not delete an alias when its group stopped using it.
     .filter(({ id, ownerId }) => readGroup(state, ownerId)?.aliasId === id)
     .map(({ ownerId }) => ownerId);
   // Reject the login instead of ignoring the extra groups, because one of them may carry a deny policy.

@@ -25,8 +25,8 @@ export const entityMergeFields: FieldSpecs<MergeInput> = {
 };
 
 /**
- * Moves the source entities' aliases and group memberships to the target and deletes the sources. As in Vault, their
- * policies are dropped.
+ * Merges source entities into a target entity and deletes the sources. The target receives their aliases and group
+ * memberships. As in Vault, it does not receive their policies.
  */
 export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityFact> {
   const { to_entity_id: to, from_entity_ids: from } = input;
@@ -73,7 +73,10 @@ function requireEntity(call: Call, entityId: string, which: 'to' | 'from'): Enti
   return found;
 }
 
-/** Keeps one alias per mount. Throws `invalid-input` if `keep` does not resolve every conflict. */
+/**
+ * Selects one alias per auth mount. If a mount has several aliases, `keep` must list the ID of the one to retain.
+ * Throws `invalid-input` otherwise.
+ */
 function resolveAliasConflicts(
   aliases: readonly Alias[],
   keep: readonly string[],

@@ -102,7 +102,7 @@ export interface Identity {
   readonly entity: Entity;
   readonly aliases: readonly Alias[];
   /**
-   * The entity's direct groups, followed by its inherited groups. Incomplete if longer than
+   * The entity's direct groups, followed by its inherited groups. The list may be truncated once it exceeds
    * `effectiveGroupsPerEntityMax`.
    */
   readonly groups: readonly Group[];
@@ -112,8 +112,8 @@ export interface Identity {
    */
   readonly keys: readonly string[];
   /**
-   * Storage keys of the entity's aliases. They are listed separately because any login may update them, so only writes
-   * that use alias data should check them for conflicts.
+   * Storage keys of the entity's aliases. Check these keys for conflicts only if a write uses alias data, because any
+   * login may update an alias.
    */
   readonly aliasKeys: readonly string[];
 }

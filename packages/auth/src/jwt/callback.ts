@@ -21,8 +21,8 @@ interface CallbackValues {
 }
 
 /**
- * Handles the provider's redirect and redeems the authorization code. In client mode it completes the login; in direct
- * mode it stores the login for the polling client.
+ * Handles the OIDC provider's redirect and redeems the authorization code. With callback mode `client`, completes the
+ * login. With `direct`, stores the result until the client polls for it.
  */
 export async function handleCallback(call: Call, fields: CallbackValues): Promise<Decision<JwtFact>> {
   const { config, flow } = requireOidcFlow(call, fields.state);
@@ -60,7 +60,9 @@ function loginFailedError(reason: string): LockstepError {
   return new LockstepError('invalid-input', `login failed: ${reason}`);
 }
 
-/** Redeems the code and returns the ID token's claims, validated for this flow, with the requested role. */
+/**
+ * Exchanges the authorization code for an ID token and validates the token. Returns its claims and the login's role.
+ */
 export async function fetchVerifiedClaims(
   call: Call,
   config: JwtConfig,
@@ -84,8 +86,8 @@ function validateIdTokenClaims(
   requireAudience(claims, [config.clientId]);
   if (claims['azp'] !== undefined && claims['azp'] !== config.clientId)
     throw createInvalidTokenError('invalid authorized party (azp) claim: token was issued to another client');
-  // Skip the nonce check for the OAuth device flow, which has no nonce. Its device code can be redeemed only with our
-  // client secret.
+  // The OAuth device flow has no nonce to check. This is safe because redeeming a device code requires the client
+  // secret.
   if (flow.mode !== 'device' && claims['nonce'] !== flow.nonce)
     throw createInvalidTokenError('invalid nonce claim: token was issued for another login');
   if (role.boundAudiences.length > 0) requireAudience(claims, role.boundAudiences);

@@ -25,7 +25,7 @@ const clientNonce = textField({
   default: '',
   max: nameLengthMax,
 });
-// Allow twice the JWT length limit here, so that the JWT parser rejects an oversized token with its usual error.
+// The field limit is deliberately above the JWT length limit, which the JWT parser enforces with its own error.
 const jwtField = textField({ description: 'Signed JWT', default: '', max: 2 * tokenLengthMax });
 const authUrlFields = {
   role,

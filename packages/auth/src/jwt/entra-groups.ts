@@ -6,8 +6,8 @@ import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
 import { getClaim } from './claims.ts';
 
 /**
- * Fetches the groups that Entra ID omits from the ID token when a user has too many. Queries the distributed claim's
- * endpoint (OpenID Connect Core 1.0 §5.6.2) with the access token. Returns an empty object if there is no such claim.
+ * Fetches a user's groups from Entra ID. If a user has too many groups, the ID token contains only a URL for them
+ * (OpenID Connect Core 1.0 §5.6.2). Returns an empty object if the token has no such URL.
  */
 export async function fetchEntraGroups(call: Call, claims: JsonObject, accessToken: unknown): Promise<JsonObject> {
   const source = getClaim(claims, '/_claim_names/groups');
@@ -16,7 +16,7 @@ export async function fetchEntraGroups(call: Call, claims: JsonObject, accessTok
   const url = typeof endpoint === 'string' ? URL.parse(endpoint) : null;
   if (url?.protocol !== 'https:' || typeof accessToken !== 'string')
     throw groupsUnavailableError('the HTTPS endpoint or the access token is missing');
-  // Tokens still reference Azure AD Graph, which Microsoft Graph has replaced.
+  // Rewrite URLs of the retired Azure AD Graph API to Microsoft Graph. Entra ID still puts the old URLs in tokens.
   if (url.host === 'graph.windows.net') {
     url.host = 'graph.microsoft.com';
     url.pathname = `/v1.0${url.pathname}`;

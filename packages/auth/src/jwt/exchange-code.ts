@@ -17,8 +17,8 @@ interface Authorization {
 }
 
 /**
- * Exchanges an authorization code for the user's claims. The result is cached, because a code is single-use but the
- * handler may run again.
+ * Exchanges an authorization code for the user's claims. The provider accepts each code only once, so the result is
+ * cached in case the request handler is retried.
  */
 export async function exchangeCode(call: Call, config: JwtConfig, authorization: Authorization): Promise<JsonObject> {
   return await call
@@ -133,8 +133,8 @@ function getCaOptions({ discoveryCa }: JwtConfig): { readonly ca?: string } {
 }
 
 /**
- * Fetches UserInfo claims, since some providers report groups and email only there. Failures are ignored; the role
- * enforces any required claims.
+ * Fetches claims from the UserInfo endpoint, where some providers report groups and email. Returns no claims on
+ * failure. The login still fails later if a required claim is missing.
  */
 async function fetchUserInfo(
   call: Call,

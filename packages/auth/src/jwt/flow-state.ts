@@ -30,7 +30,7 @@ interface FlowParams {
 
 /** An OIDC login in progress. */
 export interface OidcFlow extends Omit<FlowParams, 'clientNonce'> {
-  /** ID under which the confirmed login is stored. It is an HMAC of the OAuth state, so clients cannot compute it. */
+  /** Storage ID for the result of this login. The ID is an HMAC of the OAuth state, so clients cannot compute it. */
   readonly id: string;
   /** PKCE code verifier (RFC 7636). */
   readonly codeVerifier: string;

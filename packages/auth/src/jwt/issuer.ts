@@ -111,7 +111,10 @@ export async function requireIssuerReachable(call: Call, config: JwtConfig): Pro
   );
 }
 
-/** Prevents one provider from impersonating another (OpenID Connect Discovery 1.0 §4.3). */
+/**
+ * Throws unless the provider's issuer matches the discovery URL. This prevents one provider from impersonating another
+ * (OpenID Connect Discovery 1.0 §4.3).
+ */
 function requireMatchingIssuer(config: JwtConfig, { issuer }: ProviderMetadata): void {
   if (issuer.replace(/\/+$/, '') !== config.discoveryUrl)
     throw new LockstepError(

@@ -4,8 +4,8 @@
 export const configKey = 'config';
 
 /**
- * Returns the storage key of an OIDC login that the user has confirmed in the browser but the polling client has not
- * yet collected.
+ * Returns the storage key of an OIDC login that the user has confirmed. The login is stored until the client polls for
+ * it.
  */
 export function confirmedLoginKey(id: string): string {
   return `agreed/${id}`;

@@ -59,8 +59,8 @@ describe('OIDC login', () => {
   });
 
   it("does not repeat a client secret from the provider's error", async () => {
-    // Use the provider's error code as the client secret, so that its error response contains the secret and must be
-    // redacted.
+    // Set the client secret to the provider's error code. The error response then contains the secret, which exercises
+    // redaction.
     await mount.request('write', 'config', { ...config(), oidc_client_secret: 'invalid_client' });
     expect(await captureError(complete(await getCallbackParams(await begin())))).toMatch(/: \[secret\]$/);
   });

@@ -17,8 +17,8 @@ export function validatePolicyTemplates(names: readonly string[]): void {
 }
 
 /**
- * Substitutes claims into policy name templates. Throws if a claim is missing, because the omitted policy might contain
- * a deny rule, or if a name resolves to `root`.
+ * Substitutes claims into policy name templates. Throws if a name resolves to `root` or a claim is missing. Skipping
+ * such a policy would be unsafe, because it might contain a deny rule.
  */
 export function renderPolicyNames(names: readonly string[], claims: JsonObject): readonly string[] {
   const filled = names.map((name) => {

@@ -15,7 +15,7 @@ import { roleNameField } from '../roles/role-name.ts';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { nameLengthMax, roleListFieldEntriesMax } from './limits.ts';
 
-/** API value that disables a leeway, since 0 selects the default. */
+/** Value that turns off a time tolerance such as `clock_skew_leeway`. The value 0 means "use the default". */
 export const leewayDisabled = -1;
 
 export function formatLeeway(leeway: number | undefined): number {

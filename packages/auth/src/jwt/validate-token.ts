@@ -9,8 +9,10 @@ type Leeways = Pick<JwtRole, 'expirationLeeway' | 'notBeforeLeeway' | 'clockSkew
 export const defaultLeeways: Leeways = { expirationLeeway: 0, notBeforeLeeway: 0, clockSkewLeeway: 0 };
 
 /**
- * Throws if the token is expired or not yet valid. Without `exp`, it is valid for the expiration leeway after `iat` or
- * `nbf`. Without `nbf` and `iat`, it is valid for the not-before leeway before `exp`.
+ * Throws if the token is expired or not yet valid.
+ *
+ * - A missing `exp` defaults to the later of `iat` and `nbf`, plus the expiration leeway.
+ * - A missing `nbf` defaults to `iat`, or else to `exp` minus the not-before leeway.
  */
 export function validateTimeClaims(claims: JsonObject, leeways: Leeways, nowMs: number): void {
   const [issued, from, until] = [claims['iat'], claims['nbf'], claims['exp']].map(parseNumericDate);
@@ -39,8 +41,8 @@ function resolveLeeway(leeway: number | undefined, fallback: number): number {
 }
 
 /**
- * Requires an exact match with one of the bound audiences. If none is bound, the token must have no audience, since it
- * would be intended for another service.
+ * Throws unless the token's `aud` claim contains one of the `bound` audiences. If `bound` is empty, any token with an
+ * audience is rejected as intended for another service.
  */
 export function requireAudience(claims: JsonObject, bound: readonly string[]): void {
   const { aud } = claims;

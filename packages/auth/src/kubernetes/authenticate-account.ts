@@ -18,7 +18,10 @@ export interface ServiceAccount {
   readonly audiences: readonly string[];
 }
 
-/** A token and its expected audience: undefined for the API server's own, or '' for any. */
+/**
+ * A service account token to verify. An undefined `audience` requires the API server's audience. An empty string
+ * accepts any audience.
+ */
 interface PresentedToken {
   readonly jwt: string;
   readonly audience: string | undefined;
@@ -65,7 +68,8 @@ async function reviewToken(
   cluster: KubernetesCluster,
   { token, audience }: { readonly token: ParsedToken; readonly audience: string | undefined },
 ): Promise<ServiceAccount | undefined> {
-  // Include the token's own audiences, to distinguish a wrong audience from an invalid token.
+  // Also ask the API server to accept the token's own audiences. The caller can then report a wrong audience separately
+  // from an invalid token.
   const wanted = audience === undefined ? [] : [audience, ...getAudiences(token)].filter((one) => one !== '');
   const audiences = wanted.length === 0 ? {} : { audiences: [...new Set(wanted)] };
   const response = await call
@@ -121,14 +125,15 @@ function readAccountFromReview(
 ): ServiceAccount | undefined {
   const { authenticated, user, audiences } = status;
   if (authenticated !== true || !isObject(user)) return undefined;
-  // An API server without audience support returns none. The token is then valid only for the API server.
+  // An API server that does not support audiences omits this field. In that case, treat the token as valid only for the
+  // API server itself.
   const reported = Array.isArray(audiences) ? audiences.filter((one) => typeof one === 'string') : [];
   return parseAccount(user['username'], user['uid'], audience === undefined ? [] : reported);
 }
 
 /**
- * Extracts the account from a verified token. The token must be unexpired and, if no audience is specified, intended
- * for the API server.
+ * Extracts the service account from a verified token. Returns undefined if the token has expired. If `audience` is
+ * undefined, the token's audiences must include the API server.
  */
 function readAccountFromClaims(
   token: ParsedToken,
@@ -137,7 +142,8 @@ function readAccountFromClaims(
 ): ServiceAccount | undefined {
   const { exp, nbf, iss, sub } = token.claims;
   const bound = token.claims['kubernetes.io'];
-  // Reject legacy Secret tokens, which never expire. Only the API server knows whether they were revoked.
+  // Reject expired tokens and legacy Kubernetes tokens without an expiry. Revocation of a legacy token cannot be
+  // checked locally.
   if (typeof exp !== 'number' || nowMs >= exp * 1000) return undefined;
   if (nbf !== undefined && !(typeof nbf === 'number' && nowMs >= nbf * 1000)) return undefined;
   const audiences = getAudiences(token);

@@ -14,8 +14,7 @@ const route = createRouteFactory<KubernetesFact>();
 const nameFields = { name: roleNameField };
 const loginFields = {
   role: textField({ description: 'Role name', default: '' }),
-  // Allow twice the JWT length limit here, so that the JWT parser rejects an oversized token like any other invalid
-  // one.
+  // The field limit is deliberately above the JWT length limit. The JWT parser rejects oversized tokens as invalid.
   jwt: textField({ description: "The service account's token", default: '', max: 2 * tokenLengthMax }),
 };
 

@@ -27,7 +27,8 @@ export async function logIn(
   if (fields.jwt === '') throw new LockstepError('invalid-input', 'missing jwt');
   const found = kubernetesRoles.find(call.state, fields.role);
   const cluster = await resolveKubernetesCluster(call);
-  // For an unknown role, accept any audience (''), so that a valid token gets the "invalid role name" error.
+  // If the role does not exist, skip the audience check by passing ''. A client with a valid token then gets the
+  // "invalid role name" error below.
   const audience = found === undefined ? '' : found.role.audience === '' ? undefined : found.role.audience;
   const account = await authenticateServiceAccount(call, cluster, { jwt: fields.jwt, audience });
   if (account === undefined) throw new LockstepError('denied', 'permission denied');
@@ -71,7 +72,7 @@ async function requireBound(
     throw namespaceDeniedError();
 }
 
-/** Checks the role's name and namespace lists, which needs no API server request. */
+/** Checks the service account against the role's allowed names and namespaces, without contacting the API server. */
 function requireListed(
   role: KubernetesRole,
   { name, namespace }: { readonly name: string; readonly namespace: string },

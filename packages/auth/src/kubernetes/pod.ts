@@ -8,10 +8,7 @@ export interface ApiServerConnection {
   readonly url: string | undefined;
   readonly ca: string | undefined;
   readonly token: string | undefined;
-  /**
-   * True if this pod's service account token was not used because the configured API server is not trusted to receive
-   * it.
-   */
+  /** True if the pod's service account token was withheld from an untrusted API server. */
   readonly isPodTokenWithheld: boolean;
 }
 
@@ -23,8 +20,11 @@ const inClusterUrls: readonly string[] = [
 ];
 
 /**
- * Completes a mount's configuration from this node's pod. The pod's token belongs to the node, not to the mount's administrator. It goes only to
- * the pod's own API server, verified with the pod's own CA, and to the HTTPS URLs in `pod_token_hosts`.
+ * Resolves the API server connection, taking missing settings from this node's pod.
+ *
+ * A mount administrator must not be able to steal the pod's token. The token is therefore sent only to:
+ * - the pod's own API server, verified with the pod's CA
+ * - the HTTPS URLs in `pod_token_hosts`
  */
 export async function resolveApiServerConnection(
   environment: Call['environment'],
@@ -61,7 +61,7 @@ function getLocalApiServerUrl(environment: Call['environment']): string | undefi
   return address === undefined ? undefined : `https://${address.includes(':') ? `[${address}]` : address}:${port}`;
 }
 
-/** Reads a service account file. It is not cached, because Kubernetes rotates the token and the files are in memory. */
+/** Reads a service account file. The content is not cached, because Kubernetes rotates the token. */
 async function readPodFile(environment: Call['environment'], name: string): Promise<string | undefined> {
   const folder = environment['LOCKSTEP_POD_FILES'] ?? '/var/run/secrets/kubernetes.io/serviceaccount';
   const text = (await readFile(join(folder, name), 'utf8').catch(() => '')).trim();

@@ -22,7 +22,8 @@ export function applyLdapFact(state: WritableState, fact: LdapFact): undefined {
       return undefined;
     case 'loginFailed':
       recordFailedLogin(state, fact);
-      // Clients can try arbitrary usernames, so delete each failure record once it has no effect.
+      // Schedule deletion of the failed-login record for when it expires. Otherwise clients could fill storage by
+      // trying arbitrary usernames.
       state.wake(failuresKey(fact.name), fact.atMs + Math.max(fact.lockedMs, fact.resetMs));
       return undefined;
     case 'failuresReset':

@@ -13,7 +13,10 @@ export interface DirectoryUser {
   readonly groups: readonly string[];
 }
 
-/** Reports whether users are found by a service-account or anonymous search, which works without their password. */
+/**
+ * Reports whether the mount can look up a user without the user's password, using a service account or an anonymous
+ * search.
+ */
 export function usesUserSearch({ discoversDn, bindDn, bindPassword }: LdapConfig): boolean {
   return discoversDn || (bindDn !== '' && bindPassword !== '');
 }
@@ -22,8 +25,7 @@ interface Attempt {
   readonly name: string;
   readonly password: string;
   /**
-   * Reports whether the user may attempt a login, that is, is not locked out. Called with the username stored in LDAP,
-   * before the password is checked.
+   * Returns false if the user is locked out. Called with the username stored in LDAP, before the password is checked.
    */
   readonly mayTry: (name: string) => boolean;
 }
@@ -58,7 +60,10 @@ export async function authenticateUser(
   return await resolveUser(directory, config, { name, entry });
 }
 
-/** Checks a custom `userfilter` after a direct bind, which would otherwise bypass it. */
+/**
+ * Reports whether the user's entry matches the configured `userfilter`. Binding directly as the user does not apply
+ * that filter.
+ */
 async function matchesUserFilter(
   directory: LdapConnection,
   config: LdapConfig,

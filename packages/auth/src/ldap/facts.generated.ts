@@ -41,8 +41,8 @@ export interface LdapConfig {
   readonly usernameAsAlias: boolean;
   readonly terms: StoredTokenTerms | undefined;
   /**
-   * Whether the client set the page size to -1. This disables paging like 0, but is stored separately so that Terraform
-   * reads back the value it wrote. Requires fact version 3.
+   * Whether the client set the page size to -1. Both -1 and 0 disable paging, but Terraform must read back the exact
+   * value that it wrote. Requires fact version 3.
    */
   readonly isPagingDisabled: boolean;
 }

@@ -31,12 +31,12 @@ export async function logIn(
   call: Call,
   { username, password }: { readonly username: string; readonly password: string },
 ): Promise<Decision<LdapFact>> {
-  // LDAP servers accept an empty password as an anonymous bind.
+  // Reject an empty password. LDAP servers would treat it as an anonymous bind and report success.
   if (password === '') throw new LockstepError('invalid-input', 'missing password');
   const { config, unchanged: sameConfig } = findConfig(call);
   const refusal = new LockstepError('invalid-input', 'invalid username or password');
-  // Track lockout by the supplied name until the search returns the canonical one, since a userfilter may match an
-  // entry under many names.
+  // Check lockout for the supplied username first, then for the canonical name that LDAP returns. Several usernames may
+  // match the same LDAP entry.
   let name = normalizeName(call, username);
   if (isLockedOut(call, name)) return { refusal, reply: {} };
   const mayTry = (directoryName: string): boolean => {
@@ -59,7 +59,8 @@ export async function logIn(
 }
 
 /**
- * Renews a token. If the mount can search for users, it refreshes the groups and fails if the user no longer exists.
+ * Renews a token. If LDAP user search is configured, renewal reloads the user's groups and fails if the user no longer
+ * exists.
  */
 export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<LdapFact>> {
   const { config, unchanged: sameConfig } = findConfig(call);

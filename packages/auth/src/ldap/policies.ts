@@ -11,14 +11,16 @@ import { groupsOrPoliciesPerMappingMax, ldapFieldLengthMax } from './limits.ts';
 
 const route = createRouteFactory<LdapFact>();
 
-/** A user or group name in canonical form, so that names the directory treats as equal are also equal here. */
+/**
+ * Field for an LDAP user or group name. Requires canonical form, so that one LDAP name cannot have several spellings.
+ */
 export const ldapNameField: FieldSpec<string> = requireCanonicalForm(
   textField({ description: 'Name in the LDAP directory', required: true, max: ldapFieldLengthMax }),
 );
 
 /**
- * The login username. U+0130 is rejected: OpenLDAP lowercases it to "i" and JavaScript does not, so it would give a
- * user a second identity and lockout counter.
+ * Field for the login username. Rejects U+0130 (dotted capital I), which OpenLDAP and JavaScript lowercase differently.
+ * The mismatch would give one user two identities and two lockout counters.
  */
 export const loginNameField: FieldSpec<string> = {
   ...ldapNameField,
@@ -32,7 +34,8 @@ export const loginNameField: FieldSpec<string> = {
 function requireCanonicalForm(spec: FieldSpec<string>): FieldSpec<string> {
   const parse = (field: string, raw: unknown): string => {
     const name = spec.parse(field, raw);
-    // Directories ignore invisible characters (RFC 4518 §2.2).
+    // Reject invisible characters and extra spaces, because LDAP servers ignore them when comparing names (RFC 4518
+    // §2.2).
     if (
       name === '' ||
       name !== name.normalize('NFKC').trim() ||

@@ -8,7 +8,10 @@ import { ldap } from './engine.ts';
 
 const secret = 'Tangerine-Walrus';
 
-/** Encodes a BindResponse with the result `unavailable` (RFC 4511, section 4.2.2). Both messages are shorter than 128 bytes. */
+/**
+ * Encodes an LDAP BindResponse with the result `unavailable` (RFC 4511 §4.2.2). Assumes that the request and response
+ * are each shorter than 128 bytes.
+ */
 function unavailableResponse(request: Buffer, diagnostic: string): Buffer {
   const element = (tag: number, content: readonly number[]) => [tag, content.length, ...content];
   const messageId = request.subarray(2, 4 + request.readUInt8(3));

@@ -9,8 +9,8 @@ export interface FailedLogin {
   readonly name: string;
   readonly atMs: number;
   /**
-   * Number of failed logins that triggers a lockout. Records from earlier versions have 0, meaning five attempts and a
-   * 15-minute lockout.
+   * Number of failed logins that triggers a lockout. Older records store 0, which means a 15-minute lockout after five
+   * failures.
    */
   readonly threshold: number;
   readonly lockedMs: number;

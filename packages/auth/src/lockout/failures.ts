@@ -31,10 +31,7 @@ export function buildFailedLogin(call: Pick<Call, 'mount' | 'now'>, name: string
   return { name, atMs: call.now, threshold, lockedMs, resetMs };
 }
 
-/**
- * Applies a failed login. The count restarts after a lockout expires, so that one more failure does not lock the user
- * out again.
- */
+/** Increments a user's failed-login count. The count restarts after a lockout expires. */
 export function recordFailedLogin(state: WritableState, failed: FailedLogin): void {
   const key = failuresKey(failed.name);
   const before = readFailures(state, key);

@@ -48,8 +48,8 @@ export function resolveLegacyFields(given: TermValues & OldValues): TermValues {
 }
 
 /**
- * Returns the deprecated field names (such as `ttl` for `token_ttl`) that were used to set the role, so that read
- * responses can include them.
+ * Lists the deprecated field names that a role was written with, such as `ttl` for `token_ttl`. Reading the role
+ * returns these fields too.
  */
 export function listLegacyFieldNamesInUse(before: readonly string[], given: TermValues & OldValues): readonly string[] {
   return oldNames.filter(

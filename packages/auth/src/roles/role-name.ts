@@ -5,7 +5,9 @@ import { roleNameLengthMax } from './limits.ts';
 
 const namePattern = /^\w(?:[\w.-]*\w)?$/;
 
-/** A role's name in a path: ASCII letters, digits, `_`, and `-` or `.` inside. */
+/**
+ * Field for a role name. Allows ASCII letters, digits, `_`, `-` and `.`. The name cannot start or end with `-` or `.`.
+ */
 export const roleNameField: FieldSpec<string> = caseInsensitiveField(
   withNameValidation(textField({ description: "The role's name", required: true, max: roleNameLengthMax })),
 );

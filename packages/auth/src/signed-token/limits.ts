@@ -11,7 +11,9 @@ export const pemLengthMax: number = 64 * 1024;
 export const jwksCacheTtlMs = 300_000;
 /** Maximum age of cached keys while their issuer is unreachable. */
 export const staleJwksAgeMsMax = 3_600_000;
-/** Minimum interval between refetches for an unknown key ID, since any client can trigger them. */
+/**
+ * Minimum interval between JWKS refetches. Any client can trigger a refetch by sending a token with an unknown key ID.
+ */
 export const jwksRefetchIntervalMsMin = 2_000;
 /** Timeout for key and token requests to an issuer, so that a login does not outlast the client's own timeout. */
 export const issuerRequestTimeoutMs = 10_000;

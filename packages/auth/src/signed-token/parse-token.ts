@@ -12,8 +12,9 @@ export interface ParsedToken {
 }
 
 /**
- * Decodes a JWT without verifying it. Rejects duplicate claims and claims that differ only in case, which libraries
- * interpret inconsistently, and the `crit` and `b64` headers, which change what is signed.
+ * Decodes a JWT without verifying it. Rejects ambiguous tokens:
+ * - Duplicate claim names, ignoring case. Libraries interpret these inconsistently.
+ * - The `crit` and `b64` headers. These change which data is signed.
  */
 export function parseToken(text: string): ParsedToken {
   const parts = text.split('.');

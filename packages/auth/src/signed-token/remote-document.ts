@@ -59,7 +59,7 @@ export class RemoteDocument<T> {
       try {
         return await inFlight.fetched;
       } catch (error) {
-        // If the shared fetch failed because its caller disconnected, start a new one.
+        // Another request started this fetch. Retry below if that request was aborted, and rethrow any other failure.
         if (!inFlight.signal.aborted) throw error;
       }
     }

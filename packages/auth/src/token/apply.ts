@@ -17,7 +17,8 @@ import {
 import { decodeTokenRecord, encodeTokenRecord, buildTombstone, type TokenRecord } from './token-record.ts';
 
 /**
- * Applies a token fact. For an issued token, returns its ID and accessor so that an idempotent retry can replace it.
+ * Applies a token fact. Returns the ID and accessor of a newly issued token. If the client retries the request, they
+ * identify the token to replace.
  */
 export function applyTokenFact(state: WritableState, fact: TokenFact): JsonObject | undefined {
   switch (fact.type) {
@@ -86,9 +87,8 @@ function revoke(state: WritableState, revoked: { readonly id: string; readonly o
   state.delete(usesKey(record.id));
   if (record.expiresMs > 0) state.delete(expiryIndexKey(record.expiresMs, record.id));
   if (record.isIndexed) unindex(state, record, revoked);
-  // Deleting the record invalidates all descendants, because lookups check their ancestors. `revoke-orphan` instead
-  // leaves a permanent tombstone, since the children may never expire. Tombstones are small and rare (they require
-  // sudo).
+  // Deleting a token's record invalidates all its descendants. To keep them valid, `revoke-orphan` stores a tombstone
+  // instead. The tombstone is permanent, because child tokens may never expire.
   if (revoked.orphansChildren) state.put(tokenKey(record.id), encodeTokenRecord(buildTombstone(record)));
   else state.delete(tokenKey(record.id));
 }
@@ -106,10 +106,10 @@ function unindex(
 }
 
 function consumeUse(state: WritableState, id: string): undefined {
-  // A request may have revoked its own token, leaving nothing to count.
+  // Skip the use counter if the token is gone, for example because this request revoked it.
   if (readUnrevokedRecord(state, id) === undefined) return;
   const key = usesKey(id);
-  // Keep the token after its last use: deleting it would also reset the counter to unused.
+  // Increment the use counter. Do not delete a used-up token here, because a deleted counter would read as zero uses.
   state.put(key, encodeCounter(readCounter(state.get(key)) + 1));
 }
 

@@ -11,8 +11,8 @@ const batchTokenPrefix = 'hvb.';
 const batchIdPrefix = 'batch/';
 
 /**
- * Reports whether this is a batch token. A batch token contains its own encrypted record, so it needs no log entry but
- * cannot be renewed, revoked or use-limited.
+ * Reports whether this is a batch token. Batch tokens are self-contained and not stored, so they cannot be renewed,
+ * revoked or use-limited.
  */
 export function isBatchToken(token: Pick<IssuedToken, 'id'>): boolean {
   return token.id.startsWith(batchIdPrefix);
@@ -33,8 +33,8 @@ export function sealBatchToken(host: Pick<TokenHost, 'sealToken'>, issued: Issue
 }
 
 /**
- * Decrypts a batch token. Returns undefined unless this cluster issued it, it has not expired and its parent is still
- * valid.
+ * Decrypts a batch token. Returns undefined if the token was not issued by this cluster, has expired or has an invalid
+ * parent.
  */
 export function openBatchToken(
   host: Pick<TokenHost, 'openToken'>,

@@ -26,15 +26,15 @@ import { calculateTtl, type EffectiveTtl } from '@lockstep/contract/ttl';
 type CreateRequest = FieldValues<typeof createTokenFields>;
 
 interface CreationMode {
-  /** Set by the `create-orphan` path, which policies can grant separately. */
+  /** True if the request came through the `create-orphan` endpoint. */
   readonly isOrphan: boolean;
   readonly path: string;
   readonly role?: TokenRole;
 }
 
 /**
- * Issues a child of the caller's token, or an orphan. With root or sudo on the path, the caller may also set an ID, a
- * period and policies beyond its own.
+ * Creates a child of the caller's token, or an orphan token. Only a root or sudo caller may set a custom ID or period,
+ * or grant policies that the caller lacks.
  */
 export async function createToken(
   call: Call,
@@ -50,8 +50,8 @@ export async function createToken(
   const params = applyRoleSettings(requested, { role: mode.role, parent, address: call.from?.address ?? '' });
   requireAlias(request.entity_alias, mode.role);
   const isBatchWanted = params.type === 'batch';
-  // With an entity alias, `decide` is first called as a dry run. Resolving the alias may create an entity, which an
-  // invalid request must not do.
+  // Resolving `entity_alias` may create an entity. To prevent that for an invalid request, the code below first calls
+  // `decide` only to validate the request.
   const decide = (aliasEntityId: string): Decision<TokenFact> =>
     isBatchWanted
       ? createBatch(call, params, { parent, mode, host, aliasEntityId })
@@ -62,8 +62,8 @@ export async function createToken(
 }
 
 /**
- * Adds identity policies to the reply and warns about unknown policies. These are not errors, since they may be created
- * later.
+ * Adds identity policies to the reply. Also adds a warning for unknown policies, which are allowed because they may be
+ * created later.
  */
 function annotateReply(decision: Decision<TokenFact>, host: TokenHost): Decision<TokenFact> {
   const { reply } = decision;
@@ -239,8 +239,8 @@ function createBatch(
 }
 
 /**
- * Rejects `id`, `no_parent` and `period` unless the caller has sudo. With a token role, `no_parent` is not checked,
- * because the role overrides it.
+ * Requires sudo for the `id`, `no_parent` and `period` fields. `no_parent` is exempt if a token role is used, because
+ * the role overrides that field.
  */
 function checkSudoFields({ caller }: Call, request: CreateRequest, mode: CreationMode): void {
   if (caller?.hasSudo === true) return;

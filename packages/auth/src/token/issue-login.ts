@@ -16,7 +16,7 @@ import { readSalt, deriveTokenId } from './token-id.ts';
 
 /** A token issued for a login: the record to commit to the token store, and the response for the client. */
 export interface LoginToken {
-  /** Undefined for a batch token, which is not stored. */
+  /** The write that stores the token. Undefined for a batch token, which is not stored. */
   readonly record: { readonly fact: Buffer; readonly expect: Expectation } | undefined;
   readonly auth: AuthReply;
   readonly warnings: readonly string[];
@@ -72,7 +72,7 @@ export function issueLoginToken(options: {
     parentAccessor: '',
     depth: 0,
     loginMount: mount.id,
-    // Omit the auth method's renewal data from batch tokens: it may contain a credential, and they cannot be renewed.
+    // Batch tokens cannot be renewed, so omit the auth method's renewal data. That data may contain a credential.
     loginPayload: makesBatch ? tokenDefaults.loginPayload : login.payload,
     boundCidrs: terms.bindsToAddress ? [toHostCidr(options.address)] : terms.boundCidrs,
     entityId: options.entityId,
@@ -138,8 +138,8 @@ function resolveLoginPolicies({ terms }: LoginGrant): readonly string[] {
 }
 
 /**
- * Checks a token's policies against its auth method's current grant. A token's policies are immutable, so a change
- * requires a new login. As in OpenBao, `default` is not compared.
+ * Checks that the auth method still grants the token's policies. If the policies have changed, the user must log in
+ * again. As in OpenBao, the `default` policy is ignored.
  *
  * @throws {LockstepError} `failed-precondition` if the policies differ.
  */

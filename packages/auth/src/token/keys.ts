@@ -40,8 +40,8 @@ export function hasDependentsKey(id: string): string {
 export const pendingCleanupPrefix = 'ended/';
 
 /**
- * Returns the storage key that queues a revoked token for cleanup of its child tokens, leases and cubbyhole. The value
- * is the string `releasesChildren` if the child tokens stay valid.
+ * Returns the storage key of a revoked token's cleanup task. The task covers child tokens, leases and the cubbyhole.
+ * The stored value `releasesChildren` means that child tokens are kept.
  */
 export function pendingCleanupKey(id: string): string {
   return `${pendingCleanupPrefix}${id}`;

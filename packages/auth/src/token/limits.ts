@@ -10,9 +10,7 @@ export const tokenLengthMax = 256;
 export const tokenAncestorsMax = 16;
 /** Maximum policies per token. All of them are loaded to authorize each request. */
 export const policiesPerTokenMax = 64;
-/**
- * Maximum metadata entries per token, which appear in every audit record. Matches OpenBao's limit for custom metadata.
- */
+/** Maximum metadata entries per token. Token metadata is copied into every audit record. */
 export const metaKeysMax = 64;
 /** Maximum length of a metadata key, in characters. */
 export const metaKeyLengthMax = 128;

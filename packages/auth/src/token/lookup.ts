@@ -13,7 +13,7 @@ export type Token = TokenRecord;
 
 export type TokenLookup =
   | { readonly kind: 'alive'; readonly token: Token }
-  /** The reason `ancestor` means that an ancestor token is expired, exhausted or revoked. */
+  /** The token is invalid. Reason `ancestor` means that one of its ancestor tokens is expired, used up or revoked. */
   | { readonly kind: 'refused'; readonly reason: 'unknown' | 'expired' | 'used-up' | 'ancestor' };
 
 type TokenState = Pick<ReadableState, 'get'>;
@@ -38,8 +38,8 @@ export function findTokenByAccessor(state: TokenState, accessor: string, nowMs: 
 }
 
 /**
- * Reports whether the token and all its ancestors are valid at `nowMs`. It needs no range scans, so it can be called
- * while a log entry is applied.
+ * Reports whether the token and all its ancestors are valid at `nowMs`. Safe to call while applying a Raft log entry,
+ * because it reads only individual keys.
  */
 export function isTokenAlive(state: TokenState, id: string, nowMs: number): boolean {
   return lookupToken(state, id, nowMs).kind === 'alive';
@@ -111,9 +111,10 @@ export function getRemainingUses(state: TokenState, token: Token): number {
 }
 
 /**
- * Returns the fact that consumes one of a token's uses, or undefined for an unlimited token. Every request, even a
- * read, must commit it before responding. The accompanying precondition stops concurrent requests from exceeding the
- * limit.
+ * Builds the write that consumes one use of a limited-use token. Returns undefined for an unlimited token.
+ *
+ * Every request, even a read, must commit this write before responding. The `expect` precondition stops concurrent
+ * requests from exceeding the use limit.
  */
 export function buildTokenUsedFact(token: Token): { readonly fact: Buffer; readonly expect: Expectation } | undefined {
   if (token.numUses === 0) return undefined;
@@ -123,10 +124,7 @@ export function buildTokenUsedFact(token: Token): { readonly fact: Buffer; reado
   };
 }
 
-/**
- * Reports whether a valid token has a parent, meaning that it was neither created as an orphan nor orphaned by
- * `revoke-orphan`.
- */
+/** Reports whether the token has a parent. Returns false for an orphan, including one created by `revoke-orphan`. */
 export function hasParent(state: TokenState, token: Token): boolean {
   return token.parentId !== '' && readRecord(state, token.parentId)?.isReleased === false;
 }

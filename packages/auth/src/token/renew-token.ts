@@ -13,8 +13,8 @@ import type { TokenHost } from './token-host.ts';
 import { calculateTtl } from '@lockstep/contract/ttl';
 
 /**
- * Resets a token's TTL to `incrementSeconds`, its default TTL or its period. The renewal expects the record to be
- * unchanged, so it cannot undo a concurrent revocation.
+ * Renews a token for `incrementSeconds`, its default TTL or its period. The renewal commits only if the token's record
+ * is unchanged. This stops a renewal from undoing a concurrent revocation.
  */
 export async function renewToken(
   call: Call,
@@ -26,7 +26,7 @@ export async function renewToken(
   const record = expectUnchanged(call.state, tokenKey(token.id));
   if (!token.isRenewable) throw new LockstepError('failed-precondition', 'lease not found or lease is not renewable');
   const { mount, bounds, warnings = [] } = await resolveRenewalBounds(call, token, services, renewal.incrementSeconds);
-  // A role can lower the explicit maximum that the token was issued with, but cannot raise it.
+  // A role can lower the token's `explicit_max_ttl`, but cannot raise it.
   const maxima = [bounds.explicitMaxTtlSeconds, token.explicitMaxTtlSeconds].filter((seconds) => seconds > 0);
   const ttl = calculateTtl(mount, {
     ...bounds,

@@ -31,7 +31,10 @@ export function withIdentityPolicies(auth: AuthReply, identityPolicies: readonly
   return { ...auth, policies, tokenPolicies: auth.policies, identityPolicies };
 }
 
-/** Returns the reply's `warnings` field, or omits it if empty, since clients distinguish null from an empty list. */
+/**
+ * Returns the `warnings` field for a reply, or `{}` if there are no warnings. Clients distinguish null from an empty
+ * list.
+ */
 export function formatTtlWarnings(ttl: EffectiveTtl | undefined): { readonly warnings?: readonly string[] } {
   return ttl === undefined || ttl.warnings.length === 0 ? {} : { warnings: ttl.warnings };
 }
@@ -53,7 +56,7 @@ export function formatTokenLookup(call: Call, token: Token, presentedToken: stri
       ? { last_renewal: formatRfc3339(token.renewedMs), last_renewal_time: Math.floor(token.renewedMs / 1000) }
       : {}),
     meta: token.meta.length === 0 ? null : getTokenMetadata(token),
-    // A self-lookup consumes one use, so subtract it.
+    // If a token looks itself up, subtract the use that this request consumes.
     num_uses: Math.max(0, getRemainingUses(call.state, token) - (call.caller?.tokenId === token.id ? 1 : 0)),
     orphan: !hasParent(call.state, token),
     path: token.path,

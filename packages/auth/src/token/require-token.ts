@@ -16,10 +16,7 @@ export function requireCallerToken(call: Call, host: Pick<TokenHost, 'openToken'
   return found.token;
 }
 
-/**
- * Looks up the value of a request's `token` field. Returns undefined if the token is invalid, so each route can choose
- * its response.
- */
+/** Looks up a token by its secret value. Returns undefined if the token is invalid. */
 export function findTokenByValue(call: Call, value: string, host: Pick<TokenHost, 'openToken'>): Token | undefined {
   if (value === '') throw new LockstepError('invalid-input', 'missing token ID');
   const batch = openBatchToken(host, call.state, { presented: Secret.fromText(value), nowMs: call.now });
@@ -28,7 +25,7 @@ export function findTokenByValue(call: Call, value: string, host: Pick<TokenHost
   return found.kind === 'alive' ? found.token : undefined;
 }
 
-/** Returns the accessor's token, or throws the error that Vault clients expect if there is no valid one. */
+/** Looks up a valid token by accessor. Throws Vault's `invalid accessor` error if there is none. */
 export function requireTokenByAccessor(call: Call, accessor: string): Token {
   const found = findByAccessor(call, accessor);
   if (found === undefined) throw new LockstepError('invalid-input', 'invalid accessor');

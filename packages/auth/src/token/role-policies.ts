@@ -15,8 +15,8 @@ export function hasPolicyRestrictions(role: TokenRole): boolean {
 }
 
 /**
- * Resolves a new token's policies and checks them against the role. Defaults to the role's allowed policies, or else to
- * the caller's.
+ * Returns a new token's policies after checking them against the token role. If none are requested, uses the role's
+ * allowed policies. If the role has no allow list, uses the caller's policies.
  */
 export function resolveRolePolicies(
   parent: Token,

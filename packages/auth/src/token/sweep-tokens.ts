@@ -21,8 +21,8 @@ interface SweepRange {
 }
 
 /**
- * Returns revocations for up to `limit` tokens that had expired at `nowMs`. This is only cleanup: expired tokens and
- * their descendants are already rejected. New tokens expire later, so the next scan can resume at `next`.
+ * Finds up to `limit` expired tokens and returns facts that revoke them. This only frees storage: authentication
+ * already rejects expired tokens and their descendants.
  */
 export async function findExpiredTokens(
   state: ReadableState,
@@ -35,9 +35,12 @@ export async function findExpiredTokens(
 }
 
 /**
- * Scans the next `limit` tokens and returns revocations for those that became invalid before expiring: an ancestor is
- * invalid, no uses remain, or a snapshot restore at `rollbackMs` may have reset the use count. `next` is '' when the
- * scan is complete.
+ * Scans up to `limit` tokens and returns facts that revoke those with:
+ * - an invalid ancestor,
+ * - no remaining uses, or
+ * - a use count that the snapshot restore at `rollbackMs` may have reset.
+ *
+ * The returned `next` cursor is '' when the scan is complete.
  */
 export async function findInvalidatedTokens(
   state: ReadableState,

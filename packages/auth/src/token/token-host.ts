@@ -12,7 +12,7 @@ export interface TokenHost {
   /** Returns the names for which no policy exists. */
   readonly unknownPolicies: (names: readonly string[]) => readonly string[];
   /**
-   * Returns the ID of the entity with this alias on the token mount, creating and committing it immediately if needed.
+   * Returns the ID of the entity that has this alias on the token mount. Creates the entity immediately if none exists.
    * Rejects with `denied` if the entity is disabled.
    */
   readonly resolveAliasEntity: (call: Call, name: string) => Promise<string>;

@@ -6,10 +6,7 @@ export function getTokenMetadata(token: IssuedToken): { readonly [key: string]: 
   return Object.fromEntries(token.meta.map(({ key, value }) => [key, value]));
 }
 
-/**
- * Returns metadata as entries sorted by key. Throws if it exceeds the size limits, since it appears in every audit
- * record.
- */
+/** Converts token metadata to entries sorted by key. Throws if the metadata exceeds the size limits. */
 export function toMetaPairs(meta: { readonly [key: string]: string }): readonly MetaPair[] {
   const pairs = Object.entries(meta).map(([key, value]) => ({ key, value }));
   if (pairs.length > metaKeysMax)

@@ -7,8 +7,8 @@ const rootPolicy = 'root';
 const defaultPolicy = 'default';
 
 /**
- * Resolves a new token's policies, defaulting to the parent's. Without sudo they must be a subset of the parent's, and
- * only root can grant `root`.
+ * Returns a child token's policies, which default to the parent's. A caller without sudo can grant only the parent's
+ * policies. Only a root token can grant `root`.
  */
 export function resolveChildPolicies(
   parent: Token,

@@ -29,8 +29,8 @@ export async function logIn(
   const hadFailed = hasFailedLogins(call.state, fields.username);
   const argument = { password: fields.password, hash: found?.role.passwordHash ?? dummyHash };
   const isCorrect = await call.offload<boolean>({ module: passwordWorkerUrl, exportName: 'verifyPassword', argument });
-  // Commit a no-op write, so that an unknown or locked user takes as long as a wrong password. This prevents user
-  // enumeration by timing.
+  // Prevent user enumeration by timing. A wrong password commits a write, so commit a no-op write for an unknown or
+  // locked user too.
   if (found === undefined || isLocked)
     return { facts: [{ type: 'failuresReset', name: '' }], refusal: invalidCredentialsError(), reply: {} };
   if (!isCorrect)

@@ -33,8 +33,8 @@ export const userFields: typeof tokenSettingFields &
 };
 
 /**
- * Fields of the password endpoint. They are separate from `policyFields`, so that permission to change one cannot be
- * used to change the other.
+ * Fields of the password endpoint. Policy fields are excluded, so permission to change a password does not allow
+ * changing policies.
  */
 export const passwordFields: Pick<typeof userFields, 'username' | 'password' | 'password_hash'> = {
   username: roleNameField,

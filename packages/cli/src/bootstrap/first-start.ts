@@ -12,10 +12,11 @@ const retryDelayMs = 5_000;
 const leaderPollMs = 1_000;
 
 /**
- * Applies the cluster file to a new cluster, then revokes the initial root token, leaving only the declared logins.
- * Rereads the file after each failure and resumes after a restart.
+ * Configures a new cluster from the cluster file, then revokes the initial root token. After a failure, rereads the
+ * file and retries.
  *
- * Every node runs this and the leader does the work, so the token is revoked even if the bootstrap node is lost.
+ * Every node calls this function, but only the leader makes changes. Setup therefore finishes even if the first node is
+ * lost.
  */
 export async function applyOnFirstStart(
   file: string,
@@ -23,7 +24,7 @@ export async function applyOnFirstStart(
   terminal: Terminal,
 ): Promise<void> {
   const environment = { VAULT_TOKEN: rootToken.revealText() };
-  // TLS verification is unnecessary, because this process owns the listener.
+  // Skip TLS verification, because this client connects to a listener in the same process.
   const api = createApiClient(resolveClientSettings({ address, tlsSkipVerify: true }, { ...terminal, environment }));
   for (;;) {
     try {
@@ -40,7 +41,10 @@ export async function applyOnFirstStart(
   }
 }
 
-/** Applies the file and revokes the root token. Returns false as soon as this node is not the leader. */
+/**
+ * Applies the cluster file and revokes the root token. Stops and returns false if this node is not the leader or loses
+ * leadership.
+ */
 async function applyAsLeader(
   api: ApiClient,
   {

@@ -84,7 +84,8 @@ export async function applyPlanSteps(
 }
 
 /**
- * Throws if a changed resource still differs. A write can succeed without effect, for example on an immutable field.
+ * Throws if an updated resource still differs from the cluster file. This can happen if the server ignores a write to
+ * an immutable field.
  */
 async function verifyChanges({ api }: CommandSession, steps: readonly PlanStep[]): Promise<void> {
   const changed = steps.flatMap(({ kind, declared }) =>

@@ -121,8 +121,8 @@ async function createMigration(options: ImportOptions, terminal: Terminal): Prom
       : (await readFileOrStdin(options.fromTokenFile, terminal.readStdin)).trim();
   const caFile = options.fromCaCert ?? VAULT_CACERT;
   const from = createClientFromSettings({ ...settings, address, token, caFile, serverName: undefined }, 'VAULT_TOKEN');
-  // The header makes Lockstep store the writes itself, even if it currently forwards the mount's requests to the source
-  // Vault.
+  // During a migration, Lockstep may proxy a mount to the source Vault. This header bypasses the proxy, so the imported
+  // data is stored in Lockstep.
   const to = createClientFromSettings(settings, 'LOCKSTEP_TOKEN', { 'X-Vault-No-Request-Forwarding': 'true' });
   if (from.address === to.address)
     throw createLocalError(`the source and the destination are both ${to.address}`, 'Set LOCKSTEP_ADDR or --address.');

@@ -3,7 +3,7 @@ import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { printResponse } from '../output.ts';
 
-/** Builds `rotate` and `key-status` for the encryption keyring, and `step-down`. */
+/** Builds the `rotate`, `key-status` and `step-down` commands. */
 export function buildKeyringCommands(connect: SessionFactory): readonly Command[] {
   return [rotate(connect), keyStatus(connect), stepDown(connect)];
 }

@@ -65,7 +65,7 @@ async function lookupMount({ api }: CommandSession, path: string): Promise<{ mou
     if (data === undefined || typeof mount !== 'string' || !`${path}/`.startsWith(mount)) return fallback;
     return { mount: trimSlashes(mount), hasVersions: getObjectField(data, 'options')?.['version'] === '2' };
   } catch (error) {
-    // A token may have access to a secret but not to the mount lookup. Assume that the first segment is the mount.
+    // The token may lack permission to look up the mount. Fall back to using the first path segment as the mount path.
     if (error instanceof CliError && !error.message.startsWith('cannot connect')) return fallback;
     throw error;
   }

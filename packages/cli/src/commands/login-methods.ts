@@ -5,7 +5,7 @@ import { loginWithOidc } from './login-oidc.ts';
 
 type LoginHandler = (input: LoginInput) => Promise<NodeResponse>;
 
-/** Login handlers by `-method` name, including methods for which Vault's CLI requires `vault write`. */
+/** Login handlers, keyed by the value of the `-method` option. */
 export const loginMethods: { readonly [method: string]: LoginHandler } = {
   userpass: loginByPassword,
   ldap: loginByPassword,

@@ -37,7 +37,7 @@ export function buildPluginCommand(terminal: Terminal, exitWith: (code: number) 
   return plugin;
 }
 
-/** Path of the example plugin's source. An installed package resolves to the JavaScript file next to it. */
+/** Path of the example plugin's TypeScript source, which is next to the compiled file in an installed package. */
 const example = createRequire(import.meta.url)
   .resolve('@lockstep/database-plugin/example/ledger')
   .replace(/\.js$/, '.ts');

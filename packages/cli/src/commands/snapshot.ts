@@ -99,8 +99,7 @@ function backup(connect: SessionFactory, terminal: Terminal): Command {
     terminal.print(`saved ${store.location}/${name}\n`);
     const { testRestore: configFile } = options;
     if (configFile !== undefined) {
-      // Download the snapshot from the backup store, so that the trial restore checks the copy that was actually
-      // stored.
+      // Test the restore with a downloaded copy, to verify the data that the backup store actually holds.
       await withDownloadedSnapshot(store, name, async (file) => await testRestore(terminal, file, configFile));
       await translateBackupStoreErrors(async () => await markBackupVerified(store, name));
       terminal.print('verified: it was restored, opened, and served\n');

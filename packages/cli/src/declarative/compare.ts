@@ -31,7 +31,8 @@ export function diffFieldsExactly(current: JsonObject, desired: JsonObject): rea
 const legacyNames = ['policies', 'ttl', 'max_ttl', 'period', 'num_uses', 'bound_cidrs'];
 
 /**
- * Adds Vault's legacy field names, such as `policies` for `token_policies`, which auth roles accept but may not return.
+ * Adds Vault's legacy field names to a read response, such as `policies` for `token_policies`. Auth roles accept these
+ * names but do not always return them.
  */
 export function withLegacyFieldNames(read: JsonObject): JsonObject {
   const older = legacyNames.filter((name) => `token_${name}` in read);

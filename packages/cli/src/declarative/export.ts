@@ -96,8 +96,8 @@ const curveBits: { readonly [curve: string]: number } = { prime256v1: 256, secp3
 const hourMs = 3_600_000;
 
 /**
- * Returns a CA's key type, key size and TTL. If the export omitted them, applying it would create a CA with the
- * defaults: RSA, valid for 32 days.
+ * Returns a CA's key type, key size and TTL for the exported file. Without these fields, a recreated CA would default
+ * to RSA and 32 days.
  */
 function keyAndLifetime({ publicKey, validFrom, validTo }: X509Certificate): JsonObject {
   const { modulusLength, namedCurve = '' } = publicKey.asymmetricKeyDetails ?? {};

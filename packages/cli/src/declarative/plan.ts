@@ -28,8 +28,8 @@ const handlers: { readonly [K in DeclaredResource['kind']]: ResourceHandler } = 
 };
 
 /**
- * Compares the declared resources with the cluster, without changing it. With `prunes`, appends deletions of undeclared
- * resources.
+ * Returns the changes needed to make the cluster match the declared resources. If `prunes` is true, the plan also
+ * deletes undeclared resources.
  */
 export async function buildChangePlan(
   api: ApiClient,

@@ -78,8 +78,8 @@ function isSection(name: string): name is Section {
 }
 
 /**
- * Orders resources for creation. Configurations precede CAs, whose certificates embed the configured URLs. Roles follow
- * CAs.
+ * Sorts resources into creation order: configurations, then CAs, then roles. Configurations come first because CA
+ * certificates embed the configured URLs.
  */
 function sortByDependency(
   bySection: { readonly [S in Section]?: readonly DeclaredResource[] },

@@ -14,8 +14,8 @@ export interface CopyableResource {
 }
 
 /**
- * Returns the resource changed by a write to a path in the mount, or undefined if nothing needs copying, as for
- * `decrypt/KEY`.
+ * Returns the resource that a write to the path `written` modifies. Returns undefined for requests that leave nothing
+ * to copy, such as a transit decrypt.
  */
 export function findChangedResource(mount: Mount, written: string): CopyableResource | undefined {
   if (mount.type === 'kv') return secretResource(mount, written);

@@ -80,8 +80,8 @@ function withAncestors(groups: ById, ids: readonly string[]): JsonObject {
 }
 
 /**
- * Returns an entity's or group's non-empty attributes. Omitting empty ones makes a blank, automatically created entity
- * compare equal to a missing one.
+ * Returns the non-empty attributes of an entity or group. As a result, an entity with no attributes compares equal to a
+ * missing entity.
  */
 function getAttributes(object: JsonObject, more: JsonObject = {}): JsonObject {
   const { disabled, metadata } = object;

@@ -25,8 +25,8 @@ export class ForwardedWriteJournalReader {
   }
 
   /**
-   * A client for the target cluster that rejects all requests once polling the write journal has failed. Another
-   * importer may have finished migrating the mount by then, so further copying could overwrite live data.
+   * A client for the target cluster that stops sending requests after a journal poll fails. The failure may mean that
+   * another importer has finished the migration. Further copying could then overwrite live data.
    */
   get guardedServer(): MigrationClient {
     return {

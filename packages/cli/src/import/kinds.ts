@@ -7,7 +7,10 @@ export interface ImportableObjectKind {
   readonly is: 'one' | 'many';
   /** Converts a read response to a write request, if their formats differ. */
   readonly toRequest?: (read: JsonObject) => JsonObject;
-  /** Returns the name of a field that the object uses but Vault does not return, if any. */
+  /**
+   * Returns the name of the object's write-only field, such as a password, if it has one. Vault omits such fields from
+   * read responses.
+   */
   readonly writeOnlyField?: (read: JsonObject) => string | undefined;
   /**
    * If true, the object is imported only if the operator supplies the field that Vault does not return, such as a
@@ -19,8 +22,8 @@ export interface ImportableObjectKind {
   /** A child path that is copied with the object, such as `role-id`. */
   readonly subresource?: string;
   /**
-   * A subpath that lists credentials which cannot be exported, such as AppRole secret IDs, and the message to report if
-   * any exist.
+   * Credentials that Vault cannot export, such as AppRole secret IDs. `path` lists them. If any exist, the importer
+   * reports `reason`.
    */
   readonly sourceOnlyList?: { readonly path: string; readonly reason: string };
 }

@@ -26,8 +26,8 @@ export async function importKvSecrets(migration: MigrationContext, mount: string
 }
 
 /**
- * Imports a KV mount's configuration, so that `max_versions` applies before the first write. Default settings are
- * replaced even without `--overwrite`.
+ * Imports a KV mount's configuration. Call before importing secrets, so that `max_versions` applies to them. If the
+ * target still has the default configuration, it is replaced even without `--overwrite`.
  */
 export async function importKvSettings(migration: MigrationContext, mount: string): Promise<void> {
   const path = `${mount}config`;
@@ -187,7 +187,7 @@ async function findVersionConflict(
   const newestThere = source.at(-1)?.number ?? 0;
   if (Number(target?.['current_version'] ?? 0) > newestThere)
     return `it has newer versions here than version ${newestThere} in the old Vault`;
-  // If the two histories share no version, the source Vault has already discarded every version that the target has.
+  // Report a conflict if the source and the target have no version of the secret in common.
   if (
     migration.replaces === true &&
     targetVersions.size > 0 &&
@@ -221,7 +221,7 @@ function findDeletionChanges(
     if (known === undefined || known.isDestroyed) continue;
     if (isDestroyed) changes['destroy']?.push(number);
     else if (deletion === '' && known.deletion !== '') changes['undelete']?.push(number);
-    // A version scheduled for deletion may have been deleted early.
+    // Delete the version on the target, unless the target already schedules its deletion no later than the source.
     else if (deletion !== '' && !isDeleted(known) && !(Date.parse(known.deletion) <= Date.parse(deletion)))
       changes['delete']?.push(number);
   }
@@ -233,9 +233,7 @@ function isDeleted({ deletion }: Version): boolean {
   return Date.parse(deletion) <= Date.now();
 }
 
-/**
- * Returns whether a version still exists. It may have been removed or displaced by newer versions since it was listed.
- */
+/** Returns whether the secret's metadata on `server` still lists `version`. */
 async function hasVersion(server: MigrationClient, { mount, path }: SecretLocation, version: number): Promise<boolean> {
   return parseVersions((await server.request('GET', `${mount}metadata/${path}`)) ?? {}).some(
     ({ number }) => number === version,
@@ -278,7 +276,10 @@ export function isJsonEqual(a: Json | undefined, b: Json | undefined): boolean {
   return a !== undefined && b !== undefined && isDeepStrictEqual(normalizeJson(a), normalizeJson(b));
 }
 
-/** Replaces numbers with exact text. Strings get a prefix, so that they never equal a number. */
+/**
+ * Prepares a JSON value for comparison by converting each number to a canonical string. Real strings get a prefix, to
+ * keep `"0"` distinct from `0`.
+ */
 function normalizeJson(value: Json): unknown {
   return JSON.parse(JSON.stringify(value), (_key, item: unknown, context?: { readonly source?: string }) => {
     if (typeof item === 'number') return normalizeNumber(context?.source ?? String(item));

@@ -16,8 +16,8 @@ export const importResponseTimeoutMs = 60_000;
  */
 export const inFlightWriteDrainMs = 1_500;
 /**
- * Maximum time for which client writes are paused while Lockstep takes over a mount from the source Vault. It is
- * shorter than the 20 s that a paused write can wait, so no write fails if the importer crashes.
+ * Maximum time that client writes are paused while Lockstep takes over a mount from the source Vault. A paused write
+ * times out after 20 s. The pause expires before that, even if the importer crashes.
  */
 export const switchoverWritePauseSeconds = 15;
 /**
@@ -26,8 +26,8 @@ export const switchoverWritePauseSeconds = 15;
  */
 export const writeJournalPollIntervalMs = 200;
 /**
- * The importer repeatedly copies paths that clients have changed. Once a round has at most this many paths, it pauses
- * client writes to copy the rest.
+ * Maximum number of changed paths to leave for the importer's final copy. Once this few remain, the importer pauses
+ * client writes and copies them.
  */
 export const pendingPathsBeforeWritePauseMax = 64;
 /**

@@ -44,8 +44,8 @@ interface Page {
 }
 
 /**
- * Fetches a page of `detailed-metadata`. Returns undefined if it is empty or the server lacks the endpoint, as Vault
- * does.
+ * Fetches one page of KV's `detailed-metadata` listing. Returns undefined if the page is empty or the endpoint is
+ * unavailable. Vault does not have this endpoint.
  */
 async function fetchPage(server: MigrationClient, path: string, after: string): Promise<Page | undefined> {
   const query = { limit: secretListPageSize, ...(after === '' ? {} : { after }) };
@@ -59,8 +59,8 @@ async function fetchPage(server: MigrationClient, path: string, after: string): 
 }
 
 /**
- * Interprets a secret's absence from a page of list results: `absent` if this is the last page, or undefined if a later
- * page may contain it.
+ * Returns the status of a secret that is not on this page of list results. On the last page, the status is `absent`.
+ * Otherwise it is unknown (undefined).
  */
 function absentFrom(page: Page | undefined): 'absent' | undefined {
   return page !== undefined && page.names.length < secretListPageSize ? 'absent' : undefined;

@@ -74,8 +74,8 @@ export async function runAndReportFailure(
 }
 
 /**
- * Reports a security restriction of the source Vault that Lockstep would not enforce. This prevents Lockstep from
- * taking over the mount, unless the operator lists the path or all of `fields` in `--accept-loss`.
+ * Reports a security restriction that the source Vault enforces but Lockstep would not. The finding blocks the mount's
+ * migration. To override it, the operator passes the path, or all of `fields`, to `--accept-loss`.
  */
 export function reportUnenforcedRestriction(
   { report, accepted = new Set() }: MigrationContext,

@@ -105,8 +105,8 @@ export async function writeObjectToTarget(
 }
 
 /**
- * Reports fields that Lockstep does not support and that may restrict access on the source Vault: non-empty fields, and
- * `allow_…` fields set to false.
+ * Reports unsupported fields that might restrict access on the source Vault. A field is reported if it is non-empty, or
+ * if it is an `allow_…` field set to false.
  */
 function reportUnknownFields(migration: MigrationContext, path: string, stored: JsonObject, desired: JsonObject): void {
   const known = withLegacyFieldNames(stored);

@@ -58,7 +58,7 @@ export class ImportReport {
     if (this.#findings.length < importReportFindingsMax) this.#findings.push({ path, kind, reason });
   }
 
-  /** Drops the failures and differences of a path that is copied again. */
+  /** Removes the failures and differences recorded for a path. Used when the path is imported again. */
   clearFailures(path: string): void {
     for (const found of this.#findings.filter((item) => item.path === path)) {
       if (found.kind !== 'differs' && found.kind !== 'failed') continue;

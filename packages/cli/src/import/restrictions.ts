@@ -44,7 +44,10 @@ export async function checkMountRestrictionsPreserved(migration: MigrationContex
   await failClosed(migration, 'identity', () => reportIdentityDifferences(migration, mount));
 }
 
-/** Reports login MFA and Sentinel policies, which Lockstep does not have. With `mount`, omits the MFA of other mounts. */
+/**
+ * Reports the source Vault's login MFA and Sentinel policies, which Lockstep does not support. If `mount` is given,
+ * ignores MFA rules that apply only to other mounts.
+ */
 export async function reportUnsupportedSecurityFeatures(migration: MigrationContext, mount?: Mount): Promise<void> {
   for (const list of ['sys/policies/egp', 'sys/policies/rgp'])
     await eachObject(migration, list, (path) =>
@@ -94,7 +97,10 @@ async function checkLockedUsers(migration: MigrationContext, { info }: Mount): P
   });
 }
 
-/** Compares the settings inside a mount that an import does not copy or update. */
+/**
+ * Compares a mount's engine settings between the source and the target. Covers only the settings that the importer does
+ * not copy or update.
+ */
 export async function compareEngineSettings(migration: MigrationContext, { path, type }: Mount): Promise<void> {
   await failClosed(migration, path, async () => {
     if (type === 'cert') await compareAt(migration, `${path}config`, exemptFields.certConfig);

@@ -56,7 +56,8 @@ function isExpired(pem: string): boolean {
   try {
     return Date.parse(new X509Certificate(pem).validTo) < Date.now();
   } catch {
-    // Let the server reject the malformed certificate, so that its error becomes a finding.
+    // Treat a malformed certificate as unexpired. The target server will reject it, and the error will appear in the
+    // import report.
     return false;
   }
 }

@@ -83,8 +83,8 @@ function recordDigests(digests: Digests): NonNullable<MigrationContext['onRead']
 }
 
 /**
- * Copies the whole mount. Deleting target-only paths requires `--overwrite`, because only the operator knows whether
- * they were deleted on the source or created on the target.
+ * Copies the whole mount. Paths that exist only on the target are deleted only with `--overwrite`, because they may
+ * have been created there on purpose.
  */
 async function copyAll(context: SwitchContext): Promise<void> {
   const { migration, mount } = context;

@@ -49,7 +49,8 @@ export async function reportUnsupportedPathsInAuditLog(migration: MigrationConte
 }
 
 /**
- * Extracts the request from a successful response's audit line. Skips KV and cubbyhole mounts, which accept any path.
+ * Extracts the operation, mount and path of a successful request from an audit log line. Ignores KV and cubbyhole
+ * mounts, because they accept any path.
  */
 function parseUsedPath(line: string): string | undefined {
   const entry = parseLine(line);

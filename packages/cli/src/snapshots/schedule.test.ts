@@ -6,7 +6,8 @@ import { s3Servers, startS3 } from '@lockstep/server/features/snapshots/stores/s
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { run } from '../program.ts';
 
-// Tests the systemd unit's commands, and those in docs/operations/snapshots.md that need auto-unseal or a bucket.
+// Tests the snapshot commands in the systemd unit. Also tests the auto-unseal and S3 examples in
+// docs/operations/snapshots.md.
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../../..', path), 'utf8');
 const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, found = '']) => found);
 const page = read('docs/operations/snapshots.md');

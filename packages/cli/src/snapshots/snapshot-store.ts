@@ -69,8 +69,8 @@ export async function withDownloadedSnapshot<T>(
 }
 
 /**
- * Streams a snapshot from a node to `write` while verifying its checksums. Throws if it is truncated or modified, so
- * the caller never commits it.
+ * Downloads a snapshot, passes its chunks to `write` and verifies its checksums. Throws if the snapshot is truncated or
+ * modified.
  */
 export async function downloadVerifiedSnapshot(api: ApiClient, write: ChunkSink): Promise<InspectedSnapshot> {
   const { inspectSnapshotStream } = await import('@lockstep/storage/snapshot-archive/inspect-snapshot');

@@ -25,7 +25,10 @@ const terminal: Terminal = {
   environment: {},
   homeDirectory: folder,
 };
-/** A stub for all external systems. It never responds, so the webhook's event is still pending in the snapshot. */
+/**
+ * HTTP server that stands in for all external systems. It does not respond during setup, which leaves an undelivered
+ * webhook event in the snapshot.
+ */
 const externalServer = createServer();
 let address: string;
 let node: RealNode;
@@ -71,8 +74,8 @@ test('a forced restore refuses a modified file with a correct hash, and the clus
 
 test('the temporary node serves only this process, connects to nothing, and leaves nothing', async () => {
   await node.stop();
-  // Send one request before counting connections. The server accepts them in order, so any left over from the stopped
-  // node are excluded from the count.
+  // Make one request to flush any pending connections from the stopped node. They must not be included in the count
+  // below.
   externalServer.on('request', (_request, response) => response.end());
   await fetch(`http://${address}`);
   let connections = 0;

@@ -26,8 +26,9 @@ export type UnsealMethod =
   | { readonly by: 'shares'; readonly nextShare: (provided: number, needed: number) => Promise<string> };
 
 /**
- * Restores a snapshot into a temporary node in this process, and gives `use` its address and a root token. The node listens on loopback,
- * serves no other client, and calls no system except its seals. Throws if the snapshot can't be decrypted or served.
+ * Restores a snapshot into a temporary in-process node, and calls `use` with the node's address and a root token. The
+ * node listens on loopback and serves no other client. Its only outbound connections are for auto-unseal. Throws if the
+ * snapshot cannot be decrypted or served.
  */
 export async function withRestoredNode<T>(
   terminal: Terminal,
@@ -223,8 +224,8 @@ async function isReadable(api: ApiClient, path: string): Promise<boolean> {
 }
 
 /**
- * Returns whether the node rejects the client's token with 403. For a token created before the restore, this shows that
- * the node now serves the snapshot's state.
+ * Returns whether the node rejects the client's token with HTTP 403. Used to detect that the snapshot has been
+ * restored, because restoring invalidates the old token.
  */
 async function isDenied(api: ApiClient): Promise<boolean> {
   return await api.call('read', 'sys/mounts').then(

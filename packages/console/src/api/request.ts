@@ -35,8 +35,8 @@ const retryTimeoutMs = 20_000;
 const retryDelayMs = 400;
 
 /**
- * Calls the API of the node that served the console. `path` is relative to `/v1/`. Retries reads while the cluster is
- * unavailable, but never writes.
+ * Calls the API of the node that served the console. `path` is relative to `/v1/`. Reads are retried while the cluster
+ * is unavailable. Writes are never retried.
  */
 export async function callApi(
   path: string,

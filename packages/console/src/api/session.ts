@@ -13,8 +13,8 @@ export interface Session {
 }
 
 /**
- * Returns the token's properties, an empty object if its policies deny the lookup, or undefined if it is invalid. Both
- * failures are 403s, but only a valid token gets the `policy explain` hint.
+ * Returns the token's properties from `lookup-self`. Returns an empty object if the token lacks permission, and
+ * undefined if the token is invalid. Both cases are HTTP 403, so the error message is used to distinguish them.
  */
 export async function lookUpOwnToken(token: string): Promise<JsonObject | undefined> {
   try {

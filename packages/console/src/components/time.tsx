@@ -9,9 +9,7 @@ const units: readonly (readonly [seconds: number, name: string])[] = [
   [1, 'second'],
 ];
 
-/**
- * Formats a duration, such as `3 days`. Uses the largest unit that fits at least twice, to limit the rounding error.
- */
+/** Formats a duration in a single unit, such as `3 days`. Picks the largest unit for which the number is at least 2. */
 export function formatDuration(ms: number): string {
   const seconds = Math.max(0, Math.round(Math.abs(ms) / 1000));
   const [size, name] = units.find(([size]) => seconds >= 2 * size) ?? [1, 'second'];

@@ -164,7 +164,7 @@ describe('dead member removal', () => {
     const leader = nodes.leader();
     nodes.partitioned.add(leader.id);
     nodes.time.pass(3 * minuteMs);
-    // The majority removes only the partitioned leader.
+    // The new leader has removed the partitioned old leader, and no other voter.
     expect(getNodeMembership(nodes.leader()).voters).toEqual([1, 2, 3, 4, 5].filter((id) => id !== leader.id));
     expect(host.begun).toMatchObject([{ kind: 'remove', node: leader.id }]);
     expect(getNodeMembership(leader).voters).toHaveLength(5);

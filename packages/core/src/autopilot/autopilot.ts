@@ -66,8 +66,8 @@ interface PendingStep {
 }
 
 /**
- * Promotes stable learners and removes dead members, one change at a time. A change is proposed only if
- * `planNextAutopilotStep` selects it both before and after approval. Autopilot runs and keeps state only on the leader.
+ * Promotes stable learners and removes dead members, one at a time. Runs only on the leader. Before proposing an
+ * approved change, autopilot checks that the change is still needed.
  */
 export class Autopilot {
   readonly #options: AutopilotOptions;

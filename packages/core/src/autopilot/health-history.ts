@@ -5,7 +5,7 @@ import { listMemberIds } from '../raft/membership.ts';
 import { findUnhealthyReason, type MemberReportLookup } from './member-health.ts';
 import type { AutopilotRules } from './rules.ts';
 
-/** Member health over one leader's uninterrupted observation period. Times use the leader's monotonic clock. */
+/** The health of each member, as tracked by the current leader. Times use the leader's monotonic clock. */
 export interface HealthHistory {
   readonly term: Term;
   readonly sinceMs: number;
@@ -27,8 +27,8 @@ export interface MemberHealthRecord {
 }
 
 /**
- * Re-evaluates every member's health. A new term or a long gap between evaluations resets the history, because only
- * time that this leader observed may count.
+ * Re-evaluates every member's health. Discards the history after a term change or a long gap between checks, because
+ * this node was not monitoring the members during that time.
  */
 export function updateHealthHistory(
   before: HealthHistory | undefined,
@@ -44,7 +44,7 @@ export function updateHealthHistory(
     const known = isContinuous ? before.members.find((member) => member.node === node) : undefined;
     const { silentMs } = findMemberHealth(view, node) ?? {};
     const healthyMs = unhealthyReason === undefined ? (known?.healthyMs ?? nowMs) : undefined;
-    // A new member's downtime starts when it is first observed.
+    // For a newly seen member, use the current time as its last contact.
     const knownMs = known?.lastContactAtMs ?? nowMs;
     return {
       node,

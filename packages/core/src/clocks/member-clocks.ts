@@ -79,8 +79,8 @@ export class MemberClocks {
   }
 
   /**
-   * Returns whether a quorum, including this node, has reported its clocks in this term. Timestamps may be issued only
-   * after that.
+   * Returns whether the leader has clock readings from a quorum of voters in this term. Until then, the leader must not
+   * timestamp log entries.
    */
   isKnown(): boolean {
     if (this.#term !== this.#options.core.term) return false;
@@ -90,8 +90,8 @@ export class MemberClocks {
   }
 
   /**
-   * Returns the median of the voters' clocks, in milliseconds since the Unix epoch. An even count uses the lower
-   * median, because late expiry is safer than early expiry.
+   * Returns the median of the voters' clocks, in milliseconds since the Unix epoch. With an even number of clocks, uses
+   * the earlier of the two middle values. Expiring leases late is safer than expiring them early.
    */
   nowMs(): number {
     const { id, clock } = this.#options;
@@ -123,7 +123,8 @@ export class MemberClocks {
     if (!this.isKnown()) return;
     const { core, transferLeader, log, clock } = this.#options;
     const { offsetMs } = this;
-    // Require skew on two consecutive polls: if all clocks were set at once, the first readings are stale.
+    // Treat the leader's clock as skewed only after two consecutive polls show it. If all nodes' clocks are adjusted
+    // together, outdated readings can cause one false alarm.
     const isSkewed = Math.abs(offsetMs) > leaderClockSkewMsMax && this.#wasSkewed;
     this.#wasSkewed = Math.abs(offsetMs) > leaderClockSkewMsMax;
     if (isSkewed !== this.#isSkewed) log(isSkewed ? 'clock-skewed' : 'clock-recovered', { offsetMs });

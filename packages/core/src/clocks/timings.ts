@@ -22,17 +22,18 @@ export interface RaftTimings {
   readonly readDeadlineMs: number;
   /** Delay before an unanswered ReadIndex request is resent with a new id. */
   readonly readResendMs: number;
-  /** Delay before a snapshot that has not been installed is offered again. */
+  /** How long the leader waits for a follower to install a snapshot before retrying. */
   readonly snapshotOfferMs: number;
-  /** How long compaction waits for a follower that installs a snapshot. */
+  /** Maximum time that the leader postpones log compaction while a follower installs a snapshot. */
   readonly snapshotHoldMs: number;
 }
 
 /**
- * Default timings. The election timeout is 1–2 s (etcd and hashicorp/raft: 1 s); with less, a busy event loop or one
- * slow fsync would trigger an election. The 5 s leader wait covers the longest timeout and two split votes. A leader
- * responds right after appending, so 10 s without a response means that it is down or paused. Reads are resent after
- * the minimum election timeout.
+ * Default Raft timings.
+ *
+ * - The election timeout is 1–2 s. With a shorter timeout, one slow fsync could trigger an election.
+ * - A request waits up to 5 s for a leader to be elected, which allows for split votes.
+ * - A request forwarded to the leader times out after 10 s.
  */
 export const defaultRaftTimings: RaftTimings = {
   tickMs: 50,

@@ -110,7 +110,10 @@ export class DiskHealthMonitor {
     return this.#reports.isTrusted(node) ? this.#reports.get(node) : undefined;
   }
 
-  /** Returns the random id of a node's current process, or undefined before its first report. */
+  /**
+   * Returns the random ID that identifies a node's current process. Returns undefined until that node has sent a status
+   * report.
+   */
   getRunId(node: NodeId): number | undefined {
     return this.#reports.getRunId(node);
   }
@@ -146,8 +149,9 @@ export class DiskHealthMonitor {
   }
 
   /**
-   * Returns whether a Raft message may be processed. Messages from untrusted nodes are dropped. If the local disk is
-   * exhausted, entries and snapshots are dropped too, which preserves existing data and leaves space for votes.
+   * Returns whether to process an incoming Raft message. Rejects messages from nodes with a rolled-back disk or
+   * outdated software. When disk space is critically low, also rejects new entries and snapshots, to leave room for
+   * saving votes.
    */
   admits(from: NodeId, message: Message): boolean {
     if (!this.#reports.isTrusted(from)) return false;
@@ -166,9 +170,9 @@ export class DiskHealthMonitor {
   }
 
   /**
-   * Returns true, and reports that the local disk was rolled back, if a heartbeat's commit index is past the end of the
-   * local log. A leader never sends a commit index above what this node has acknowledged, so entries must have been
-   * lost.
+   * Returns whether a heartbeat's commit index is past the end of the local log, and if so reports a disk rollback. A
+   * heartbeat's commit index covers only entries that this node has acknowledged. A shorter log therefore means that
+   * the disk lost data.
    */
   #isCommitBeyondLog({ from, term, commit }: Extract<Message, { type: 'heartbeat' }>): boolean {
     const { core } = this.#options;

@@ -10,9 +10,8 @@ export interface DiskStallDetectorOptions {
 }
 
 /**
- * Detects log writes that take longer than half the minimum election timeout. A stalled leader transfers leadership
- * before its followers time out. It then delays campaigning, so that it does not regain leadership between two slow
- * writes.
+ * Detects disk stalls: log writes that take longer than half the minimum election timeout. This threshold gives a
+ * stalled leader time to transfer leadership before its followers start an election.
  */
 export class DiskStallDetector {
   readonly #options: DiskStallDetectorOptions;
@@ -30,7 +29,7 @@ export class DiskStallDetector {
     return this.#isStalled;
   }
 
-  /** Whether the disk has gone without a stall for long enough that the node may start elections normally again. */
+  /** Whether the disk has had no recent stall. While this is false, the node delays starting elections. */
   get isStable(): boolean {
     const { clock } = this.#options;
     return !this.#isStalled && clock.nowMs() - this.#stalledMs >= this.#timeoutMs * electionTimeoutsAfterDiskStall;

@@ -175,8 +175,7 @@ describe('a stalled disk', () => {
     const leader = findLeader(nodes);
     expect([2, 3]).toContain(leader?.id);
     expect(leader?.node.status().raft.term).toBeGreaterThan(nodes.get(1).node.status().raft.vote === 1 ? 1 : 0);
-    // The other nodes commit entries that were replicated before the disk stalled, so a proposal reported as `appended`
-    // must have been applied.
+    // Check that the new leader applies proposals that were reported as `appended`.
     nodes.time.pass(electionMs);
     for (const { outcome } of [own, forwarded]) {
       if (outcome?.kind === 'appended')

@@ -6,14 +6,14 @@ import type { Clock } from '../clocks/timings.ts';
 export interface DiskSpace {
   readonly level: FreeSpaceLevel;
   readonly freeBytes: number;
-  /** Threshold below which the level is `low`. */
+  /** Disk space is reported as `low` when fewer than this many bytes are free. */
   readonly warnBytes: number;
-  /** Threshold below which the level is `full`. */
+  /** Disk space is reported as `full` when fewer than this many bytes are free. */
   readonly stopBytes: number;
 }
 
 export interface FreeSpaceMonitorOptions {
-  /** Directories to measure. The one with the least free space determines the level. */
+  /** Directories to monitor. The lowest free space among them is reported. */
   readonly directories: readonly string[];
   readonly warnBytes: number;
   readonly stopBytes: number;
@@ -26,8 +26,8 @@ export interface FreeSpaceMonitorOptions {
 }
 
 /**
- * Measures free disk space every second. The level recovers with hysteresis, so that temporary files do not toggle
- * writes off and on.
+ * Measures free disk space every second. A low-space condition clears only when free space exceeds the threshold by a
+ * margin. The margin prevents flapping caused by temporary files.
  */
 export class FreeSpaceMonitor {
   readonly #options: FreeSpaceMonitorOptions;

@@ -3,8 +3,11 @@ import { statusReportIntervalMs } from '../limits.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 /**
- * Credibility of a peer's claim that the local disk was rolled back: `proven` if the peer has the cluster keys,
- * `refuted` if it contradicts the peer's earlier authenticated message, and `unproven` otherwise.
+ * Result of verifying a peer's claim that this node's disk was rolled back to an older copy.
+ *
+ * - `proven`: the peer has the cluster's encryption keys.
+ * - `refuted`: the claim contradicts an earlier authenticated message from the same peer.
+ * - `unproven`: neither applies.
  */
 export type DiskRollbackClaimVerdict = 'proven' | 'unproven' | 'refuted';
 
@@ -15,12 +18,15 @@ export interface DiskRollbackQuarantineOptions
 }
 
 /**
- * Takes this node out of service if peers detect that its disk was rolled back, because it may have lost votes and
- * entries.
+ * Takes this node out of service when a peer reports that the node's disk was rolled back to an older copy. Such a node
+ * may have lost votes and log entries.
  *
- * A claim proven with the cluster keys persists across restarts. An unproven claim could come from a stolen disk and
- * must not disable the cluster permanently, so it takes effect after a short wait for proof and lasts until the next
- * restart. A refuted claim is ignored.
+ * If the peer proves that it has the cluster's encryption keys, the quarantine persists across restarts.
+ *
+ * If no proof arrives after a short wait, the quarantine lasts only until the next restart. This keeps an attacker with
+ * a stolen disk from disabling the cluster permanently.
+ *
+ * A report that is known to be forged is ignored.
  */
 export class DiskRollbackQuarantine {
   /** Reason why the node was taken out of service, or undefined if it is in service. */
@@ -47,8 +53,8 @@ export class DiskRollbackQuarantine {
   }
 
   /**
-   * Takes the node out of service if a peer reported a disk rollback and the wait for that peer to authenticate has
-   * expired. Call once per tick.
+   * Quarantines this node once an unverified report of a disk rollback has passed its verification deadline. Call once
+   * per tick.
    */
   tick(): void {
     if (this.#unprovenClaim === undefined || this.#unprovenClaim.untilMs > this.#options.clock.nowMs()) return;

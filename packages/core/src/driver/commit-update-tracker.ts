@@ -9,8 +9,8 @@ interface SentPosition {
 }
 
 /**
- * Decides which commit index updates can be deferred. A peer needs one immediately only while it waits for its own
- * proposal or read index to commit. Other updates are piggybacked on the next frame.
+ * Decides whether the leader can delay sending a new commit index to a follower. The index is sent immediately if a
+ * client request on that follower is waiting for it. Otherwise it goes out with the next batch of messages.
  */
 export class CommitUpdateTracker {
   readonly #lastSent = new Map<NodeId, SentPosition>();
@@ -20,8 +20,8 @@ export class CommitUpdateTracker {
   readonly #awaited = new Map<NodeId, number>();
 
   /**
-   * Records the log index in a response to a follower's write or read request. The follower now waits for that index to
-   * commit, so its commit index updates must not be delayed.
+   * Records the log index that a follower is waiting for, taken from the leader's response to a forwarded write or
+   * read. The follower must be notified as soon as that index commits.
    */
   recordResponse(to: NodeId, message: PeerMessage): void {
     if (message.kind !== 'proposed' && message.kind !== 'read-index-reply') return;
@@ -31,7 +31,10 @@ export class CommitUpdateTracker {
       this.#awaited.set(to, Math.max(this.#awaited.get(to) ?? 0, index));
   }
 
-  /** Returns whether `append` only advances the commit index of a peer that is not waiting for it. */
+  /**
+   * Returns whether sending `append` can be delayed. It can if it carries only a new commit index and the follower is
+   * not waiting for that index.
+   */
   canDefer(to: NodeId, append: AppendMessage): boolean {
     const { term, prevIndex, commit, entries } = append;
     const lastSent = this.#lastSent.get(to);

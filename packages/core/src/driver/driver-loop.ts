@@ -12,8 +12,8 @@ export interface RaftDriverLoopOptions {
 }
 
 /**
- * Serializes all of a node's work into loop iterations (turns). A late timer produces only one tick, so that a paused
- * process reads its pending messages before any election timeout expires.
+ * Runs all of a node's Raft work serially, one iteration at a time. Ticks missed during a process pause are skipped.
+ * Replaying them could start an election before the node has read the leader's pending messages.
  */
 export class RaftDriverLoop {
   readonly #options: RaftDriverLoopOptions;
@@ -90,7 +90,8 @@ export class RaftDriverLoop {
     this.#armTimer();
     if (!isLate) return this.#tickDue();
     this.lateTickCount++;
-    // Process two rounds of I/O first: messages received during the pause may show that the leader is alive.
+    // The process was paused. Handle pending I/O before the next Raft tick, because an unread heartbeat may prevent a
+    // needless election.
     this.#options.schedule(() => this.#options.schedule(() => this.#tickDue()));
   }
 

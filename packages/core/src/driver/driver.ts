@@ -146,7 +146,10 @@ export class Driver {
     return this.#disk.quarantine.reason;
   }
 
-  /** Whether the node is barred from voting and acknowledging, by its membership status or a disk rollback. */
+  /**
+   * Whether this node is forbidden to vote and acknowledge entries, because of its membership status or because its
+   * disk was rolled back.
+   */
   get #isFenced(): boolean {
     return this.membership.isFenced || this.#disk.quarantine.isFenced;
   }
@@ -267,12 +270,14 @@ export class Driver {
     if (isTick) this.#tick();
     this.proposals.drain();
     let rounds = this.#drainReady();
-    // Applying entries may have triggered new proposals. Send them in the same frames.
+    // Applying entries may have queued new proposals. Process them now, so that they join this batch of outgoing
+    // messages.
     this.proposals.drain();
     rounds += this.#drainReady();
     this.#commits.start(isTick);
     this.#messenger.flush(isTick ? 'all' : 'urgent');
-    // Run again only if progress may have unblocked pending work. Otherwise wait for the next input or tick.
+    // Schedule another iteration only if this one made progress and work remains. Otherwise wait for the next input or
+    // tick.
     const isWaiting = this.proposals.waitingCount > 0 || this.reads.hasWaiting || this.leaderRequests.calls.hasWaiting;
     if (rounds > 0 && (isWaiting || this.core.hasReady())) this.loop.wake();
   }
@@ -323,7 +328,10 @@ export class Driver {
     this.core.appliedTo(last.index);
   }
 
-  /** Applies a committed membership change, even while sealed. The state machine waits until the change is durable. */
+  /**
+   * Applies a committed membership change and saves it to disk. This also works while the node is sealed. The state
+   * machine receives the entry only after the save completes.
+   */
   #applyMembership(entry: Entry): void {
     const { index } = entry;
     const membership = this.core.applyMembership(decodeMembershipChange(entry.data), index);
@@ -350,7 +358,8 @@ export class Driver {
   }
 
   #handleDurable({ sequence, messages }: DurableWrite): void {
-    // Sequence 0 is the startup recovery write, which the core did not request.
+    // Notify the Raft core that the write is durable. Skip the startup recovery write (sequence 0), which the core did
+    // not request.
     if (sequence > 0) this.core.persisted(sequence);
     this.#disk.written(sequence);
     if (this.#restoring !== undefined && sequence >= this.#restoring.sequence) {
@@ -383,7 +392,10 @@ export class Driver {
     void this.#peers.close();
   }
 
-  /** Transfers leadership from a sealed leader to a peer that forwarded a client request and is therefore unsealed. */
+  /**
+   * If this node is the leader and is sealed, transfers leadership to `to`. That peer is known to be unsealed, because
+   * it has just forwarded a client request.
+   */
   #transferIfSealed(to: NodeId): void {
     if (this.core.role === 'leader' && this.#options.machine.encoder() === undefined) this.core.transferLeader(to);
   }

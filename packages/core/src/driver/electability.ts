@@ -13,9 +13,11 @@ export interface CampaignConditions {
 }
 
 /**
- * Decides whether this node may campaign. It never does while its disk is stalled or it is installing a snapshot. A
- * node that is sealed, or whose disk is full or stalled recently, would be a poor leader and first waits several
- * election timeouts. A sealed node with an empty log does not wait, because a new cluster has no unsealed nodes.
+ * Decides whether this node may start an election.
+ *
+ * - A node never campaigns while its disk is stalled or while it installs a snapshot.
+ * - A node that is sealed or has an unhealthy disk waits several election timeouts, to let a healthier node win.
+ * - A sealed node with an empty log does not wait, because all nodes of a new cluster are sealed.
  */
 export class CampaignPolicy {
   readonly #getConditions: () => CampaignConditions;

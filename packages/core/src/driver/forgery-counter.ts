@@ -12,7 +12,7 @@ export class ForgeryCounter {
     this.#options = options;
   }
 
-  /** Counts a forgery. Logging is rate-limited per event and node. */
+  /** Counts a forged message and logs it. Logging is rate-limited for each event type and sender. */
   record(event: 'unproven-request' | 'protocol-violation', from: NodeId, reason: string): void {
     const { clock, log } = this.#options;
     this.count++;

@@ -15,9 +15,11 @@ interface PeerActivity {
 }
 
 /**
- * Suppresses heartbeats to a peer that received and acknowledged entries in the last heartbeat interval. The heartbeat
- * response would only make the leader resend in-flight entries. ReadIndex heartbeats are always sent, and consecutive
- * suppressions are limited. Raft treats a suppressed heartbeat as lost.
+ * Skips heartbeats to a follower that has just acknowledged new entries. Such heartbeats are redundant, and their
+ * responses cause needless retransmissions.
+ *
+ * Skipping is safe because Raft tolerates lost messages. Only a few heartbeats are skipped in a row. Heartbeats that
+ * confirm a ReadIndex request are never skipped.
  */
 export class HeartbeatFilter {
   readonly #activity = new Map<NodeId, PeerActivity>();

@@ -19,7 +19,7 @@ export class PeerInbox {
     return taken;
   }
 
-  /** Resets the count after a loop iteration has consumed the queue. */
+  /** Resets the number of queued messages to zero. Call after the queue has been processed. */
   empty(): void {
     this.#waiting = 0;
   }

@@ -3,8 +3,10 @@ import { LogIndex as asLogIndex, Term as asTerm } from '@lockstep/contract/ids';
 import type { Raft } from '../raft/raft.ts';
 
 /**
- * Tracks whether a new leader may append transactions and confirm reads. It must first apply all entries of earlier
- * terms, so that its encryption keys are current, and read the clocks of a quorum, so that it can timestamp entries.
+ * Tracks whether a new leader is ready to serve writes and reads. The leader must first:
+ *
+ * - Apply all entries from earlier terms, to get the current encryption keys.
+ * - Read the clocks of a quorum, to be able to timestamp entries.
  */
 export class LeaderReadiness {
   readonly #core: Raft;
@@ -24,8 +26,8 @@ export class LeaderReadiness {
   }
 
   /**
-   * Returns whether the leader is ready. Call before proposing in every loop iteration: the first call in a term
-   * assumes that the last entry is the term's no-op.
+   * Returns whether this node is the leader and is ready to serve requests. Must be called before proposing entries,
+   * because the first call in a term records the last log index as the start of that term.
    */
   isReady(): boolean {
     if (this.#core.role !== 'leader') return false;

@@ -16,7 +16,7 @@ export class PeerOutbox {
   readonly #waiting = new Map<NodeId, PeerMessage[]>();
   /** Last acknowledgement sent to each peer. */
   readonly #acknowledged = new Map<NodeId, AppendReply>();
-  /** Duplicate acknowledgements deferred to the next frame. */
+  /** Duplicate append acknowledgements, held back until the next batch of messages to each peer. */
   readonly #deferredAcks = new Map<NodeId, PeerMessage>();
   readonly #deferredCommits = new Map<NodeId, { readonly kind: 'raft'; readonly message: AppendMessage }>();
   readonly #commitTracker = new CommitUpdateTracker();
@@ -31,7 +31,8 @@ export class PeerOutbox {
   }
 
   /**
-   * Sends the queued messages. Call once per loop iteration, and pass `all` on ticks to include every deferred message.
+   * Sends the queued messages. Call once per loop iteration. On a Raft tick, use mode `all` to also send every deferred
+   * message.
    */
   flush(peers: Pick<PeerTransport, 'send'>, mode: 'urgent' | 'all'): void {
     for (const [to, message] of this.#deferredCommits)
@@ -48,7 +49,7 @@ export class PeerOutbox {
     this.#deferredCommits.clear();
   }
 
-  /** Resets a peer's tracking state, because earlier messages may not have arrived. */
+  /** Forgets which messages were sent to a disconnected peer, because they may have been lost. */
   disconnected(from: NodeId): void {
     this.#acknowledged.delete(from);
     this.#heartbeats.disconnected(from);
@@ -84,7 +85,7 @@ export class PeerOutbox {
 
   #push(to: NodeId, message: PeerMessage): void {
     if (message.kind === 'raft' && message.message.type === 'append-reply') this.#deferredAcks.delete(to);
-    // A later append carries a commit index that is at least as high.
+    // Drop any deferred commit index update, because this append already carries the commit index.
     if (message.kind === 'raft' && message.message.type === 'append') this.#deferredCommits.delete(to);
     const waiting = this.#waiting.get(to);
     const last = waiting?.at(-1);

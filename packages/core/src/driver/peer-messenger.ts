@@ -23,8 +23,8 @@ export interface PeerMessengerOptions extends Pick<NodeOptions, 'id' | 'machine'
 }
 
 /**
- * Sends and receives all peer messages. It batches them per loop iteration, and encrypts those that require the cluster
- * keys in addition to TLS.
+ * Sends and receives all messages between nodes. Outgoing messages are batched. In addition to TLS, sensitive messages
+ * are encrypted with the cluster's keys.
  */
 export class PeerMessenger {
   readonly outbox: PeerOutbox = new PeerOutbox();
@@ -47,14 +47,17 @@ export class PeerMessenger {
     });
   }
 
-  /** Sends the queued messages. Call once per loop iteration, with `all` on ticks. */
+  /**
+   * Sends the queued messages. Call once per loop iteration. On a Raft tick, pass `all` to also send every deferred
+   * message.
+   */
   flush(what: 'urgent' | 'all'): void {
     this.outbox.flush(this.#sealed, what);
   }
 
   /**
-   * Returns the messages, sent at the start of a new stream, that prove to the peer that this node has the cluster's
-   * encryption keys.
+   * Returns the first messages to send on a new peer connection. They prove that this node has the cluster's encryption
+   * keys.
    */
   greeting(to: NodeId): readonly PeerMessage[] {
     return this.#sealed.greeting(to);
@@ -68,9 +71,8 @@ export class PeerMessenger {
   }
 
   /**
-   * Evaluates a peer's claim that this node's disk was rolled back to an older copy. A claim not authenticated with the
-   * cluster keys is treated as forged if the same peer earlier sent an authenticated confirmation that the disk is
-   * current.
+   * Verifies a peer's claim that this node's disk was rolled back to an older copy. An unauthenticated claim is treated
+   * as forged if it contradicts an earlier authenticated message from the same peer.
    */
   verifyClaim(claimant: NodeId): DiskRollbackClaimVerdict {
     if (this.hasProvenKeys(claimant)) return 'proven';

@@ -6,9 +6,12 @@ import { backfillMemberDetails } from '../members/bootstrap.ts';
 import type { StateMachine } from '../port.ts';
 import type { HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
 
-/** Initial state of a node. `stored` describes the log after `firstWrite` is durable. */
+/** The Raft state with which a node starts. `stored` already includes the changes in the pending `firstWrite` batch. */
 export interface RaftStartupState {
-  /** Applied index of the state machine. For a corrupt state, this is the log's snapshot index. */
+  /**
+   * Last log index applied to the state machine. If the state machine's data is corrupt, the index of the last snapshot
+   * is used instead.
+   */
   readonly stateApplied: LogIndex;
   readonly stored: StoredLog;
   /**
@@ -23,7 +26,7 @@ export interface RaftStartupState {
 /**
  * Reconciles the log and the state machine at startup, and completes an interrupted snapshot installation.
  *
- * @throws {LockstepError} `corrupt` if a crash cannot explain a mismatch. Such a node must not vote.
+ * @throws {LockstepError} `corrupt` if the log or the state has lost data. The node must then not vote.
  */
 export function recoverStartupState(stored: StoredLog, machine: StateMachine, bootstrap: Membership): RaftStartupState {
   requireValidTerm(stored);
@@ -31,7 +34,7 @@ export function recoverStartupState(stored: StoredLog, machine: StateMachine, bo
   const firstWrite =
     installed === undefined || isSnapshotInLog(stored, installed) ? undefined : buildResetBatch(installed, stored);
   const log = firstWrite === undefined || installed === undefined ? stored : buildResetLog(stored, installed);
-  // A corrupt state is replaced before it applies entries, so ignore its applied index.
+  // Ignore the applied index of a corrupt state machine. Its data will be replaced before any more entries are applied.
   const isCorrupt = machine.isCorrupt?.() ?? false;
   const applied = isCorrupt ? log.snapshot.index : machine.appliedIndex();
   if (applied > log.lastIndex) {
@@ -59,8 +62,8 @@ export function recoverStartupState(stored: StoredLog, machine: StateMachine, bo
 }
 
 /**
- * Rejects a stored term above `raftTermMax`. Earlier versions accepted forged terms that were too high for any further
- * election.
+ * Throws if the stored Raft term exceeds `raftTermMax`. Such a term comes from a forged message that an older Lockstep
+ * release accepted.
  */
 function requireValidTerm({ hardState: { term } }: StoredLog): void {
   if (term <= raftTermMax) return;
@@ -71,8 +74,7 @@ function requireValidTerm({ hardState: { term } }: StoredLog): void {
 }
 
 /**
- * Returns only the stored member list. A node that was removed by a forced recovery while still joining has this list
- * but knows no voters.
+ * Returns an object with only the membership's `roster` (the member list), or an empty object if there is no roster.
  */
 function pickRoster({ roster }: Membership): Pick<Membership, 'roster'> {
   return roster === undefined ? {} : { roster };

@@ -6,13 +6,14 @@ import { decodeMembers } from '../raft/roster-codec.ts';
 import type { Entry, Member, Message } from '../raft/types.ts';
 
 /**
- * Checks a message from a leader that has not proven that it has the cluster's encryption keys. Returns the reason to
- * reject the message, or undefined if it is safe.
+ * Checks a message from a leader that has not proven possession of the cluster's encryption keys. Returns the reason to
+ * reject the message, or undefined if the message is safe.
  *
- * An attacker with a voter's disk can win an election and append permanent entries: an undecryptable transaction
- * crashes every node, a membership change evicts them, and a restore revives revoked credentials. A legitimate sealed
- * leader only appends a no-op, completes pending changes and replicates earlier entries. Earlier transactions can be
- * authenticated by decrypting them; other entries are rejected until the leader proves that it has the keys.
+ * Such a leader may be an attacker who stole a voter's disk. Forged entries could crash nodes, evict members or restore
+ * revoked credentials.
+ *
+ * The leader may also be legitimate but sealed. Harmless entries are therefore accepted: no-ops, the cluster's
+ * bootstrap entry, transactions that decrypt correctly, and the completion of pending membership changes.
  */
 export function checkUnauthenticatedLeaderMessage(
   { from, message }: { readonly from: NodeId; readonly message: Message },
@@ -20,7 +21,8 @@ export function checkUnauthenticatedLeaderMessage(
   known: Pick<StateMachine, 'isBootstrapEntry' | 'isAuthentic'> & { readonly members: readonly Member[] },
 ): string | undefined {
   const hint = `, and node ${from} leads without having proven the cluster keys: see docs/operations/disk.md`;
-  // A node with an empty log has no data to lose and no other way to join.
+  // Accept any message if the local log is empty. A new node has no data to lose, and must trust the leader in order to
+  // join.
   if (core.lastIndex === 0) return undefined;
   if (message.type === 'snapshot') return `it contains a snapshot${hint}`;
   if (message.type !== 'append') return undefined;
@@ -44,8 +46,8 @@ function isHarmless(entry: Entry, known: Parameters<typeof checkUnauthenticatedL
 }
 
 /**
- * Returns whether a membership change only leaves a joint configuration or records members' disk IDs (incarnations) for
- * the first time.
+ * Returns whether a membership change is safe to accept from an unauthenticated leader. Two changes are safe: ending
+ * joint consensus, and recording a member's disk ID for the first time.
  */
 function isHarmlessChange(data: Uint8Array, members: readonly Member[]): boolean {
   try {

@@ -4,8 +4,8 @@ import type { Raft } from '../raft/raft.ts';
 import type { Entry, Message } from '../raft/types.ts';
 
 /**
- * Returns the highest term that this process accepts. A new node (term 0) has no baseline and accepts up to
- * `raftTermMax`.
+ * Returns the highest Raft term to accept from peers, given this node's term at startup. A new node (term 0) does not
+ * know the cluster's term yet, so it accepts up to `raftTermMax`.
  */
 export function computeTermLimit(startTerm: number): number {
   return startTerm === 0 ? raftTermMax : Math.min(raftTermMax, startTerm + raftTermIncreaseMax);

@@ -23,10 +23,7 @@ export function crc32c(bytes: Uint8Array, from: number, until: number): number {
   return (crc ^ 0xffff_ffff) >>> 0;
 }
 
-/**
- * Reverses LevelDB's CRC masking (a rotation and an offset), which makes it safe to checksum data that contains
- * checksums.
- */
+/** Recovers the original CRC from the masked form that LevelDB stores (rotated, plus a constant). */
 export function unmaskCrc(masked: number): number {
   const rotated = (masked - 0xa282_ead8) >>> 0;
   return ((rotated >>> 17) | (rotated << 15)) >>> 0;

@@ -129,8 +129,8 @@ async function writeForcedMembership(
   records.append({ ...place, type: 'control', data });
   records.flush(batch);
   batch.put(logMetadataKey, encodeLogMeta(meta)).put(hardStateKey, encodeHardState(hardState));
-  // A log whose term is below the one in the MARKER file is rejected as corrupt. Lower that file's term first, so that
-  // recovery can be repeated after a crash.
+  // When resetting a forged term, lower the term in the MARKER file before lowering it in the log. In the opposite
+  // order, a crash in between would make the log look corrupt.
   if (impossibleTerm !== undefined) await marker.write({ ...hardState, lastIndex: recovered.stored.lastIndex });
   // One atomic write, so a crash leaves either the old or the new membership.
   await batch.write({ sync: true });

@@ -206,7 +206,8 @@ describe('at every record of a closed log', () => {
     for (const offset of offsets.slice(0, -1)) {
       for (const within of [0, 6, 20]) {
         const last = await openAfterFault(closed, async (copy) => flip(await logFile(copy), offset + within));
-        // The last record may contain only a commit index or the deletion of compacted entries.
+        // If the corruption goes undetected, no entry may be missing. This can happen when the corrupted record is the
+        // last one and holds no entries.
         if (last !== undefined) expect(last, `record at ${offset}, byte ${within}`).toBe(entryCount);
       }
     }
@@ -267,7 +268,8 @@ test('detects a flipped bit in any byte of a table except the footer padding', a
     }
     bytes[at] = original;
   }
-  // In the footer, two block handles of at least two bytes each precede the padding.
+  // Only corruption in the padding of the table's 48-byte footer may go undetected. The padding starts at least 4 bytes
+  // into the footer.
   const handlesBytesMin = 4;
   expect(undetected.every((at) => at >= bytes.length - 48 + handlesBytesMin && at < bytes.length - 8)).toBe(true);
 });

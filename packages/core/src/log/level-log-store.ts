@@ -83,7 +83,7 @@ export class LevelDbLogStore implements LogStore {
     this.#hardState = recovered.stored.hardState;
     const { database, recordSize: size } = opened;
     this.#log = new RecordLog({ database, recovered, chain: opened.meta.chain, size });
-    // LevelDB rewrites what it recovers into a synced table before `open` returns.
+    // All recovered entries are already durable, because LevelDB syncs them when it opens the database.
     this.#syncedIndex = this.#log.lastIndex;
     this.#markedMs = opened.now();
     this.#scheduleDeletes(recovered.pendingDeletes);
@@ -102,8 +102,8 @@ export class LevelDbLogStore implements LogStore {
       if (this.#log.lastIndex < mark.lastIndex)
         await this.#writeMarker({ ...mark, lastIndex: LogIndex(this.#log.lastIndex) });
       await this.#commit(operations, mustSync);
-      // Save a second copy of the vote, in the MARKER file, before the vote is sent. Otherwise, losing the tail of
-      // LevelDB's log could let the node vote twice.
+      // Copy the vote to a separate file (MARKER) before sending it. Without the copy, the node could vote twice in a
+      // term if LevelDB lost its latest writes.
       if (mustSync && this.#isVoteUnmarked()) await this.#writeMarker(this.#getDurableState());
       this.#scheduleMarkerWrite();
       return done;
@@ -142,7 +142,8 @@ export class LevelDbLogStore implements LogStore {
   }
 
   stats(): LogStoreStats {
-    // Maintenance writes count too, because a stalled one blocks all later calls.
+    // Find the oldest pending write. Include background maintenance writes, because they also block the queue when they
+    // stall.
     const oldest = this.#calls.find((call) => call.kind !== 'read');
     const oldestPendingMs = oldest === undefined ? 0 : this.#now() - oldest.enqueuedMs;
     return { lastSyncMs: this.#lastSyncMs, oldestPendingMs, writes: this.#writes, syncs: this.#syncs };

@@ -149,7 +149,7 @@ describe('corruption detection', () => {
     const image = await createImage(6);
     const file = await newestLogFile(image);
     const bytes = await readFile(file);
-    // Every record from the third on has this size; all are in the first block.
+    // Size in bytes of a write-ahead log record that holds one test entry.
     const record = 7 + 12 + 1 + 1 + 9 + 2 + 717;
     const start = bytes.length - 3 * record;
     await writeFile(file, Buffer.concat([bytes.subarray(0, start), bytes.subarray(start + record)]));

@@ -41,14 +41,15 @@ export interface LevelLogOptions {
   readonly clusterId: string;
   readonly node: NodeId;
   /**
-   * Initial state for a directory that has no log yet. If omitted, opening such a directory throws `not-initialized`.
+   * Values used to create a new log if the directory has none. Without this option, a missing log throws
+   * `not-initialized`.
    */
   readonly format?: { readonly incarnation: number; readonly membership: Membership };
   /** Called once, at the first failed write or read. The process must exit (code 74) without acknowledging anything more. */
   readonly onFatal: (error: Error) => void;
   /** Monotonic clock, in milliseconds. */
   readonly now?: () => number;
-  /** Overrides the default storage tuning, for benchmarks. Existing records remain readable whatever their size. */
+  /** Overrides the default storage settings. Used by benchmarks. */
   readonly layout?: LogStorageTuning;
   /** Called after each synced write with its duration in milliseconds. */
   readonly onSync?: (ms: number) => void;
@@ -56,10 +57,11 @@ export interface LevelLogOptions {
 
 /** Storage tuning options for the log. LevelDB's Bloom filter (10 bits per key) is not configurable. */
 export interface LogStorageTuning {
-  /** Maximum entries of one write that are stored in one record. */
+  /** Maximum number of Raft log entries packed into one LevelDB record. */
   readonly recordEntriesMax: number;
   /**
-   * Enables LevelDB compression. The integrity scan does not support compressed blocks, so the next open rejects them.
+   * Enables LevelDB compression. A log with compressed blocks cannot be reopened, because the startup integrity check
+   * cannot read them.
    */
   readonly compression: boolean;
   readonly writeBufferBytes: number;
@@ -113,8 +115,8 @@ async function validateAndOpen(options: LevelLogOptions): Promise<OpenedLog> {
     layout = defaultLogStorageTuning,
     onSync = () => undefined,
   } = options;
-  // Accept gaps between write-ahead logs, because a crash may lose unsynced writes at the end of an older one.
-  // `recoverLog` detects the loss of synced entries.
+  // Allow missing writes between two LevelDB write-ahead log files, because a crash can lose unsynced writes.
+  // `recoverLog` later verifies that no synced entry is missing.
   await scanLevelDb(directory, { gapBetweenLogs: 'accept', tables: 'check' });
   const database = await openLogDatabase(directory, layout);
   let marker: SyncedLogStateFile | undefined;
@@ -123,7 +125,8 @@ async function validateAndOpen(options: LevelLogOptions): Promise<OpenedLog> {
     const header = (await readLogHeader(database)) ?? (await formatLog(database, { options, marker }));
     requireMatchingLogIdentity(header.meta.identity, options);
     const recovered = await recoverLog(database, { ...header, mark: marker?.mark ?? initialMarkerState });
-    // Upgrade the format number before writing records that an older build would report as corrupt.
+    // Store the current format version before writing any new records. Otherwise, an older Lockstep release would
+    // report the new records as corrupt.
     if (header.format !== logFormatVersion)
       await database.put(logMetadataKey, encodeLogMeta(header.meta), { sync: true });
     marker ??= await createInitialMarker(directory, recovered.stored);
@@ -215,8 +218,8 @@ async function formatLog(
 }
 
 /**
- * Creates the MARKER file, which records the last synced index and vote, for a new log. Throws if the log has already
- * been written to, because the file must then have been lost.
+ * Creates the MARKER file for a new log. The file records the last synced index and vote. Throws if the log is not new,
+ * because that means the original file was lost.
  */
 function createInitialMarker(directory: string, stored: StoredLog): Promise<SyncedLogStateFile> {
   if (stored.lastIndex > 0 || stored.hardState.term > 0)

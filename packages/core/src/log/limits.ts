@@ -15,15 +15,15 @@ export const queuedStoreCallsMax = 1024;
 export const storedEntryBytesMax: number = 4 * MiB;
 
 /**
- * Maximum entries and bytes per record: enough to amortize LevelDB's per-key cost, while reading or truncating a record
- * takes about 1 ms.
+ * Maximum number of Raft log entries, and of bytes, packed into one LevelDB record. Packing reduces LevelDB's per-key
+ * overhead. A full record takes about 1 ms to read.
  */
 export const entriesPerLogRecordMax = 4096;
 export const logRecordBytesMax: number = MiB;
 
 /**
- * Size of LevelDB's write buffer, of which up to two are in memory. A large buffer writes fewer tables for entries that
- * are soon compacted.
+ * Size of LevelDB's in-memory write buffer. LevelDB holds up to two such buffers. A large buffer reduces the number of
+ * table files written.
  */
 export const levelDbWriteBufferBytes: number = 32 * MiB;
 
@@ -40,9 +40,7 @@ export const levelDbBlockBytes = 4096;
  */
 export const deletesPerBatchMax = 512;
 
-/**
- * Size of deleted records at which their disk space is reclaimed: four times the log's growth between two compactions.
- */
+/** Disk space is reclaimed once deleted log records occupy this many bytes. */
 export const diskReclaimThresholdBytes: number = 256 * MiB;
 
 /** Records read per LevelDB iterator call. Balances the cost of thread switches against reading too far ahead. */
@@ -55,21 +53,14 @@ export const logBytesPerRead: number = MiB;
  */
 export const syncedIndexSaveIntervalMs = 100;
 
-/**
- * Maximum size of a LevelDB write-ahead log, which is scanned in memory. It is several times the size of the write
- * buffer.
- */
+/** Maximum size of a LevelDB write-ahead log file that the integrity check loads into memory. */
 export const writeAheadLogBytesMax: number = 256 * MiB;
 
-/**
- * Maximum size of a LevelDB table, which is verified in memory. Valid tables are at most about the size of the write
- * buffer.
- */
+/** Maximum size of a LevelDB table file that the integrity check loads into memory. Valid tables are much smaller. */
 export const levelDbTableBytesMax: number = 256 * MiB;
 
 /**
- * Maximum node IDs per list in a stored membership. Far above any practical cluster, but low enough to reject corrupt
- * data early.
+ * Maximum length of each node list (such as the voters) in a stored membership. A longer list is treated as corrupt.
  */
 export const storedMembersMax = 256;
 

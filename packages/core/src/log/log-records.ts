@@ -42,8 +42,8 @@ export interface LogMeta {
   readonly identity: LogIdentity;
   readonly snapshot: SnapshotMeta;
   /**
-   * Each record stores the checksum of its predecessor. This is the value expected in the first record, or 0 after the
-   * log was reset to a snapshot.
+   * Starting value of the checksum chain, in which each log record stores the previous record's checksum. It is 0 after
+   * the log is reset to a snapshot.
    */
   readonly chain: number;
   readonly membership: Membership;
@@ -136,7 +136,7 @@ export function decodeLogMeta(value: Uint8Array): LogMeta {
   };
 }
 
-/** Creates the error that prevents a node from starting, and thus voting, with a corrupt log. */
+/** Creates the error for a corrupt Raft log. The error stops the node from starting. */
 export function createCorruptionError(subject: string, detail: string, cause?: unknown): LockstepError {
   return new LockstepError('corrupt', `${subject} is corrupt: ${detail}`, { cause });
 }

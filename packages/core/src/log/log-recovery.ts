@@ -22,9 +22,13 @@ export interface RecoveredLog {
 }
 
 /**
- * Reads and validates the whole log. Throws unless indexes are contiguous, terms never decrease, the checksum chain is
- * valid, and the log reaches both the last index recorded as synced and the commit index. Never truncates, because
- * missing entries may have been acknowledged.
+ * Reads the whole log and throws if any of these checks fails:
+ *
+ * - Indexes are contiguous and terms never decrease.
+ * - The checksum chain is valid.
+ * - The log reaches the commit index and the last index recorded as synced.
+ *
+ * A corrupt log is never repaired by truncation, because that could discard acknowledged entries.
  */
 export async function recoverLog(
   database: LogDatabase,
@@ -61,7 +65,8 @@ export async function recoverLog(
 }
 
 /**
- * Calls `visit` in order for each entry after `through` in a validated log. An entry is valid only until the next call.
+ * Calls `visit` in order for each log entry whose index is above `through`. The log must already be validated. `visit`
+ * must copy any entry that it keeps.
  */
 export async function readEntries(
   database: LogDatabase,

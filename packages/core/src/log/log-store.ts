@@ -6,7 +6,7 @@ export interface StoredLog {
   readonly hardState: HardState;
   /** The snapshot that precedes the first entry. Its index is 0 if the log starts at entry 1. */
   readonly snapshot: SnapshotMeta;
-  /** The membership as of `appliedMembershipIndex`: that of the snapshot plus the changes applied since. */
+  /** The cluster membership after applying all changes up to `appliedMembershipIndex`. */
   readonly membership: Membership;
   readonly appliedMembershipIndex: LogIndex;
   readonly firstIndex: LogIndex;

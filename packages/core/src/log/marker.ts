@@ -6,7 +6,10 @@ import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { createCorruptionError } from './log-records.ts';
 import { syncDirectory } from './sync-directory.ts';
 
-/** A lower bound on the term, vote and last index that the log must contain after any crash. */
+/**
+ * The term, vote and last log index that are known to be synced to disk. A log recovered after a crash must be at least
+ * this recent.
+ */
 export interface SyncedLogState {
   readonly term: Term;
   readonly vote: NodeId;
@@ -39,8 +42,8 @@ export class SyncedLogStateFile {
   }
 
   /**
-   * Opens the MARKER file in `directory`, or returns undefined if it does not exist. The file holds two versions of the
-   * state; throws if both are corrupt.
+   * Opens the MARKER file, which records the last synced term, vote and log index. Returns undefined if the file does
+   * not exist. Throws if both copies of the record in the file are corrupt.
    */
   static async open(directory: string): Promise<SyncedLogStateFile | undefined> {
     const file = await openIfExists(join(directory, syncedLogStateFileName));

@@ -19,7 +19,7 @@ export interface RecordSizeLimits {
 interface LogBase {
   readonly index: LogIndex;
   readonly term: Term;
-  /** Each record stores the checksum of its predecessor. This is the value expected in the log's first record. */
+  /** Starting value of the checksum chain, in which each log record stores the previous record's checksum. */
   readonly chain: number;
 }
 
@@ -91,8 +91,8 @@ export class RecordLog {
   resetToSnapshot(operations: WriteBatch, { index, term }: SnapshotMeta): readonly number[] {
     const { index: baseIndex } = this.#base;
     assert(index >= baseIndex, `snapshot ${index} is before the log, which begins after ${baseIndex}`);
-    // Delete records after the snapshot now, or crash recovery could treat them as part of the new log. Earlier records
-    // can be deleted later.
+    // Delete the records beyond the snapshot's index in this same write. Otherwise, a restart could mistake them for
+    // new entries. Older records can be deleted later.
     const firstAfterSnapshot = index < this.#getLastStoredIndex() ? this.#starts.findStart(index + 1) : undefined;
     if (firstAfterSnapshot !== undefined)
       for (const start of this.#starts.truncateFrom(firstAfterSnapshot)) operations.del(this.#key.encode(start));

@@ -196,8 +196,10 @@ function readFragment(bytes: Buffer, at: number): Fragment | undefined {
 }
 
 /**
- * Throws if another write starts after a bad fragment. LevelDB writes sequentially, so that indicates corruption rather
- * than a torn write. Middle and last fragments are ignored, because the pages of a large write can reach the disk in
+ * Throws if another write starts after an unreadable record fragment. A crash can tear only the last write, so a later
+ * write means that the file is corrupt.
+ *
+ * Fragments that continue a record do not count as a later write. The pages of one large write can reach the disk in
  * any order.
  */
 function throwIfLaterWrite(

@@ -10,7 +10,10 @@ import { LogEntryKeyEncoder } from './log-records.ts';
 export class SpaceReclaimer {
   readonly #database: LogDatabase;
   readonly #bytesMin: number;
-  /** Size that triggers the next compaction: at least twice the size left by the previous one. */
+  /**
+   * Size of deleted records that triggers the next compaction. It is at least twice the size that remained after the
+   * previous compaction.
+   */
   #thresholdBytes: number;
   #running: Promise<void> | undefined;
 

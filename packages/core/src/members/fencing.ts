@@ -16,17 +16,19 @@ export interface NodeFencingOptions extends Pick<NodeOptions, 'id' | 'incarnatio
 }
 
 /**
- * Authenticates connection refusals that take a node out of service because it was removed, was excluded by a forced
- * recovery, or has a replaced disk. A peer's TLS key can be stolen with its disk, so a refusal also needs a MAC
- * computed with the cluster's keys. The MAC needs no nonce: these conditions are permanent, so a replay is harmless.
+ * Authenticates the rejection that a node receives when it connects after being removed, excluded by a forced recovery,
+ * or given a new disk. Such a rejection takes the node out of service.
  *
- * Ignoring a genuine refusal does not harm the cluster, whose members reject the node's connections either way.
+ * TLS is not enough, because a stolen disk contains a peer's TLS key. Each rejection therefore carries a MAC computed
+ * with the cluster keys. Replays are harmless, because the reasons for rejection are permanent.
+ *
+ * A node can safely ignore a rejection that it cannot verify: its peers still refuse its connections.
  */
 export class NodeFencing {
   readonly #options: NodeFencingOptions;
   /** The latest connection refusal from each peer that could not be verified because this node was sealed. */
   readonly #pending = new Map<NodeId, { readonly refusal: FencingRefusal; readonly proof: Uint8Array }>();
-  /** Peers repeat a refusal on every connection attempt, so each reason is logged once per peer. */
+  /** Pairs of peer and reason that were already logged. Prevents a duplicate log line on every reconnect. */
   readonly #logged = new Set<string>();
 
   constructor(options: NodeFencingOptions) {
@@ -55,8 +57,8 @@ export class NodeFencing {
   receive(by: NodeId, refusal: FencingRefusal, proof: Uint8Array | undefined): void {
     const { id, incarnation = 0, machine, core, membership } = this.#options;
     const sealer = machine.memberSealer();
-    // A node with a wiped disk has no keys to verify the refusal and no data to lose, so it accepts the refusal until
-    // its next restart.
+    // If this node's disk is empty, trust the peer's claim that the disk was replaced. The node has no keys to verify
+    // the claim and no data to lose. A restart clears the claim.
     if (sealer === undefined && core.lastIndex === 0 && refusal.kind === 'other-disk')
       return membership.refused(by, refusal);
     if (proof === undefined) return this.#logUnproven(by, refusal, 'the peer sent no proof');
@@ -72,8 +74,8 @@ export class NodeFencing {
   }
 
   /**
-   * Verifies the connection refusals received while this node was sealed, once it is unsealed. Call before serving
-   * requests in each loop iteration.
+   * Verifies the MACs of connection rejections that arrived while this node was sealed. Does nothing if the node is
+   * still sealed. Call in each loop iteration, before serving requests.
    */
   verifyPending(): void {
     const { machine, membership } = this.#options;

@@ -21,7 +21,10 @@ export interface ForcedMembership {
   readonly impossibleTerm: Term | undefined;
   /** Members that the recovery excludes. They can rejoin only with new ids. */
   readonly leftBehind: readonly Member[];
-  /** Position of the recovery entry. It uses a new term to avoid matching an entry in another node's log. */
+  /**
+   * Index and term of the log entry that records the recovery. The term is new, so that the entry cannot be mistaken
+   * for one in another node's log.
+   */
   readonly place: { readonly index: LogIndex; readonly term: Term };
   readonly hardState: HardState;
 }
@@ -51,7 +54,8 @@ export function planForcedMembership(
   const lastTerm = stored.termRuns.at(-1)?.term ?? stored.snapshot.term;
   if (lastTerm > raftTermMax) refuse('has entries with an implausibly high term: restore a saved snapshot');
   if (isAlone && impossibleTerm === undefined) refuse('is its cluster’s only voter: no recovery is needed');
-  // When replacing a forged term, choose one above any legitimate term in the excluded nodes' logs.
+  // Normally use the next term. If the stored term was forged, choose a term far enough past the last log entry to
+  // exceed the other nodes' legitimate terms.
   const term = Term(impossibleTerm === undefined ? hardState.term + 1 : lastTerm + raftTermIncreaseMax);
   const position = { index: LogIndex(lastIndex + 1), term };
   const known = before.roster ?? { index: LogIndex(0), epoch: 0, members: [], removed: [] };

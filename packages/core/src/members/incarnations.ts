@@ -15,8 +15,8 @@ export interface DiskIdRecorderOptions {
 }
 
 /**
- * Collects the incarnations (disk ids) that members present. The leader adds missing ones, such as those of bootstrap
- * members, to the membership. Every node then rejects a different disk under the same node id, even after a restart.
+ * Records each member's disk ID in the replicated membership. The leader adds any missing IDs as members connect. Nodes
+ * use the recorded IDs to reject a member whose disk was replaced.
  */
 export class DiskIdRecorder {
   readonly #options: DiskIdRecorderOptions;

@@ -85,8 +85,8 @@ export class LocalMembership {
   }
 
   /**
-   * Updates this node's membership status and steps down after peer `by` refused its connection. The caller must have
-   * validated the refusal.
+   * Handles a notice from peer `by` that this node was removed or its disk was replaced. Updates the membership status
+   * and steps down. The caller must verify the notice first.
    */
   refused(by: NodeId, refusal: FencingRefusal): void {
     const { id, core, log, store } = this.#options;
@@ -98,8 +98,8 @@ export class LocalMembership {
     this.#refresh();
     core.stepDown();
     if (membershipStatus !== 'excluded' || refusal.kind !== 'removed') return;
-    // Persist that a forced recovery excluded this node, because after a restart no peer may be reachable to report it
-    // again.
+    // Record on disk that a forced recovery excluded this node. After a restart, the node may be unable to learn this
+    // from a peer.
     store.saveMembership(
       markExcludedByForcedRecovery(this.current, id, refusal.epoch),
       this.history.index,

@@ -7,8 +7,8 @@ import type { Membership } from '../raft/types.ts';
 import type { Clock } from '../clocks/timings.ts';
 
 /**
- * Highest durable term and commit index (`floor`) that a node has reported. Its log falls below them only after a disk
- * rollback.
+ * Highest durable term and commit index (`floor`) that a peer has reported. A peer that later falls below either value
+ * was restored from an older copy of its disk.
  */
 export interface PeerHighWaterMark {
   readonly term: number;
@@ -33,7 +33,7 @@ export interface StatusReportExchangeOptions {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly membership: () => Membership;
-  /** Recipients of status reports while the membership is empty. */
+  /** Nodes to send status reports to until this node knows the cluster's members. */
   readonly contacts: readonly NodeId[];
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly own: () => MemberStatusReport;
@@ -48,9 +48,10 @@ export interface StatusReportExchangeOptions {
 }
 
 /**
- * Exchanges status reports with peers, every second and at the start of each stream. If a node's term or log falls
- * behind what it reported earlier, it was restored from an older disk copy and has lost votes or entries. It is
- * notified, and its Raft messages are ignored.
+ * Exchanges status reports with peers, every second and on each new stream.
+ *
+ * The reports reveal a peer that was restored from an older copy of its disk: its term or log moves backward. That peer
+ * has lost votes or entries, so this node notifies it and ignores its Raft messages.
  */
 export class StatusReportExchange {
   readonly #options: StatusReportExchangeOptions;
@@ -86,8 +87,8 @@ export class StatusReportExchange {
   }
 
   /**
-   * Processes a peer's status report. Reports may be late or duplicated, but one sent before the peer restarted never
-   * arrives after one sent since.
+   * Processes a peer's status report, ignoring late and duplicate ones. Assumes that reports are never reordered across
+   * a restart of the peer.
    */
   handleReport(from: NodeId, report: NodeStatusReport): void {
     const { clock, id, send, log } = this.#options;
@@ -126,8 +127,8 @@ export class StatusReportExchange {
   }
 
   /**
-   * Checks the local log against the term and commit index that this node earlier reported to a peer, and reports a
-   * disk rollback if the log is now behind them.
+   * Checks a peer's claim that this node's disk was restored from an older copy. Calls `onRolledBack` if the local term
+   * or log is behind the values that the peer recorded.
    */
   handleRollbackClaim(from: NodeId, known: PeerHighWaterMark): void {
     const { term, lastIndex } = this.#options.own();

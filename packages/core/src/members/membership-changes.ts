@@ -85,8 +85,8 @@ export class MembershipChanges {
       // A leader does not remove itself. It transfers leadership, and the request is retried on the new leader.
       const next = findMostUpToDateVoter(core, (node) => plan.after.voters.includes(node));
       if (next !== undefined) core.transferLeader(next);
-      // There may be no transfer target yet, because each quorum check resets the voters to inactive. The caller
-      // retries in either case.
+      // No successor may be available yet, because Raft's periodic quorum check briefly marks all peers as inactive.
+      // The caller retries the request whether or not a transfer started.
       const to = next === undefined ? 'the first reachable remaining voter' : `node ${next}`;
       return done({
         kind: 'refused',
@@ -115,7 +115,8 @@ export class MembershipChanges {
    */
   applied({ index, term }: Entry, membership: Membership): void {
     const before = this.#options.membership();
-    // If a snapshot skipped the end of a joint configuration, the change's outcome is unknown.
+    // Drop a pending change if a snapshot replaced its joint configuration. This node cannot tell how that change
+    // ended.
     const isSuperseded = (pending: Pending): boolean =>
       pending.isApplied && getMembershipIndex(before) !== pending.index;
     this.#pending = this.#pending.flatMap((pending) => {
@@ -130,8 +131,10 @@ export class MembershipChanges {
   }
 
   /**
-   * Responds to changes up to `index` once they are durable. Responding earlier is unsafe: the caller may stop a
-   * removed node, and the remaining nodes may need this node's record of the commit to elect a leader.
+   * Sends the responses for membership changes up to `index`, which are now durable.
+   *
+   * Responding earlier is unsafe, because the caller may then stop a removed node. If a crash erased the record that
+   * the removal committed, elections could wait forever for that node's vote.
    */
   saved(index: LogIndex): void {
     const durable = this.#unsaved.filter((unsaved) => unsaved.index <= index);

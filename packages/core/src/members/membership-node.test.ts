@@ -325,7 +325,8 @@ describe('a leader', () => {
   test('that is the only voter needs two changes to be replaced', () => {
     const nodes = startTestCluster(1);
     joinAsLearner(nodes, 2);
-    // Only node 1 would know that the change committed. If it stopped, node 2 would wait for its vote forever.
+    // Replacing the only voter in one change is refused. If node 1 stopped before announcing the commit, node 2 would
+    // wait forever for node 1's vote.
     expect(
       runMembershipChange(nodes, nodes.get(1), { steps: [buildPromoteStep(2), buildRemoveStep(1)] }),
     ).toMatchObject({

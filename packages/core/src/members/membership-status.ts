@@ -16,14 +16,16 @@ export type MembershipStatus = 'joining' | 'member' | 'removed' | 'excluded' | '
 /** Returns a node's status according to the given membership. */
 export function getMembershipStatus(membership: Membership, node: NodeId): MembershipStatus {
   const isMember = listMemberIds(membership).includes(node);
-  // A node is listed as both a member and removed only if a forced recovery excluded it.
+  // A node that a forced recovery excluded appears in both the member list and the removed list.
   if (isRemovedMember(membership.roster, node)) return isMember ? 'excluded' : 'removed';
   return isMember ? 'member' : 'joining';
 }
 
 /**
- * Returns this node's status after a peer refused its connection. The epoch counts forced recoveries: a refusal from a
- * later epoch means that a recovery excluded this node, and one from an earlier epoch is stale and yields undefined.
+ * Converts a peer's reason for rejecting this node into a membership status.
+ *
+ * `epoch` counts forced recoveries. If the peer's epoch is higher, a recovery has excluded this node. If it is lower,
+ * the peer is out of date and the result is undefined.
  */
 export function getStatusAfterRefusal(
   refusal: FencingRefusal,
@@ -36,14 +38,16 @@ export function getStatusAfterRefusal(
 }
 
 /**
- * Returns whether the status forbids voting and acknowledging, because the node has an obsolete membership or a
- * replaced disk.
+ * Returns true if the node must not vote or acknowledge entries. This applies if a forced recovery excluded the node or
+ * its disk was replaced.
  */
 export function isBarredFromVoting(membershipStatus: MembershipStatus): boolean {
   return membershipStatus === 'excluded' || membershipStatus === 'disk-mismatch';
 }
 
-/** Returns a membership that records the node's exclusion by a forced recovery, so that it survives a restart. */
+/**
+ * Returns a copy of the membership that marks `node` as excluded by a forced recovery. The caller persists the copy.
+ */
 export function markExcludedByForcedRecovery(membership: Membership, node: NodeId, epoch: number): Membership {
   const { index, members, removed } = membership.roster ?? { index: LogIndex(0), members: [], removed: [] };
   const pin = members.find((member) => member.node === node)?.pin ?? '';

@@ -38,7 +38,7 @@ export interface MembershipChangeRules {
   readonly ifMembershipIndex: LogIndex | undefined;
   /** Minimum number of voters after a removal or demotion. */
   readonly votersMin: number;
-  /** Maximum lag of a learner at promotion. */
+  /** Maximum number of entries by which a learner may trail the leader and still be promoted. */
   readonly lagEntriesMax: number;
   /** Time without contact after which a member is considered unreachable. */
   readonly silentMsMax: number;
@@ -185,8 +185,8 @@ function isLeaderLeaving({ membership, leader }: MembersView, after: Membership)
 }
 
 /**
- * Requires a current voter to remain and take over if the leader leaves. If the leader committed its own removal and
- * stopped before announcing the commit, the other nodes would wait for its vote forever.
+ * Refuses a change that removes the leader unless another current voter remains to take over. A leader must not commit
+ * its own removal: if it stopped before announcing the commit, the other nodes would wait forever for its vote.
  */
 function checkSuccessor(view: MembersView, after: Membership): readonly MembershipChangeRefusal[] {
   const hasSuccessor = view.membership.voters.some((node) => after.voters.includes(node));

@@ -11,8 +11,8 @@ export interface MemberListAnnouncerOptions {
 }
 
 /**
- * Sends the current member list to lagging members. A node connects only to peers that it knows, so it could not
- * otherwise reach a leader that joined later.
+ * Sends the current member list to lagging members. They need the list to connect to a leader that joined after they
+ * fell behind.
  */
 export class MemberListAnnouncer {
   readonly #options: MemberListAnnouncerOptions;
@@ -27,7 +27,8 @@ export class MemberListAnnouncer {
   handleReport(from: NodeId, { floor }: Pick<NodeStatusReport, 'floor'>): void {
     const { id, membership, send } = this.#options;
     const { roster } = membership();
-    // Compare the commit index, because the peer's log may end in conflicting uncommitted entries.
+    // Use the peer's commit index (`floor`) rather than its last index. Its uncommitted entries may differ from this
+    // node's log.
     if (roster === undefined || floor >= roster.index || !listMemberIds(membership()).includes(from)) return;
     send(from, { kind: 'roster', from: id, roster });
   }

@@ -2,7 +2,10 @@ import { Metadata } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { FencingRefusal } from './peers.ts';
 
-/** Rejects a known node that was removed or has a different disk. The structured refusal is sent to that node. */
+/**
+ * Thrown when a connecting node was removed from the cluster or its disk was replaced. `refusal` holds the reason to
+ * send to that node.
+ */
 export class FencingError extends LockstepError {
   readonly refusal: FencingRefusal;
 

@@ -1,8 +1,8 @@
 import type { Server, Socket } from 'node:net';
 
 /**
- * Closes rejected connections before the server's listeners run, because creating a TLS socket costs ten times as much.
- * Call after all `connection` listeners are registered.
+ * Closes connections that fail `isAllowed` before the server does any expensive TLS setup. Call after all `connection`
+ * listeners are registered.
  */
 export function filterConnections(server: Server, isAllowed: (socket: Socket) => boolean): void {
   const listeners = server.listeners('connection');

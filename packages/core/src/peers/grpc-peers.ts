@@ -35,9 +35,11 @@ export interface GrpcPeers {
 }
 
 /**
- * Opens the peer transport: gRPC over mutual TLS 1.3, with one long-lived stream per direction. The receiver opens the
- * stream and sends a hello, because only a client can set its HTTP/2 window. Both sides must hold their pinned key (see
- * `setPeers`), belong to the same cluster and share a protocol version. Other connections are refused and logged.
+ * Opens the peer transport: gRPC over mutual TLS 1.3, with one long-lived stream per direction. The receiving node
+ * opens each stream, because only a gRPC client can set its HTTP/2 window.
+ *
+ * A peer must present its pinned TLS key (see `setPeers`), belong to the same cluster and support a common protocol
+ * version. Other connections are refused and logged.
  *
  * @throws {LockstepError} `failed-precondition` if the port cannot be opened.
  */
@@ -231,7 +233,10 @@ class PeerConnections {
     }, removedPeerGraceMs).unref();
   }
 
-  /** Reports a disconnect for an unsent request, so that the caller need not wait for its deadline. */
+  /**
+   * Emits `onDisconnected` when a request cannot be sent to `node`. The caller then learns of the failure without
+   * waiting for a timeout.
+   */
   #reportUnreachable(node: NodeId): void {
     if (this.#unreachable.has(node) || this.#isClosed) return;
     this.#unreachable.add(node);

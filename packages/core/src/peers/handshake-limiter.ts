@@ -15,8 +15,11 @@ interface EventLoopMonitor {
 }
 
 /**
- * Rate-limits TLS handshakes per source network, because they are expensive and need no authentication. The limit is
- * lower while the node is busy. Recently authenticated networks are exempt, so that many clients can share one address.
+ * Rate-limits TLS handshakes per source network, so that unauthenticated clients cannot exhaust the CPU. The limit is
+ * lower while the node is busy.
+ *
+ * A network is temporarily exempt after one of its clients authenticates, because many legitimate clients may share one
+ * address.
  */
 export class HandshakeLimiter {
   readonly #loop: EventLoopMonitor;

@@ -1,7 +1,10 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** Maximum size of a frame (one gRPC message). Fits two of the largest appends, because appends are batched. */
+/**
+ * Maximum size of a frame, which is one gRPC message that carries a batch of peer messages. It must fit two
+ * maximum-size Raft append messages.
+ */
 export const frameBytesMax: number = 8 * MiB;
 
 /**
@@ -13,7 +16,7 @@ export const frameEncodeBufferBytesMax: number = 1 * MiB;
 /** Maximum messages per frame. Typical frames hold only a few, because proposals are already batched. */
 export const frameMessagesMax = 4096;
 
-/** Maximum entries per append: twice the number of empty entries (32 bytes each) that fit the largest append. */
+/** Maximum log entries in one Raft append message. This is twice as many as the message's size limit allows. */
 export const appendEntriesMax = 65_536;
 
 /** Maximum transactions per `propose` message, far above a follower's largest batch. */
@@ -32,15 +35,12 @@ export const refusalTextBytesMax = 512;
 export const frameClusterIdBytesMax = 64;
 
 /**
- * Minimum fraction of a frame's buffer that entries must fill to share it. Smaller entries are copied, so that the log
- * cache does not retain large frames.
+ * Log entries are copied out of a received buffer if they occupy less than this fraction of it. Otherwise a few small
+ * cached entries would keep a large buffer in memory.
  */
 export const sharedFrameFillRatioMin = 0.25;
 
-/**
- * Range of supported peer protocol versions. Versions before 3 are rejected because they allowed writes with only a
- * member's TLS key.
- */
+/** Oldest supported peer protocol version. Earlier versions let an attacker write data with only a stolen TLS key. */
 export const peerProtocolVersionMin = 3;
 export const peerProtocolVersionMax = 3;
 
@@ -53,10 +53,7 @@ export const snapshotChunkBytesMax: number = 256 * KiB;
  */
 export const appendQueueBytesMax: number = 16 * MiB;
 
-/**
- * Send queue size per peer above which the stream is closed, because messages other than appends must not be dropped
- * silently.
- */
+/** Maximum size of a peer's send queue. On overflow, the stream is closed rather than silently losing messages. */
 export const peerQueueBytesMax: number = 32 * MiB;
 
 /** Maximum size of a client-to-server message, which is always a handshake message or a snapshot request. */
@@ -81,8 +78,8 @@ export const handshakeRateLimitWindowMs = 250;
 export const busyEventLoopUtilization = 0.9;
 
 /**
- * Maximum TLS handshakes per network and window. At 1.6 ms each, a burst blocks the node for less than half an election
- * timeout.
+ * Maximum TLS handshakes per source network in one rate-limit window. At 1.6 ms each, they take less than half an
+ * election timeout in total.
  */
 export const handshakesPerWindowMax = 300;
 
@@ -92,10 +89,7 @@ export const handshakesPerWindowMax = 300;
  */
 export const handshakesWhenBusyMax = 50;
 
-/**
- * Time for which a successful authentication exempts a network from the handshake limit. Covers clients that reconnect
- * every minute.
- */
+/** How long a source network is exempt from the TLS handshake rate limit after one of its clients authenticates. */
 export const handshakeRateLimitExemptionMs = 120_000;
 
 /** Maximum networks exempt from the handshake limit. Each uses about 100 bytes. */
@@ -108,7 +102,8 @@ export const handshakeTimeoutMs = 3000;
 export const removedPeerGraceMs = 1000;
 
 /**
- * Client HTTP/2 flow-control window. Frames flow from server to client because the server's window is fixed at 64 KiB.
+ * HTTP/2 flow-control window of the gRPC client, which is the side that receives peer messages. The server's window is
+ * fixed at 64 KiB.
  */
 export const flowControlWindowBytes: number = 8 * MiB;
 
@@ -123,7 +118,9 @@ export const reconnectDelayMsMax = 2000;
 /** Maximum number of refused connections logged per second, so that unauthenticated clients cannot flood the log. */
 export const refusalsLoggedPerSecondMax = 10;
 
-/** Maximum size of a state digest: twice the size of a 256-bit hash and its key version. */
+/**
+ * Maximum size of a state digest. A digest holds a 256-bit hash and a key version, which need about half of this limit.
+ */
 export const stateDigestBytesMax = 80;
 
 /** Maximum length of a build's version string, including suffixes. */

@@ -48,7 +48,10 @@ interface Member {
   readonly greeted: WeakSet<Member>;
   /** Peers whose disk ID was reported to this node. */
   readonly seen: WeakSet<Member>;
-  /** Start number (`run`) of each peer's newest process. Used to drop frames sent before the peer restarted. */
+  /**
+   * Latest `run` number seen from each peer. The number increases on restart, and frames with an older number are
+   * dropped.
+   */
   readonly latestRuns: Map<NodeId, number>;
 }
 
@@ -68,10 +71,7 @@ function isOtherDisk(known: PeerAddress, member: Member): boolean {
   );
 }
 
-/**
- * Returns whether the target has received a frame from a later process of the sender. A real stream to the old process
- * would be closed by then.
- */
+/** Returns true if the sender has restarted and the target has already received a frame from the new process. */
 function isStaleSender(sender: Member, target: Member): boolean {
   return sender.run < (target.latestRuns.get(sender.node) ?? 0);
 }

@@ -62,7 +62,9 @@ const sealedKinds = [
   'rolled-back',
   'key-proof',
 ] as const satisfies readonly Extract<PeerMessage, { kind: 'sealed' }>['about'][];
-/** Wire kinds of vote replies that carry a commit index. Other replies keep the version 1 encoding. */
+/**
+ * Message type codes for vote replies that include a commit index. Vote replies without one use their original codes.
+ */
 const voteRepliesWithCommit = { 11: 'pre-vote-reply', 12: 'vote-reply' } as const;
 const snapshotRosterKind = 13;
 const proposeKind = 32;

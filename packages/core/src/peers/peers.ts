@@ -15,7 +15,10 @@ export type PeerMessage =
       readonly id: number;
       readonly transactions: readonly Uint8Array[];
     }
-  /** Response to `propose`: the transactions' log position and first offset within the entry, or a refusal. */
+  /**
+   * Response to `propose`. On success, it identifies the log entry that holds the transactions. `firstOrdinal` is the
+   * position of the first one within that entry.
+   */
   | {
       readonly kind: 'proposed';
       readonly id: number;
@@ -44,8 +47,8 @@ export type PeerMessage =
   /** Forwards an administrative request to the leader. The sender chooses `id`. */
   | { readonly kind: 'leader-request'; readonly from: NodeId; readonly id: number; readonly ask: LeaderRequest }
   /**
-   * Envelope for a message encrypted with the cluster keys. `sequence` increases within the sender's process. `about`
-   * and `id` let the receiver refuse a request that it cannot decrypt.
+   * A message encrypted with the cluster keys. `sequence` is a counter for replay protection. The message's kind
+   * (`about`) and `id` are unencrypted, so that the receiver can return an error even if decryption fails.
    */
   | {
       readonly kind: 'sealed';
@@ -62,7 +65,10 @@ export type PeerMessage =
   /** Offers a snapshot to pull from the sender. `meta` is undefined if none is available. */
   | { readonly kind: 'state-offer'; readonly from: NodeId; readonly meta: SnapshotMeta | undefined };
 
-/** Message kinds that are encrypted with the cluster keys, except for refusals and the bootstrap request. */
+/**
+ * Peer messages that are normally encrypted with the cluster keys. Error responses and the request that initializes the
+ * cluster are sent without this encryption.
+ */
 export type EncryptablePeerMessage = Extract<
   PeerMessage,
   { kind: 'propose' | 'leader-request' | 'proposed' | 'read-index-reply' | 'leader-response' | 'rolled-back' }

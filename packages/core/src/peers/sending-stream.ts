@@ -33,8 +33,8 @@ export class SendingStream {
   }
 
   /**
-   * Sends messages in as few frames as possible. Drops entries above `appendQueueBytesMax`, and closes the stream above
-   * `peerQueueBytesMax`.
+   * Sends messages in as few frames as possible. Drops log entries if the send queue exceeds `appendQueueBytesMax`.
+   * Closes the stream if the queue exceeds `peerQueueBytesMax`.
    */
   send(messages: readonly PeerMessage[]): void {
     const sendable = this.#queuedBytes > appendQueueBytesMax ? this.#withoutEntries(messages) : messages;

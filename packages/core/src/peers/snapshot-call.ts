@@ -108,7 +108,10 @@ class Pull {
     });
   }
 
-  /** Fails if the stream ended early. A stream without chunks means that the snapshot was already complete. */
+  /**
+   * Completes the download, or fails it if bytes are missing. An empty stream succeeds: it means that this node already
+   * had the whole snapshot.
+   */
   handleEnd(): void {
     if (this.#offset === (this.#total ?? this.#offset)) this.#end(undefined);
     else this.fail(`the peer ended the snapshot at ${this.#offset} of ${this.#total} bytes`);

@@ -33,11 +33,13 @@ const unproven: LeaderResponse = {
 };
 
 /**
- * Encrypts leader requests and responses with the cluster keys. Each message is bound to both processes and is accepted
- * once.
+ * Encrypts requests to the leader, and its responses, with the cluster keys. A message cannot be replayed, even after
+ * either node restarts.
  *
- * An attacker with a member's disk therefore cannot write, and even as leader cannot read proposals or cause stale
- * reads. Raft messages and refusals rely on TLS alone, because sealed members must be able to send them.
+ * This protects against an attacker who has stolen a member's disk. The attacker cannot write data. Even as leader, the
+ * attacker cannot read proposals or cause stale reads.
+ *
+ * Raft messages and error responses use only TLS, because sealed nodes must be able to send them.
  */
 export class EncryptedPeerChannel {
   readonly #options: EncryptedPeerChannelOptions;
@@ -69,8 +71,8 @@ export class EncryptedPeerChannel {
   }
 
   /**
-   * Returns an authenticated message that confirms to the peer that its disk was not rolled back. It is valid only
-   * until the peer restarts. Older versions ignore it.
+   * Builds an authenticated message confirming that the peer's disk has not been restored from an older copy. The
+   * confirmation expires when the peer restarts.
    */
   #vouch(to: NodeId): readonly PeerMessage[] {
     const reports = this.#options.reports();
@@ -82,8 +84,8 @@ export class EncryptedPeerChannel {
     const { id: from, machine } = this.#options;
     const sequence = ++this.#sequence;
     const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
-    // Use the first key version. A follower accepts rotated keys only from an authenticated leader, so authentication
-    // must not depend on them.
+    // Encrypt with the first key version, because the follower may lack newer ones. It accepts rotated keys only after
+    // it has authenticated the leader.
     const sealed = associatedData && machine.memberSealer()?.seal(associatedData, new Uint8Array(0), 'first');
     return sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about: 'key-proof', id: 0, sealed }];
   }
@@ -91,8 +93,8 @@ export class EncryptedPeerChannel {
   /** Returns a peer's message, decrypted if necessary, or undefined if it is refused, unauthenticated or replayed. */
   receive(from: NodeId, message: PeerMessage): PeerMessage | undefined {
     if (message.kind === 'sealed') return this.#open(from, message);
-    // Accept disk rollback notices unencrypted, because sealed nodes must exchange them too. `DiskRollbackQuarantine`
-    // decides how far to trust them.
+    // Accept an unencrypted notice that this node's disk was restored from an older copy, because sealed nodes cannot
+    // use encryption. `DiskRollbackQuarantine` decides whether to trust the notice.
     if (message.kind === 'rolled-back') return message;
     if (!this.#needsKeys(message)) return message;
     if (isRequest(message.kind)) return this.#refuse(from, message.kind, message.id);
@@ -159,7 +161,8 @@ export class EncryptedPeerChannel {
       return this.#refuse(from, about, id);
     const run = reports.getRunId(from) ?? 0;
     const last = this.#lastReceived.get(from);
-    // Drop replays silently. A refusal would wrongly imply that the original had no effect.
+    // Ignore a replayed message without responding. An error response would make the sender assume that its original
+    // request had no effect.
     if (last?.run === run && last.sequence >= sequence) return undefined;
     this.#lastReceived.set(from, { run, sequence });
     this.#provenPeers.add(from);
@@ -175,8 +178,10 @@ export class EncryptedPeerChannel {
   }
 
   /**
-   * Builds AEAD associated data from both node IDs, both process IDs and the sequence number, to prevent replay across
-   * nodes or restarts. `toRun` is the recipient's process ID, or 0 for a message that only proves possession of the
+   * Builds the AEAD associated data: both node IDs, both process IDs and the sequence number. This prevents replay to
+   * another node or after a restart.
+   *
+   * @param toRun - The recipient's random process ID, or 0 if the message only proves that the sender has the cluster
    * keys.
    */
   #buildAssociatedData(
@@ -222,7 +227,7 @@ function tryDecodeMessage(plaintext: Uint8Array): PeerMessage | undefined {
   }
 }
 
-/** Builds a refusal that allows a safe retry on the next leader. */
+/** Builds an error response indicating that the request had no effect and can be retried. */
 function buildRefusal(about: 'propose' | 'leader-request', id: number): PeerMessage {
   return about === 'propose'
     ? { kind: 'proposed', id, outcome: { kind: 'refused', reason: 'sealed' } }

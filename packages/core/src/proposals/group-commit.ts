@@ -15,9 +15,10 @@ export interface DurableWrite {
 }
 
 /**
- * Merges batches into log writes, with at most one write in flight. A message that requires durability is released only
- * after its batch and all earlier ones are durable. A batch that only advances the commit index needs no fsync, and
- * waits for the next write or flush.
+ * Combines Raft's write batches into larger disk writes, one write at a time. Holds back each dependent message until
+ * its batch and all earlier batches are durable.
+ *
+ * A batch that changes only the commit index needs no fsync. It is deferred until the next write or flush.
  */
 export class GroupCommit {
   readonly #store: LogStore;
@@ -44,7 +45,8 @@ export class GroupCommit {
   }
 
   /**
-   * Starts a write if none is in flight and a batch needs an fsync. With `flush`, commit-only batches are written too.
+   * Writes the queued batches, unless a write is already in progress. If no batch needs an fsync, writes only when
+   * `flush` is true.
    */
   start(flush: boolean): void {
     if (this.#writing.length > 0 || this.#waiting.length === 0) return;

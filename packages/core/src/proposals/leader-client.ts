@@ -34,20 +34,20 @@ export interface LeaderClientOptions {
   readonly wake: () => void;
 }
 
-/** Refusals that had no effect and may succeed later or on the next leader. */
+/** Errors after which a request can safely be retried, because it had no effect. */
 const retryableReasons: ReadonlySet<LeaderRefusalReason> = new Set(['no-leader', 'transferring', 'not-ready']);
 
 const noLeader = { kind: 'refused', reason: 'no-leader', text: 'the cluster has no leader at the moment' } as const;
 
 /**
- * Sends administrative requests to the leader. A request is retried only if it certainly had no effect, and the
- * recipient never forwards it. A lost response yields `unknown`, except that read-only requests are retried.
+ * Sends administrative requests directly to the leader. Retries a request only if it is read-only or is known to have
+ * had no effect. For other requests, a lost response yields the outcome `unknown`.
  */
 export class LeaderClient {
   readonly #options: LeaderClientOptions;
   #waiting: QueuedRequest[] = [];
   readonly #inFlight = new Map<number, InFlightRequest>();
-  /** Self-removal requests whose response was lost. Any peer can still confirm the removal. */
+  /** Requests to remove this node that received no response. They succeed if any peer later reports the removal. */
   #leaving: { readonly done: Done; readonly deadlineMs: number }[] = [];
   #nextId: number;
   /** Node that last returned a retryable refusal. Retries to it wait for the next tick, to avoid a busy loop. */
@@ -63,7 +63,7 @@ export class LeaderClient {
     return this.#waiting.length > 0;
   }
 
-  /** Queues a request. Calls `done` once, within the leader wait and forward timeouts. */
+  /** Queues a request for the leader. Calls `done` exactly once, even if the request times out. */
   request(request: LeaderRequest, done: Done): void {
     if (this.#isClosed) return done(noLeader);
     if ('data' in request && request.data.length > transactionBytesMax)
@@ -120,7 +120,7 @@ export class LeaderClient {
   removed(index: number): void {
     const changed = { kind: 'changed', index } as const;
     for (const { done } of this.#leaving.splice(0)) done(changed);
-    // Do not wait for the leader's response, which may never arrive after the removal.
+    // Complete in-flight requests to remove this node now. The leader's response may never reach a removed node.
     for (const [id, { waiting }] of this.#inFlight) {
       if (!this.#isOwnRemoval(waiting.request)) continue;
       this.#inFlight.delete(id);
@@ -167,10 +167,7 @@ export class LeaderClient {
     else done({ kind: 'unknown' });
   }
 
-  /**
-   * Returns whether the request only removes this node. If so, learning of the removal from any peer confirms that the
-   * whole request succeeded.
-   */
+  /** Returns whether the request removes this node and changes nothing else. */
   #isOwnRemoval(request: LeaderRequest): boolean {
     if (request.kind !== 'change') return false;
     const [step, ...others] = request.change.steps;

@@ -48,8 +48,8 @@ export interface ProposalQueueOptions {
 }
 
 /**
- * Forwards transactions to the leader, which appends them as one entry per loop iteration. The recipient never forwards
- * them again. `refused` is reported only if a transaction was certainly not appended.
+ * Queues transactions and sends them directly to the leader. In each loop iteration, the leader combines its queued
+ * transactions into one log entry. The outcome `refused` guarantees that a transaction was not appended.
  */
 export class ProposalQueue {
   readonly #options: ProposalQueueOptions;
@@ -61,8 +61,8 @@ export class ProposalQueue {
   /** Next request id. It starts at a random value, so that responses from before a restart match nothing. */
   #nextId: number;
   /**
-   * Commit index at which Raft last rejected a proposal. The retry waits for this index to advance, or for the next
-   * tick, to avoid encrypting the entry repeatedly.
+   * Commit index when Raft last rejected a proposal. Retries wait until the commit index advances or the next tick,
+   * because each attempt encrypts the entry again.
    */
   #fullAt: LogIndex | undefined;
   /** Node that last refused to act as leader. Retries to it wait for the next tick, to avoid a busy loop. */
@@ -220,7 +220,7 @@ export class ProposalQueue {
   #requeue(taken: readonly QueuedProposal[], dropped: Extract<ProposeResult, { kind: 'dropped' }>): void {
     const later = this.#takeAll();
     for (const waiting of [...taken, ...later]) this.#push(waiting);
-    // The proposals stay queued until an entry commits, a transfer ends or their deadline passes.
+    // Fail the proposals if this node is no longer a member. Otherwise keep them queued for a retry.
     if (dropped.reason === 'not-member') this.#refuseAll('no-leader');
     else this.#fullAt = this.#options.core.commit;
   }

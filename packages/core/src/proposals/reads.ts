@@ -42,8 +42,8 @@ export interface ReadIndexQueueOptions {
 }
 
 /**
- * Implements linearizable reads with ReadIndex (Ongaro's thesis §6.4). A read never joins a round that is already in
- * flight. A lost round is retried with a new id, so that a late confirmation cannot satisfy it (etcd #20418).
+ * Implements linearizable reads with ReadIndex (Ongaro's thesis §6.4). Reads are batched, but a read never joins a
+ * request that was already sent. Each retry uses a new request ID, so that late responses are ignored (etcd #20418).
  */
 export class ReadIndexQueue {
   readonly #options: ReadIndexQueueOptions;
@@ -129,8 +129,8 @@ export class ReadIndexQueue {
     const { core, leadership, machine, id } = this.#options;
     if (leadership.isLeader()) {
       if (leadership.isReady()) this.#beginWithCore();
-      // Read responses carry a timestamp that must not precede the last entry's. A sealed leader cannot decrypt that
-      // entry, so it refuses reads.
+      // A sealed leader refuses reads. It needs the last log entry's timestamp to build a response, but cannot decrypt
+      // that entry.
       else if (machine.encoder() === undefined) this.#refuseAll('sealed');
       return;
     }
@@ -154,7 +154,7 @@ export class ReadIndexQueue {
       this.#waiting = this.#waiting.filter((read) => !isExpired(read));
       for (const read of expired) read.done(refused('no-leader'));
     }
-    // No response is needed: the peer has timed out or retried.
+    // Drop expired reads from peers without responding. Those peers have already timed out or retried.
     if (this.#peerWaiting.some(isExpired)) this.#peerWaiting = this.#peerWaiting.filter((peer) => !isExpired(peer));
   }
 

@@ -117,7 +117,7 @@ test.each(rollbackClaims)('a quarantine caused by a forged %s ends at restart', 
   send(claim);
   nodes.until(() => leader.node.quarantine() !== undefined);
   expect(leader.events.filter((event) => event.startsWith('must be kept'))).toEqual([]);
-  // Disconnect the attacker and restart the node that it had forced out of service.
+  // Disconnect the attacker, then restart the quarantined node.
   nodes.network.leave(attacker);
   nodes.start(leader.id, [1, 2, 3].map(NodeId), nodes.crash(leader.id));
   nodes.until(() => nodes.leader().node.quarantine() === undefined);
@@ -147,7 +147,7 @@ test.each(forged)('an unsealed node rejects %s from a leader with a stolen TLS k
   send({ kind: 'raft', message: { ...head, ...append, entries: [entry] } });
   nodes.time.pass(100);
   expect(leader.node.status()).toMatchObject({ forgeries: 1, raft: { role: 'follower', lastIndex } });
-  // A no-op is harmless and is accepted, as from any sealed leader.
+  // The node accepts the attacker's no-op entry. No-ops are harmless, and legitimate sealed leaders send them too.
   send({
     kind: 'raft',
     message: { ...head, ...append, entries: [{ ...entry, type: 'noop', data: new Uint8Array(0) }] },

@@ -41,8 +41,8 @@ export class DiskFullWriteGuard {
   }
 
   /**
-   * Whether client writes are refused, as of the last tick. False without a leader, so that writes wait for an
-   * election.
+   * Whether client writes are refused for lack of disk space. Updated on each tick. Always false while there is no
+   * leader.
    */
   get refusesWrites(): boolean {
     return this.#refusesWrites;

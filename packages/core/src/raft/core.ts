@@ -25,8 +25,8 @@ export interface RaftOptions {
   /** The current membership, including all changes up to `membershipIndex`. */
   readonly membership: Membership;
   /**
-   * Index through which membership changes have been applied, so that none is applied twice. Defaults to `applied`; it
-   * is higher if changes took effect ahead of the state machine.
+   * Log index through which membership changes are already applied. Raft does not apply those changes again. Defaults
+   * to `applied`, but may be higher.
    */
   readonly membershipIndex?: LogIndex;
   /**

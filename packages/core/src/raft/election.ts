@@ -9,8 +9,8 @@ import type { CommitIndexHint, Message } from './types.ts';
 type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;
 
 /**
- * How a campaign starts: with a pre-vote, with a direct election, or as a leadership transfer, for which nodes vote
- * even if they have an active leader.
+ * How a campaign starts: with a pre-vote, a direct election or a leadership transfer. In a transfer, nodes vote even if
+ * the current leader is active.
  */
 export type CampaignKind = 'pre-vote' | 'vote' | 'transfer';
 
@@ -51,8 +51,8 @@ function requestVotes(core: RaftState, kind: CampaignKind): void {
 }
 
 /**
- * Returns true if a committed membership change may be unapplied, in which case an election would use the wrong voters.
- * Unapplied entries that are not in memory are assumed to be membership changes.
+ * Returns true if a committed membership change may still be unapplied. An election would then use the wrong voters. To
+ * be safe, also returns true if an unapplied entry is not in memory and cannot be checked.
  */
 function hasUnappliedMembership(core: RaftState): boolean {
   const { log } = core;
@@ -109,7 +109,7 @@ function learnCommit(core: RaftState, { commit, commitTerm }: CommitIndexHint): 
     core.log.commitTo(commit);
 }
 
-/** Counts the candidate's own vote if it is in a batch up to `sequence`, which is now durable. */
+/** Counts the candidate's own vote once that vote is on disk. `sequence` identifies the last completed write batch. */
 export function handleSelfVotePersisted(core: RaftState, sequence: number): void {
   if (core.role !== 'candidate' || core.voteSequence === 0 || core.voteSequence > sequence) return;
   core.voteSequence = 0;

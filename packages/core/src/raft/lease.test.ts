@@ -156,7 +156,7 @@ describe('a lease', () => {
     const { cluster, first } = timed;
     const [near = 0, far = 0] = [1, 2, 3].filter((id) => id !== first);
     const term = cluster.raft(first).term;
-    // A delayed reply with a higher term makes `near` forget its leader immediately.
+    // Try to make node `near` forget its leader, both directly and through a message with a higher term.
     cluster.node(near).raft.forgetLeader();
     cluster.send({
       type: 'append-reply',

@@ -4,8 +4,8 @@ export interface LeaderLeaseOptions {
    */
   readonly nowMs: () => number;
   /**
-   * Lease duration, measured from when the heartbeat was sent. Must be shorter than `electionTicks - 1` ticks on the
-   * fastest member's clock, which is the minimum time that a member withholds its vote after a heartbeat.
+   * Lease duration, measured from the heartbeat's send time. The lease must expire before any member can vote again. It
+   * must therefore be shorter than `electionTicks - 1` ticks on the fastest member's clock.
    */
   readonly lengthMs: number;
 }
@@ -16,18 +16,18 @@ interface SentHeartbeat {
 }
 
 /**
- * A leader lease (Raft thesis §6.4.1). While it is held, no other leader can exist, so reads need no quorum. It runs
- * from the send time of the latest heartbeat that a quorum acknowledged.
+ * A leader lease (Raft thesis §6.4.1). While it is held, no other leader can exist, so reads need no quorum. The lease
+ * starts at the send time of the latest heartbeat that a quorum acknowledged.
  *
- * All members must enable leases. Each then withholds its vote, in any term, for an election timeout after startup or a
- * message from a leader.
+ * All members must enable leases. A member then refuses to vote for one election timeout after it starts or hears from
+ * any leader.
  *
- * A leadership transfer disables the lease for the rest of the term, because the transferee bypasses that rule and the
- * request may reach it late.
+ * In a leadership transfer, members vote without that wait, and the transfer request may arrive late. A transfer
+ * therefore disables the lease for the rest of the term.
  */
 export class LeaderLease {
   readonly #options: LeaderLeaseOptions;
-  /** Unacknowledged heartbeats, at most one per millisecond of the lease duration. */
+  /** Send times of recent unacknowledged heartbeats. At most one is recorded per millisecond. */
   #sent: SentHeartbeat[] = [];
   #expiresMs = Number.NEGATIVE_INFINITY;
   #isRelinquished = false;

@@ -101,7 +101,10 @@ export class ReplicationProgress {
     this.#sentCommit = index;
   }
 
-  /** Returns to probing from the match index, paused until the peer's next reply. */
+  /**
+   * Switches the peer back to the `probe` state after a failed snapshot. Appends are paused until the peer next
+   * replies.
+   */
   snapshotFailed(): void {
     this.#pendingSnapshotIndex = LogIndex(0);
     this.becomeProbe();
@@ -149,7 +152,8 @@ export class ReplicationProgress {
         this.#next = LogIndex(this.#next + count);
         this.inflights.add(LogIndex(this.#next - 1), bytes);
       }
-      // While the window is full, send one empty append at a time to detect the loss of all in-flight messages.
+      // Pause while the in-flight window is full. Each heartbeat reply still allows one empty append, which detects
+      // lost messages.
       this.#isFlowPaused = this.inflights.isFull;
     } else if (count > 0) {
       this.#isFlowPaused = true;

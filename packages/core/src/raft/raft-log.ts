@@ -295,8 +295,8 @@ export class RaftLog {
   }
 
   /**
-   * Caps the stable index and all in-flight writes at `last`, so that completing a write of replaced entries does not
-   * mark their replacements as durable.
+   * Limits the durable index to `last` after a truncation. Pending writes get the same limit. Otherwise, an old write
+   * could complete and wrongly mark new entries at the same indexes as durable.
    */
   #clampStableIndex(last: LogIndex): void {
     if (this.#stable > last) this.#stable = last;

@@ -147,8 +147,8 @@ export class Raft {
    * Returns the commit index if this leader holds a lease. Otherwise returns undefined, and the caller must use
    * `readIndex`.
    *
-   * A read is linearizable if the state has applied this index and this method is called synchronously after reading
-   * the value.
+   * For a linearizable read, read the value first and then call this method synchronously. Use the value only if the
+   * returned index is already applied.
    */
   leaseIndex(): LogIndex | undefined {
     const core = this.#core;
@@ -234,9 +234,9 @@ export class Raft {
   }
 
   /**
-   * Applies a committed membership entry and returns the resulting membership. Call it for each such entry in order,
-   * before acting on the rest of the same `Ready`. An invalid change is a no-op, as is `undefined`, which the caller
-   * passes to reject a change.
+   * Applies a committed membership entry and returns the resulting membership. Call it for each membership entry in
+   * order, before processing the rest of the `Ready`. Pass `undefined` to reject a change. Rejected and invalid changes
+   * have no effect.
    */
   applyMembership(change: MembershipChange | undefined, index: LogIndex): Membership {
     return applyMembership(this.#core, change, index);
@@ -327,8 +327,8 @@ function handleLowerTerm(core: RaftState, message: Message): void {
   const to = message.from;
   if (message.type === 'append' || message.type === 'heartbeat') {
     if (!core.checkQuorum && !core.preVote) return;
-    // With check-quorum or pre-vote, the leader learns of this node's higher term only through this reply. Without it,
-    // the node could never rejoin.
+    // Reply so that the stale leader learns this node's higher term. With check-quorum or pre-vote enabled, no other
+    // message would update the leader, and this node could never rejoin.
     const [index, hintIndex, hintTerm] = [LogIndex(0), LogIndex(0), Term(0)];
     core.messagesAfterPersist.push({
       type: 'append-reply',

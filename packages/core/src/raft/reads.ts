@@ -15,9 +15,9 @@ const none: readonly never[] = [];
 /**
  * Tracks linearizable reads using ReadIndex (Raft thesis §6.4).
  *
- * Each heartbeat carries a position, a counter that increases within the leader's term. A quorum that acknowledges a
- * position confirms leadership for all reads requested before it. Caller IDs are not used as positions, because a stale
- * reply could confirm a reused ID (etcd #20418).
+ * Each heartbeat carries a sequence number (`position`). When a quorum acknowledges a heartbeat, all reads requested
+ * before that heartbeat are confirmed. Heartbeats do not carry the callers' read IDs, because a stale reply could
+ * confirm a reused ID (etcd #20418).
  */
 export class ReadIndexTracker {
   readonly #waitingMax: number;

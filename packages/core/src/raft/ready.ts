@@ -61,8 +61,8 @@ export function takeReady(core: RaftState): Ready {
 }
 
 /**
- * Takes the messages to send once all writes so far are durable. Returns none while entries are still queued behind a
- * snapshot write, because the messages may acknowledge those entries.
+ * Dequeues the messages to send after the current writes are durable. Returns none if some log entries have not been
+ * submitted for writing yet, because a message might acknowledge those entries.
  */
 function takeAfterPersist(core: RaftState): readonly Message[] {
   if (core.log.hasWrite) return none;

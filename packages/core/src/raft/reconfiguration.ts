@@ -37,8 +37,8 @@ export function proposeMembership(core: RaftState, change: MembershipChange): Pr
 }
 
 /**
- * Proposes leaving a joint configuration if `autoLeave` is set and no change is pending, even if an earlier leader
- * entered it. Called repeatedly, so a proposal dropped during a leadership transfer is retried.
+ * Proposes leaving the joint configuration if `autoLeave` is set and no change is pending. If the proposal is dropped,
+ * a later call retries it.
  */
 export function maybeLeaveJointConfig(core: RaftState): void {
   if (core.role !== 'leader' || !core.membership.autoLeave || isMembershipChangePending(core)) return;

@@ -123,7 +123,8 @@ export function handleEntriesFetchedForPeer(
   entries: readonly Entry[] | 'compacted',
 ): void {
   peer.fetchId = 0;
-  // A peer that acknowledged more entries during the fetch may not need a snapshot.
+  // Request a snapshot if the entries were compacted and the peer still needs them. The peer may have advanced during
+  // the fetch.
   if (entries === 'compacted' && peer.next <= peer.fetchFrom) {
     requestSnapshot(core, peer);
     return;
@@ -176,7 +177,7 @@ export function handleAppendReply(core: RaftState, peer: ReplicationProgress, re
   peer.isRecentlyActive = true;
   if (reply.rejected) {
     if (reply.index === 0 && peer.match === 0) {
-      // All logs match at index 0, so this rejection comes from a joining node that needs a snapshot.
+      // Only a newly joining node rejects an append at index 0. It needs a snapshot to learn the membership.
       requestSnapshot(core, peer);
       return;
     }
@@ -194,7 +195,8 @@ export function handleAppendReply(core: RaftState, peer: ReplicationProgress, re
 
 function handleAppendAck(core: RaftState, peer: ReplicationProgress, index: LogIndex): void {
   const hasAdvanced = peer.acknowledge(index);
-  // A probe that confirms the known match index still lets replication resume.
+  // Ignore an acknowledgement that reports no progress. The exception is a probe reply at the match index, which
+  // resumes replication.
   if (!hasAdvanced && !(peer.match === index && peer.state === 'probe')) return;
   // Cancel the snapshot request if the peer can now catch up from the log.
   if (peer.isSnapshotWanted && peer.match > 0 && peer.match + 1 >= core.log.firstIndex) peer.isSnapshotWanted = false;
@@ -246,11 +248,11 @@ export function broadcastHeartbeat(core: RaftState): void {
     // Cap the commit index at the peer's match index, or the peer could commit a conflicting entry.
     const commit = LogIndex(Math.min(peer.match, log.commit));
     core.messages.push({ type: 'heartbeat', from, to: peer.node, term, commit, readPosition });
-    // Record this commit index as the last one sent. If an earlier message with a higher one was lost, the peer's next
-    // acknowledgement then triggers a resend.
+    // Record the commit index sent in this heartbeat. If the leader's commit index is higher, the leader resends it
+    // after the peer's next acknowledgement.
     peer.sentCommit(commit);
   }
-  // A single voter receives no replies, so renew its lease here.
+  // Renew the lease now if the leader is the only voter, because no other voter will reply.
   if (core.lease !== undefined) core.reads.confirm(core.voters, core.id);
 }
 

@@ -54,7 +54,7 @@ function tryDecodeMembers(context: Uint8Array): readonly Member[] | string {
   try {
     return decodeMembers(context);
   } catch (error) {
-    // Decoding depends only on the bytes, so every node gets the same error.
+    // Return the error as a reason to reject the change. Decoding is deterministic, so all nodes reject it alike.
     if (error instanceof LockstepError) return error.message;
     throw error;
   }

@@ -85,8 +85,8 @@ export type MembershipStep =
   | { readonly kind: 'update'; readonly node: NodeId };
 
 /**
- * The payload of a `membership` entry. A change without steps leaves the joint configuration. `context` holds added or
- * updated members (see `encodeMembers`).
+ * The payload of a `membership` log entry. An empty `steps` list ends the joint configuration. `context` holds the
+ * encoded details of added or updated members (see `encodeMembers`).
  */
 export interface MembershipChange {
   readonly transition: 'auto' | 'joint-implicit' | 'joint-explicit';
@@ -103,11 +103,11 @@ export interface SnapshotMeta {
 }
 
 /**
- * The sender's commit index and that entry's term, included in vote replies.
+ * The sender's commit index and that entry's term. All vote replies carry them, including rejections and replies from
+ * learners.
  *
- * Without it, elections can deadlock. A candidate that does not know that a removal is committed still needs the
- * removed node's vote, but that node may be offline, or may have a longer log and be unable to campaign. Rejections,
- * grants and replies from learners therefore all carry the hint.
+ * The hint lets a candidate learn that a node's removal has committed. Otherwise the candidate could wait forever for
+ * the removed node's vote.
  */
 export interface CommitIndexHint {
   readonly commit?: LogIndex;
@@ -249,7 +249,7 @@ export interface RaftStatus {
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  /** First index and total size of the entries in memory. */
+  /** Index of the first log entry held in memory. */
   readonly tailFirstIndex: LogIndex;
   readonly tailBytes: number;
   /** Data size of the leader's proposals that have not been applied yet. */

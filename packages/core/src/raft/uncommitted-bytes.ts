@@ -21,8 +21,8 @@ export class UncommittedBytes {
   }
 
   /**
-   * Returns true if a proposal fits. Empty proposals always fit, as does any proposal when none is pending, so that a
-   * large one is not blocked forever.
+   * Returns whether a proposal fits within the size limit. An empty proposal always fits. If nothing is pending, any
+   * size is accepted, so that a large proposal is not blocked forever.
    */
   hasRoom(bytes: number): boolean {
     return this.#bytes === 0 || bytes === 0 || this.#bytes + bytes <= this.#max;

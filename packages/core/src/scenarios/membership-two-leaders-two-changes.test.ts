@@ -28,7 +28,8 @@ test('a new leader refuses membership changes until it commits an entry in its t
     reason: 'membership-pending',
   });
   expect(cluster.raft(second).lastIndex).toBe(lastIndex);
-  // Once the no-op commits, the first change can never commit, so the second is safe.
+  // Let the new leader commit its no-op entry. The old leader's change can then never commit, which makes a new change
+  // safe.
   cluster.partition([1], [2, 3, 4], [5]);
   cluster.tick(2, [2, 3, 4]);
   expect(cluster.raft(second).proposeMembership(change('remove', 1)).kind).toBe('appended');

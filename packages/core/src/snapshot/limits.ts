@@ -1,4 +1,7 @@
-/** Maximum consecutive failed attempts to download a snapshot. The leader's next offer resets the count. */
+/**
+ * Maximum consecutive failed attempts to download a snapshot. The count resets when the leader announces a snapshot
+ * again.
+ */
 export const snapshotPullAttemptsMax = 5;
 
 /** Idle timeout of a snapshot download: several round trips on a slow link. */

@@ -28,8 +28,8 @@ type InstallState =
   | { readonly step: 'none' }
   | { readonly step: 'pulling'; readonly from: NodeId; readonly meta: SnapshotMeta; readonly cancel: () => void }
   /**
-   * Downloading a replacement for a corrupt state. The snapshot may be older, and the log is retained if it covers the
-   * snapshot's index.
+   * A snapshot is being downloaded to replace a corrupt state. It may be older than that state. The log is kept if it
+   * contains the snapshot's index.
    */
   | { readonly step: 'replacing'; readonly cancel: () => void }
   | { readonly step: 'installing'; readonly meta: SnapshotMeta }
@@ -37,9 +37,12 @@ type InstallState =
   | { readonly step: 'installed'; readonly meta: SnapshotMeta };
 
 /**
- * Installs snapshots on a follower, in a crash-safe order: download all bytes, atomically replace the state and record
- * the snapshot's position, then let the core reset the log. `recoverStartupState` repairs a crash between the last two
- * steps.
+ * Installs snapshots on a follower in three steps:
+ * 1. Download the snapshot.
+ * 2. Atomically replace the state and record the snapshot's log position.
+ * 3. Reset the Raft log.
+ *
+ * `recoverStartupState` handles a crash between steps 2 and 3.
  */
 export class SnapshotInstaller {
   readonly #options: SnapshotInstallerOptions;
@@ -63,7 +66,8 @@ export class SnapshotInstaller {
     const { core, feed, machine, log } = this.#options;
     const { meta, from } = message;
     if (meta.index <= core.commit) return core.step(message);
-    // Crash recovery during an installation requires `installedSnapshot`.
+    // Refuse the snapshot if the state machine does not implement `installedSnapshot`. Crash recovery needs that
+    // method.
     if (machine.installedSnapshot === undefined) return log('snapshot-refused', { index: meta.index, from });
     if (this.#isBusyFor(from)) return;
     if (feed.applied >= meta.index) return this.#handleInstalled(meta, true);
@@ -110,7 +114,8 @@ export class SnapshotInstaller {
     const { meta } = this.#install;
     if (core.commit < meta.index) {
       if (core.leader === 0 || core.leader === id) return;
-      // An earlier leader may have sent the snapshot. It is committed, so it is valid for every later leader.
+      // Attribute the snapshot to the current leader, even if an earlier leader sent it. This is safe because snapshots
+      // hold only committed data.
       core.step({ type: 'snapshot', from: core.leader, to: id, term: core.term, meta });
       if (core.commit < meta.index) return;
     }
@@ -123,7 +128,10 @@ export class SnapshotInstaller {
     this.#install = { step: 'none' };
   }
 
-  /** Returns whether to ignore an offer. Only an offer from a different leader interrupts a download. */
+  /**
+   * Returns whether to ignore a snapshot from node `from` because another is in progress. A snapshot from a different
+   * leader may interrupt a download.
+   */
   #isBusyFor(from: NodeId): boolean {
     return this.#install.step !== 'none' && !(this.#install.step === 'pulling' && this.#install.from !== from);
   }

@@ -13,8 +13,8 @@ interface Offer {
   readonly attempts: number;
   readonly retryAtMs: number;
   /**
-   * Index of the first snapshot offered. Later entries are retained until `holdUntilMs`, so that the follower can catch
-   * up.
+   * Log index of the first snapshot announced to this follower. The leader keeps all later entries until `holdUntilMs`,
+   * so that the follower can catch up.
    */
   readonly heldIndex: LogIndex;
   readonly holdUntilMs: number;
@@ -30,7 +30,10 @@ export interface FollowerSnapshotProviderOptions {
   readonly enter: (run: () => void) => void;
 }
 
-/** Takes snapshots on the leader for lagging followers, and repeats each offer until the snapshot is installed. */
+/**
+ * Takes snapshots on the leader for lagging followers. Asks each follower to download its snapshot, and retries until
+ * the snapshot is installed.
+ */
 export class FollowerSnapshotProvider {
   readonly #options: FollowerSnapshotProviderOptions;
   readonly #wanted = new Map<NodeId, LogIndex>();
@@ -57,16 +60,19 @@ export class FollowerSnapshotProvider {
     if (this.#offers.has(node)) this.#disconnected.add(node);
   }
 
-  /** Repeats the offer promptly after a follower reconnects, so that it resumes its download. */
+  /** Schedules an immediate retry of the snapshot transfer if the follower has just reconnected. */
   handleHeartbeatReply(node: NodeId): void {
     if (!this.#disconnected.delete(node)) return;
     const offer = this.#offers.get(node);
-    // A disconnect does not indicate a bad snapshot, so do not count this attempt.
+    // Do not count this attempt toward `snapshotSendAttemptsMax`. A disconnect does not mean that the snapshot is bad.
     if (offer !== undefined)
       this.#offers.set(node, { ...offer, attempts: offer.attempts - 1, retryAtMs: this.#options.clock.nowMs() });
   }
 
-  /** Returns the lowest index after which a follower installing a snapshot still needs the log. */
+  /**
+   * Returns the highest index that may be compacted during snapshot transfers, or undefined for no limit. Followers
+   * need the later entries to catch up.
+   */
   heldAt(): LogIndex | undefined {
     const nowMs = this.#options.clock.nowMs();
     let held = this.#takingFrom;
@@ -76,7 +82,7 @@ export class FollowerSnapshotProvider {
     return held;
   }
 
-  /** Removes completed offers and repeats overdue ones. Call once per tick. */
+  /** Stops tracking completed snapshot transfers and retries those that timed out. Call once per tick. */
   expire(): void {
     if (this.#options.core.role !== 'leader') {
       this.#wanted.clear();
@@ -97,12 +103,13 @@ export class FollowerSnapshotProvider {
   }
 
   /**
-   * Makes the core request a snapshot again. The same snapshot is reused if possible, so that the follower can resume.
+   * Retries a snapshot transfer by reporting it to Raft as failed. Reuses the same snapshot if possible, so that the
+   * follower can resume its download.
    */
   #offerAgain(to: NodeId, offer: Offer, nowMs: number): void {
     const { core, timings } = this.#options;
     const attempts = offer.attempts + 1;
-    // The snapshot may be missing or corrupt, so take a new one.
+    // After too many failed transfers, discard the cached snapshot. It may be missing or corrupt.
     if (attempts >= snapshotSendAttemptsMax && this.#latest === offer.meta) this.#latest = undefined;
     this.#offers.set(to, {
       ...offer,
@@ -121,7 +128,10 @@ export class FollowerSnapshotProvider {
     }
   }
 
-  /** Returns whether the log continues from the snapshot and its membership includes the follower. */
+  /**
+   * Returns whether the snapshot can be sent to follower `to`. It must reach `minIndex` and list the follower as a
+   * member. The log must still hold all later entries.
+   */
   #isUsableFor(
     snapshot: SnapshotMeta,
     { to, minIndex }: { readonly to: NodeId; readonly minIndex: LogIndex },

@@ -65,7 +65,7 @@ class SnapshotPull {
       onEnd: (error) => this.#handleEnd(attempt, error),
     });
     attempt.cancel = cancel;
-    // The attempt may have ended synchronously.
+    // Cancel the download if a callback already ended this attempt before `pull` returned.
     if (!this.#isCurrent(attempt)) cancel();
   }
 

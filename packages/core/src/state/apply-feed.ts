@@ -19,9 +19,8 @@ export interface EntryApplierOptions {
 }
 
 /**
- * Delivers committed entries to the state machine, in order and exactly once. Entries normally come from the Raft core.
- * They are read back from the log if the state fell behind while sealed, installing a snapshot or waiting for a
- * membership to be saved.
+ * Delivers committed entries to the state machine, in order and exactly once. If the state machine falls behind, for
+ * example while sealed, the missed entries are read back from the log store.
  */
 export class EntryApplier {
   readonly #options: EntryApplierOptions;
@@ -31,7 +30,10 @@ export class EntryApplier {
   #committedIndex: LogIndex;
   /** Last log index checked for `control` entries, which are delivered to the state machine even while it is sealed. */
   #controlIndex: LogIndex;
-  /** Indexes of membership entries that are not yet saved. The state machine must not pass them. */
+  /**
+   * Indexes of membership entries whose resulting membership is not yet on disk. Applying entries pauses at the first
+   * of them.
+   */
   #unsaved: LogIndex[] = [];
   #isRefused = false;
   #isPaused = false;
@@ -62,8 +64,8 @@ export class EntryApplier {
   }
 
   /**
-   * Delivers newly committed entries. Membership entries listed in `unsaved` block the state machine until `saved` is
-   * called.
+   * Delivers newly committed entries to the state machine. Delivery pauses at each index in `unsaved` until `saved`
+   * reports that the new membership is on disk.
    */
   committed(entries: readonly Entry[], unsaved: readonly LogIndex[]): void {
     const [first, last] = [entries.at(0), entries.at(-1)];
@@ -102,11 +104,14 @@ export class EntryApplier {
     this.advance();
   }
 
-  /** Records that a snapshot at `index` replaced the state. The index decreases only if the state was corrupt. */
+  /**
+   * Sets the applied index after a snapshot is installed. The index can move backward only when a corrupt state is
+   * replaced.
+   */
   replaced(index: LogIndex): void {
     this.#applied = index;
     this.#controlIndex = LogIndex(Math.max(this.#controlIndex, index));
-    // Resume delivery even if the replaced state had refused entries. Nothing else would clear this flag.
+    // The old state may have been refusing entries. Clear the flag so that the new state receives them.
     this.#isRefused = false;
   }
 
@@ -130,7 +135,7 @@ export class EntryApplier {
   }
 
   compacted(index: LogIndex): void {
-    // A snapshot was installed while the store compacted.
+    // Ignore this compaction if a newer snapshot was installed while it ran.
     if (index < (this.#terms[0]?.firstIndex ?? 0)) return;
     const term = this.termAt(index);
     const later = this.#terms.filter((run) => run.firstIndex > index);

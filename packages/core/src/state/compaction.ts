@@ -33,15 +33,17 @@ export interface LogCompactorOptions {
   readonly policy: CompactionPolicy;
   /** Index of the last compacted entry. */
   readonly floor: LogIndex;
-  /** Returns the index after which a snapshot transfer still needs the log, if any. */
+  /** Returns the highest index that may be compacted during snapshot transfers, or undefined for no limit. */
   readonly heldAt: () => LogIndex | undefined;
   readonly enter: (run: () => void) => void;
   readonly onCompacted: (snapshot: SnapshotMeta) => void;
 }
 
 /**
- * Discards old log entries. It never passes the state machine's durable index or entries needed after a snapshot
- * transfer, and it retains a tail for briefly disconnected followers.
+ * Discards old log entries. It keeps:
+ * - entries that the state machine has not durably applied;
+ * - entries that follow a snapshot being transferred;
+ * - recent entries, for briefly disconnected followers.
  */
 export class LogCompactor {
   readonly #options: LogCompactorOptions;
@@ -49,7 +51,10 @@ export class LogCompactor {
   #synced: LogIndex = LogIndex(0);
   #bytes = 0;
   #isRunning = false;
-  /** Samples of the cumulative applied size, used to enforce `tailBytes`. */
+  /**
+   * Running total of applied bytes, sampled at regular log indexes. Used to limit the size of the log kept after
+   * compaction.
+   */
   readonly #sizes: { readonly index: LogIndex; readonly bytesBefore: number }[] = [];
   #bytesTotal = 0;
   count = 0;
@@ -64,7 +69,7 @@ export class LogCompactor {
     return this.#floor;
   }
 
-  /** Resets the durable index after a state replacement. The index may decrease. */
+  /** Sets the state machine's durable index after a snapshot is installed. The index may decrease. */
   stateReplaced(index: LogIndex): void {
     this.#synced = index;
   }
@@ -105,7 +110,8 @@ export class LogCompactor {
 
   #getCompactionLimit(): number {
     const { feed, heldAt } = this.#options;
-    // A state that was just switched to a snapshot is ahead of the log, until the log is reset.
+    // Also limit compaction to the log's commit index (`feed.known`). Just after a snapshot is installed, the applied
+    // index can be ahead of the log.
     return Math.min(this.#synced, feed.applied, feed.known, heldAt() ?? Number.POSITIVE_INFINITY);
   }
 
@@ -119,8 +125,8 @@ export class LogCompactor {
     if (this.#isRunning || target <= this.#floor) return;
     const index = LogIndex(target);
     const membership = this.#options.memberships.at(index);
-    // A snapshot needs the membership at its index, but memberships from before the last restart are unknown. Retry
-    // once more entries are applied.
+    // Skip this compaction if the membership at `index` is unknown, because the snapshot metadata needs it. This
+    // happens for indexes from before the last restart.
     if (membership === undefined) return;
     const snapshot: SnapshotMeta = { id: '', index, term: this.#options.feed.termAt(index), membership };
     this.#isRunning = true;

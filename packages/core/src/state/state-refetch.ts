@@ -27,9 +27,10 @@ export interface StateRefetcherOptions {
 }
 
 /**
- * Replaces a corrupt state with a peer's snapshot while retaining the local log. It requests snapshots, from the leader
- * first, until one is installed, and serves such requests from peers. A leader with a corrupt state transfers
- * leadership.
+ * Replaces a corrupt state with a peer's snapshot, keeping the local log. Asks the leader first, then other voters,
+ * until a snapshot is installed. If this node is the leader, it transfers leadership.
+ *
+ * Also serves snapshots to peers whose state is corrupt.
  */
 export class StateRefetcher {
   readonly #options: StateRefetcherOptions;
@@ -58,8 +59,8 @@ export class StateRefetcher {
   }
 
   /**
-   * Returns the index beyond which the log must not be compacted while the state is being replaced, so that the entries
-   * after the requested snapshot can be replayed.
+   * Returns the highest index that may be compacted while the state is being replaced. Later entries must be kept for
+   * replay on top of the snapshot.
    */
   heldAt(): LogIndex | undefined {
     return this.#isActive ? this.#options.floor() : undefined;
@@ -82,8 +83,8 @@ export class StateRefetcher {
   }
 
   /**
-   * Installs the first usable snapshot offered. Taking a snapshot is slow, so the offer may respond to an earlier
-   * request.
+   * Installs a peer's snapshot if it is usable and no other is being installed. Late responses to earlier requests are
+   * accepted too, because taking a snapshot is slow.
    */
   handleOffer(from: NodeId, meta: SnapshotMeta | undefined): void {
     const { install, floor, machine } = this.#options;

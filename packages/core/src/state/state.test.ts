@@ -120,8 +120,8 @@ describe('a corrupt state', () => {
     nodes.time.pass(1);
     expect(follower.node.compactNow()).toBe(0);
     nodes.time.pass(snapshotRequestIntervalMs + 500);
-    // Compaction must stop at the installed snapshot, because the durable index reported earlier applied only to the
-    // replaced state.
+    // Compaction must stop at the installed snapshot's index. The earlier `stateSynced` call described the old state
+    // and no longer counts.
     write(nodes, 'd');
     expect(follower.node.compactNow()).toBe(follower.machine.installed?.index);
   });

@@ -20,7 +20,9 @@ export interface PluginClientIdentity {
 }
 
 const spec = { type: 'ec', bits: 256 } as const;
-/** Effectively unlimited validity. The key is discarded with the process, so no clock is needed. */
+/**
+ * The certificate effectively never expires. This is safe because its key is discarded when the plugin process exits.
+ */
 const validity = { notBeforeMs: 0, notAfterMs: Date.UTC(2999, 0) };
 const purposes = {
   server_flag: true,

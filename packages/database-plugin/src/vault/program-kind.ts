@@ -10,7 +10,8 @@ export function openVaultPlugin(file: PluginFile): DatabaseKind & { readonly clo
     names: [file.name],
     // Allow all credential types; the plugin rejects those it does not support.
     credentialTypes: ['password', 'rsa_private_key', 'client_certificate'],
-    // At most 30 simple characters, because the protocol does not expose the database's username limits.
+    // Generate conservative usernames of at most 30 characters. The plugin protocol does not expose the database's
+    // username limits.
     usernameTemplate: '{{ printf "v_%s_%s" (.RoleName | truncate 7 | replace "-" "_") (random 20) }}',
     usernameLengthMax: 255,
     open: (details, logStatement) => new VaultPluginDatabase(plugin, details, logStatement),

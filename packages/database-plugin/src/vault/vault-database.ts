@@ -148,7 +148,8 @@ export class VaultPluginDatabase implements Database {
     } catch (error) {
       const failure = this.#toLockstepError(error, secret);
       if (failure.code === 'unavailable') this.#discardSession(opening);
-      // Plugin errors do not identify login failures, so check the administrator's login separately.
+      // Test the administrator's login to find out whether it caused the failure. The plugin's error does not indicate
+      // this.
       else await this.verify(signal);
       throw failure;
     }

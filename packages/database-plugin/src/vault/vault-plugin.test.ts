@@ -38,7 +38,7 @@ function isAlive(pid: number): boolean {
     process.kill(pid, 0);
     return !readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') Z ');
   } catch (error) {
-    // Without /proc, rely on the result of signal 0 alone.
+    // On systems without /proc, the process counts as alive if `process.kill(pid, 0)` succeeded.
     return error instanceof Error && 'code' in error && error.code === 'ENOENT' && !existsSync('/proc');
   }
 }

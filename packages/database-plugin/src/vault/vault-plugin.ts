@@ -52,7 +52,7 @@ export class VaultPlugin {
       this.#slotCount += 1;
       return { process, instance: `lockstep-${this.#slotCount}` };
     }
-    // Without multiplexing, the first waiter gets the process and the others start their own.
+    // This process can serve only one connection. If another caller has already claimed it, start a new process.
     if (this.#next !== next) return await this.acquireSlot();
     this.#next = undefined;
     return { process, instance: undefined };
@@ -81,7 +81,8 @@ export class VaultPlugin {
         this.#starting -= 1;
       }
     } catch (error) {
-      // A file verification error does not count as a crash, so a corrected file works immediately.
+      // Do not apply the restart backoff if the plugin file failed verification. The plugin can then start as soon as
+      // the file is fixed.
       if (!(error instanceof LockstepError) || error.code === 'unavailable') this.#recordCrash();
       throw error;
     }

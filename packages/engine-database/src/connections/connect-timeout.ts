@@ -1,6 +1,6 @@
 import { connectTimeoutMs } from '../limits.ts';
 
-/** Adds the connect timeout to `signal`. A healthy server accepts connections well before the request deadline. */
+/** Returns a signal that aborts when `signal` does or when the connect timeout expires. */
 export function withConnectTimeout(signal: AbortSignal): AbortSignal {
   return AbortSignal.any([signal, AbortSignal.timeout(connectTimeoutMs)]);
 }

@@ -38,7 +38,7 @@ export class ConnectionPool<L extends PooledConnection> {
   readonly #connect: (signal: AbortSignal) => Promise<L>;
   readonly #size: ConnectionPoolLimits;
   readonly #idle: PoolEntry<L>[] = [];
-  /** Waiters in FIFO order. Each receives a connection, or undefined if it may open a new one. */
+  /** Callers waiting for a connection, in FIFO order. A caller that receives undefined may open a new connection. */
   readonly #waiting = new Set<(handedOver: PoolEntry<L> | undefined) => void>();
   #usedSlots = 0;
   #isClosed = false;

@@ -42,8 +42,8 @@ function getPassword({ credential }: { readonly credential: Credential }): Secre
 }
 
 /**
- * Wraps every call to a driver or plugin, from requests and background work alike. A driver's failure affects only that call,
- * and its error is redacted before it can reach a response, a log or the state.
+ * Wraps a database so that a driver or plugin failure affects only the current call. Also redacts secrets from every
+ * error.
  */
 function guardDatabase(name: string, database: Database, secrets: readonly unknown[]): Database {
   const run = <T>(work: () => Promise<T>, password?: Secret): Promise<T> =>
@@ -77,7 +77,8 @@ class DatabaseCache implements MountResource {
   get(call: PluginCatalog, connection: ConnectionConfig, slot: 'current' | 'next'): Database {
     const cacheKey = `${slot}/${connection.name}`;
     const cached = this.#open.get(cacheKey);
-    // Compare the plugin instance too, because a reloaded plugin loses its predecessor's connections.
+    // Reuse the cached database only if its plugin instance and configuration are unchanged. Reloading a plugin
+    // invalidates its connections.
     const kind = requireDatabaseKind(call, connection);
     if (cached !== undefined && cached.kind === kind && isSameConfig(cached.config, connection)) return cached.database;
     const database = openDatabase(call, connection);

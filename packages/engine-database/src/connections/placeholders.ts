@@ -9,7 +9,8 @@ export function fillPlaceholder(text: string, name: 'username' | 'password', val
 
 /**
  * Throws `invalid-input` if one of the URL parts contains `{{password}}`. A password used as a host, user or database
- * name would leak to DNS and the server's logs. Errors could also quote it truncated, which defeats redaction.
+ * name would leak to DNS and the server's logs. Error messages could also include part of the password, which redaction
+ * would miss.
  */
 export function rejectPasswordPlaceholder(parts: readonly string[]): void {
   if (parts.some((part) => part.search(placeholders.password) >= 0))

@@ -9,8 +9,11 @@ import { usernamesCheckedPerBatchMax, orphanedAccountsPerSweepMax } from '../lim
 import { hasOwnershipMark } from './marks.ts';
 
 /**
- * Drops accounts that Lockstep created but that have no lease, as left by a delayed create call or a snapshot restore.
- * Lists accounts before reading leases, because a lease is always recorded before its account exists.
+ * Drops accounts that Lockstep created but that have no lease. A delayed create call or a snapshot restore can leave
+ * such accounts behind.
+ *
+ * Accounts are listed before leases are read. A lease is always recorded before its account is created, so a new
+ * account is never mistaken for an orphan.
  */
 export function sweepOrphanedAccounts(call: Call, name: string): Decision<DatabaseFact> {
   if (findConnection(call.state, name) === undefined) return { reply: {} };
@@ -30,8 +33,8 @@ async function findOrphans(call: Call, name: string): Promise<Decision<DatabaseF
   const orphans = owned.filter((username) => !isLeased(call.state, username)).slice(0, orphanedAccountsPerSweepMax);
   if (orphans.length === 0) return { reply: {} };
   return {
-    // Commit a fact before dropping anything. Once it is applied, this node has applied all earlier leases too, and can
-    // check the accounts against them again.
+    // Commit a fact first, to bring this node up to date with all earlier leases. `dropOrphans` then checks again that
+    // each account has no lease.
     facts: [{ type: 'orphansFound', connection: name, usernames: orphans }],
     reply: {},
     effect: (during) => dropOrphans(during, connection, orphans),

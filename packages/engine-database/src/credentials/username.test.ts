@@ -9,7 +9,8 @@ import { postgresql } from '../postgresql/postgresql.ts';
 import { redis } from '../redis/redis.ts';
 import { hasOwnershipMark } from './marks.ts';
 
-// A failed creation revokes the lease and drops the username, so a generated name must never match an existing account.
+// A generated username must never match an existing account. Creating it would fail, and the cleanup would then drop
+// the existing account.
 
 async function setUpEngine(username_template: string, role = 'billing'): Promise<EngineHarness> {
   const engine = tryEngine(database, { random: randomBytes });

@@ -63,8 +63,8 @@ export function checkUsernameTemplate(template: string): void {
 const constantTemplateMessage = 'produces the same name every time; add {{random 20}} where it is not truncated';
 
 /**
- * Returns whether the template always produces the same name. That name could belong to an existing account, which the
- * cleanup after a failed creation would drop.
+ * Returns whether the template always produces the same username. Such a template is unsafe: if the account already
+ * exists, creation fails and the cleanup drops that account.
  */
 function isConstantTemplate(template: string, fields: { readonly [name: string]: string }): boolean {
   const [one, other] = ['x', 'y'].map((letter, index) =>

@@ -20,8 +20,8 @@ import { MysqlSessionPool } from './sessions.ts';
 export const mysql: DatabaseKind = {
   names: ['mysql-database-plugin', 'mysql-aurora-database-plugin', 'mysql-rds-database-plugin'],
   credentialTypes: ['password', 'client_certificate'],
-  // The display and role names are cut shorter than in Vault, so that all 20 random characters fit. Lockstep needs them
-  // to recognize its own accounts.
+  // Truncate the display and role names more than Vault does, to leave room for all 20 random characters. Lockstep uses
+  // those characters to recognize the accounts that it created.
   usernameTemplate:
     '{{ printf "v-%s-%s-%s" (.DisplayName | truncate 4) (.RoleName | truncate 4) (random 20) | truncate 32 }}',
   // This is MariaDB's limit. MySQL rejects names longer than 32 characters.
@@ -30,8 +30,8 @@ export const mysql: DatabaseKind = {
 };
 
 /**
- * MySQL before 5.7.8. Its usernames are too short for the tag by which Lockstep recognizes its own accounts, so
- * orphaned accounts are not detected.
+ * MySQL before 5.7.8. Lockstep cannot detect orphaned accounts there, because usernames are too short to hold
+ * Lockstep's ownership tag.
  */
 export const legacyMysql: DatabaseKind = {
   ...mysql,
@@ -66,7 +66,7 @@ class MysqlDatabase implements Database {
     try {
       await this.#run(signal, { statements, credential, values });
     } catch (error) {
-      // If the cleanup fails too, lease revocation drops the account.
+      // Ignore a failure to drop the account. It will be dropped when its lease is revoked.
       await this.dropUser({ username, statements: rollbackStatements }, signal).catch(() => undefined);
       throw error;
     }
@@ -117,7 +117,8 @@ class MysqlDatabase implements Database {
     const { username } = account;
     const login = { user: username, password: account.password.revealText() };
     if (await this.#sessions.canLogIn(login, signal)) return true;
-    // MySQL returns the same error for a wrong password and a disallowed client host.
+    // Check whether the account is restricted to certain hosts. MySQL returns the same error for a disallowed host as
+    // for a wrong password.
     const hosts = await this.#sessions.use(signal, (connection) => listHosts(connection, username));
     if (hosts.length === 0 || hosts.includes('%')) return false;
     throw new LockstepError(
@@ -168,7 +169,7 @@ function formatTimestamp(ms: number): string {
   return new Date(ms).toISOString().slice(0, 19).replace('T', ' ');
 }
 
-/** Returns the quoted `'user'@'host'` accounts for a username. Assumes host `%` if the administrator can see none. */
+/** Returns the quoted `'user'@'host'` accounts for a username. Falls back to `'user'@'%'` if no account is visible. */
 async function listAccounts(connection: SqlSession, username: string): Promise<readonly string[]> {
   const hosts = await listHosts(connection, username);
   return (hosts.length === 0 ? ['%'] : hosts).map(

@@ -14,8 +14,8 @@ export interface MysqlSession extends PooledConnection, SqlSession {}
 export async function openSession(address: ServerAddress, signal: AbortSignal): Promise<MysqlSession> {
   const { host, port, socketPath, serverName, ...login } = address;
   const socket = await openSocket(socketPath === undefined ? { host, port } : { path: socketPath }, signal);
-  // The driver does not pass an IP address to the TLS layer, so set `_host`, which Node.js then checks the server
-  // certificate against.
+  // Set `_host` so that Node.js verifies the server certificate against `serverName`. The MySQL driver does not pass
+  // that name to TLS if it is an IP address.
   const stream = Object.assign(socket, { _host: serverName });
   try {
     // The driver can emit `error` events both before and after its promise settles.
@@ -26,8 +26,8 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
       isReusable = false;
     };
     connection.on('error', markBroken).on('end', markBroken);
-    // Bound lock waits, so that an abandoned statement times out on the server. Enable backslash escapes, which value
-    // escaping relies on.
+    // Set a lock timeout so that abandoned statements do not wait forever. Also enable backslash escapes, because our
+    // SQL escaping depends on them.
     const settings = `SET SESSION lock_wait_timeout = ${Math.ceil(statementTimeoutMs / 1_000)},
       sql_mode = REPLACE(@@sql_mode, 'NO_BACKSLASH_ESCAPES', '')`;
     await untilAborted(connection.query(settings), signal);

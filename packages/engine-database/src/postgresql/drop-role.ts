@@ -11,8 +11,8 @@ export async function dropRole(client: SqlSession, username: string): Promise<vo
   const role = quoteIdentifier(username, 'postgresql');
   const found = await client.query('SELECT oid FROM pg_catalog.pg_roles WHERE rolname = $1', [username]);
   if (found.length === 0) return;
-  // Block logins and terminate sessions before counting owned objects. A non-superuser needs membership in the role to
-  // do so.
+  // Disable the role's logins and end its sessions before counting the objects that it owns. The GRANT lets a
+  // non-superuser end those sessions.
   await client.query(`ALTER ROLE ${role} NOLOGIN; GRANT ${role} TO CURRENT_USER`);
   await client.query(terminateSessionsSql, [username]);
   const [owned] = await client.query(countOwnedObjectsSql, [username]);

@@ -31,8 +31,10 @@ export const postgresql: DatabaseKind = {
 };
 
 /**
- * Encoding of passwords in statements. `hashed` always sends a SCRAM verifier; `auto` does so only in statements that
- * set a role's password.
+ * How passwords are sent in SQL statements.
+ * - `plain`: as plaintext.
+ * - `hashed`: as a SCRAM hash.
+ * - `auto`: hashed if the statement sets a role's password, otherwise as plaintext.
  */
 type PasswordEncoding = 'plain' | 'hashed' | 'auto';
 

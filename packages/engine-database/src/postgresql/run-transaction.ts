@@ -23,14 +23,14 @@ export async function runTransaction(session: SqlSession, statements: readonly s
 }
 
 /**
- * Makes backslashes literal in strings, which value escaping relies on. The server, database or role may default
- * otherwise.
+ * Makes PostgreSQL treat backslashes in strings literally. Our SQL escaping depends on this setting, which may be off
+ * by default.
  */
 export const enableStandardStringsSql = 'SET standard_conforming_strings = on';
 
 /**
- * Returns whether the error is a deadlock or a concurrent catalog update. Checks the routine name, because messages are
- * localized.
+ * Returns whether the error is a deadlock or a concurrent catalog update. Uses the error's `code` and `routine` fields,
+ * because PostgreSQL translates its messages.
  */
 function isConflict(error: unknown): boolean {
   if (!(error instanceof DatabaseError)) return false;

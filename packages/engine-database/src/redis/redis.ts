@@ -107,8 +107,8 @@ class RedisDatabase implements Database {
 }
 
 /**
- * Builds the TLS options. Supports `tls_certificate_key` and `tls_server_name` as for MySQL, because Redis requires
- * client certificates by default.
+ * Builds the TLS options for a Redis connection. `tls_certificate_key` supplies the client certificate, which Redis
+ * requires by default.
  */
 function buildTlsOptions(host: string, fields: JsonObject): ConnectionOptions {
   const [ca, certificateKey, serverName] = ['ca_cert', 'tls_certificate_key', 'tls_server_name'].map((name) =>

@@ -52,7 +52,7 @@ export function updateRotationPlan(before: RotationPlan, fields: FieldValues<typ
   if (rotationWindowSeconds > 0 && rotationWindowSeconds < rotationWindowSecondsMin)
     refuse(`rotation_window must be ${rotationWindowSecondsMin} seconds or more`);
   if (schedule !== '') validateSchedule(schedule);
-  // Build a new object, because `before` may be a full connection or role record.
+  // Return only the rotation fields. Spreading `before` could copy unrelated fields of a connection or role.
   const rotationPeriodSeconds = rotationSchedule === '' ? before.rotationPeriodSeconds : 0;
   return { rotationPeriodSeconds, rotationSchedule, rotationWindowSeconds };
 }

@@ -42,7 +42,7 @@ function escapeForSegment(segment: SqlSegment, { name, value, dialect }: Binding
     case 'comment':
       return '';
     case 'body':
-      // The block is parsed again when it runs, so the correct escaping is unknown. Allow only safe characters.
+      // Values cannot be escaped reliably inside a dollar-quoted block. Accept only characters that need no escaping.
       if (/^[\w.@:+ -]*$/.test(value)) return value;
       throw new LockstepError(
         'failed-precondition',

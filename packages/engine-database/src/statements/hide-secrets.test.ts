@@ -17,7 +17,7 @@ test.each<[string, SqlDialect]>([
   expect(hideSecrets(bound, [password])).toBe(
     statement.replace(/(?<=BY ){{password}}/, "'{{password}}'").replace('{{password}}', '[secret]'),
   );
-  // Servers quote a truncated statement in syntax errors.
+  // A truncated password must be masked too, because database errors may quote only part of a statement.
   expect(hideSecrets(bound.slice(0, -4), [password])).toMatch(/\[secret\]$/);
 });
 

@@ -1,6 +1,9 @@
 import { listEscapedForms } from '@lockstep/contract/redact';
 
-/** Masks generated passwords and their prefixes, because databases quote truncated statements. For stored secrets, use `redact`. */
+/**
+ * Masks generated passwords in a message. Also masks truncated passwords, because database errors may quote only part
+ * of a statement. For stored secrets, use `redact`.
+ */
 export function hideSecrets(message: string, secrets: readonly string[]): string {
   const prefixes = new Set(secrets.flatMap(listEscapedForms).flatMap(listPrefixes));
   // Replace longer prefixes first. A shorter match would leave the rest of the secret visible.
@@ -16,5 +19,5 @@ function listPrefixes(secret: string): readonly string[] {
     : Array.from({ length: secret.length - shortest + 1 }, (_, index) => secret.slice(0, shortest + index));
 }
 
-/** Length of the shortest prefix that is masked because it would help to guess the secret. */
+/** A truncated secret is masked if at least this many of its leading characters appear. */
 const prefixLengthMin = 4;

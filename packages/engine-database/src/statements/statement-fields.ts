@@ -4,7 +4,7 @@ import { statementLengthMax, roleStatementsMax } from '../limits.ts';
 
 const statement = textField({ description: '', default: '', max: statementLengthMax });
 
-/** Declares a field that accepts one statement or a list. Strings are not split at commas, which SQL contains. */
+/** Declares a field that accepts one SQL statement or a list of them. A string is not split at commas. */
 export function createStatementsField(description: string): FieldSpec<readonly string[] | undefined> {
   return {
     type: 'list',

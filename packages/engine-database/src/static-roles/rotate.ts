@@ -11,8 +11,8 @@ import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-pla
 import { findStaticRole } from '../roles/find-role.ts';
 
 /**
- * Generates a static role's next credential. Record it before setting it on the database, so that a crash cannot lose
- * it.
+ * Generates a static role's next credential. The caller must store the credential before changing the database, or a
+ * crash could lose it.
  */
 export async function generateNextCredential(call: Call, role: Omit<StaticRole, 'next'>): Promise<StaticCredential> {
   const { connection } = requireAllowedConnection(call, role);
@@ -29,7 +29,10 @@ export async function generateNextCredential(call: Call, role: Omit<StaticRole, 
   };
 }
 
-/** Returns the account to rotate. With two accounts this is the inactive one, so current clients keep working. */
+/**
+ * Returns the username to rotate next. If the role alternates between two accounts, returns the inactive one, so that
+ * current clients keep working.
+ */
 function getNextUsername({ username, secondUsername, current }: Omit<StaticRole, 'next'>): string {
   return secondUsername !== '' && current?.username === username ? secondUsername : username;
 }
@@ -87,8 +90,8 @@ export async function finishStaticRoleRotation(call: Call, name: string): Promis
 }
 
 /**
- * Returns whether the login is definitely rejected. Returns false if it cannot be tested, as for an account restricted
- * to other hosts.
+ * Returns true if the database rejects the login. Returns false if the login succeeds or cannot be tested from this
+ * host.
  */
 async function isLoginRejected(
   database: Database,

@@ -100,7 +100,10 @@ function sha256(text: string): string {
   return createHash('sha256').update(text).digest('hex');
 }
 
-/** Truncates text to `length`, ending in eight hex digits of the removed part's hash to keep results distinct. */
+/**
+ * Truncates text to `length`. The last eight characters of the result are a hash of the removed text, to keep different
+ * inputs distinct.
+ */
 function truncateWithHash(text: string, length: number): string {
   if (length < 9) return throwTemplateError('truncate_sha256 needs a length of 9 or more');
   if (text.length <= length) return text;

@@ -1,5 +1,5 @@
-// Plugin for the fake external system in the server's lease tests. Each operation sends two HTTP requests: `greet`
-// simulates connecting, and `do` performs the operation.
+// A database plugin for the server's lease tests. It manages accounts on a fake HTTP service. Each operation sends a
+// `greet` request to simulate connecting, and then a `do` request.
 import { defineDatabasePlugin, type DatabasePlugin, type PluginConnection } from '@lockstep/database-plugin/define';
 
 export const plugin: DatabasePlugin = defineDatabasePlugin({

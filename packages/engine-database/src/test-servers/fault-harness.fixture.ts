@@ -23,7 +23,7 @@ export class EngineFaultHarness {
   readonly #engine: EngineHarness;
   /** Credentials issued to clients and not yet revoked, by lease ID. */
   readonly #issued = new Map<string, Reply>();
-  /** Number of protocol steps needed to connect, which all operations share. */
+  /** Number of TCP chunks that the client sends to connect and log in. */
   connectingSteps = 0;
   #signal: AbortSignal | undefined;
 
@@ -33,7 +33,7 @@ export class EngineFaultHarness {
     const connection = { ...server.connection(harness.#proxy.port), allowed_roles: '*', max_open_connections: 1 };
     await harness.#engine.request('write', 'config/db', connection);
     harness.#proxy.arm({ at: Number.POSITIVE_INFINITY, when: 'request', run: async (piece) => piece });
-    // Verifying the connection logs in and sends one query.
+    // Count the chunks needed to connect. This request logs in and then sends one query, which is subtracted below.
     await harness.#engine.request('write', 'config/db');
     harness.connectingSteps = harness.#proxy.clientChunkCount - 1;
     harness.#proxy.disarm();
@@ -59,7 +59,10 @@ export class EngineFaultHarness {
     await this.#proxy.close();
   }
 
-  /** Runs an operation with a fault at step `at`, counting connection steps. Returns whether that step was reached. */
+  /**
+   * Runs an operation on a new connection and injects a fault at the client's TCP chunk number `at`. Returns whether
+   * the fault was triggered.
+   */
   async runWithFault(operation: DatabaseOperation, scenario: FaultScenario, at: number): Promise<boolean> {
     const lease = await this.#issue();
     await this.#engine.request('write', 'reset/db');
@@ -107,7 +110,7 @@ export class EngineFaultHarness {
       expect(await direct.canLogIn(login, AbortSignal.timeout(deadlineMs)), login.username).toBe(true);
     await direct.close();
     expect((await this.#server.listAccounts()).toSorted()).toEqual(issued.map(({ username }) => username).toSorted());
-    // Verify the administrator's login.
+    // Writing the configuration makes the engine log in, which tests the administrator's stored password.
     await this.#engine.request('write', 'config/db');
   }
 
@@ -117,7 +120,7 @@ export class EngineFaultHarness {
     this.#issued.clear();
   }
 
-  /** Marks a lease as released by its client, whether or not the revocation succeeds. */
+  /** Stops expecting a lease's credentials to work. Call it even if the revocation request fails. */
   markRevoked(lease: HarnessLease): void {
     this.#issued.delete(lease.id);
   }

@@ -1,9 +1,9 @@
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 
-/** A fault that triggers once, at chunk number `at` sent by a client. */
+/** A network fault that the proxy injects once, when the client sends its TCP chunk number `at`. */
 export interface ProxyFault {
   readonly at: number;
-  /** Injection point: before the server receives the chunk, or before the client receives the response. */
+  /** When to inject the fault: before the request reaches the server, or before the response reaches the client. */
   readonly when: 'request' | 'response';
   /** Injects the fault. Returns the data to forward instead of the chunk, or undefined to drop it. */
   readonly run: (piece: Buffer, disconnect: () => void) => Promise<Buffer | undefined>;

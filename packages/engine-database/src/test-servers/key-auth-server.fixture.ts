@@ -69,7 +69,10 @@ export async function startKeyAuthServer(ca: TestCa): Promise<KeyAuthServer> {
   };
 }
 
-/** Handler source for `buildFakePluginSource`: a Vault plugin that manages accounts on a `KeyAuthServer`. */
+/**
+ * JavaScript source of a fake Vault plugin's methods, for `buildFakePluginSource`. The plugin manages accounts on a
+ * `KeyAuthServer`.
+ */
 export const keyAuthPluginMethods: string = `(() => {
   const messages = import(${JSON.stringify(import.meta.resolve('@lockstep/database-plugin/vault/messages'))});
   let config = '';

@@ -22,7 +22,7 @@ export async function startContainer({
   command,
   ready,
 }: ContainerOptions): Promise<ServerProcess> {
-  // Ryuk, the cleanup container of Testcontainers, would publish its port on every interface.
+  // Disable Ryuk, the cleanup container of Testcontainers, because it would listen on every network interface.
   process.env['TESTCONTAINERS_RYUK_DISABLED'] ??= 'true';
   const { GenericContainer, Wait } = await import('testcontainers');
   class LoopbackContainer extends GenericContainer {
@@ -38,7 +38,8 @@ export async function startContainer({
     .withCommand(args)
     .withWaitStrategy(Wait.forLogMessage(ready))
     .start();
-  // Testcontainers cannot send signals, and `pause` must take effect before it returns.
+  // Use the Docker CLI, because Testcontainers cannot send signals. The call is synchronous so that the server is
+  // stopped when `pause` returns.
   const kill = (signal: NodeJS.Signals): void => void execFileSync('docker', ['kill', '-s', signal, container.getId()]);
   return {
     log: () => spawnSync('docker', ['logs', container.getId()], { encoding: 'utf8' }).output.join(''),

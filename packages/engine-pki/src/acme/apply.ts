@@ -73,7 +73,7 @@ function putOrder(state: WritableState, id: string, order: AcmeOrder | undefined
   assert(order !== undefined, 'the order must be present');
   state.put(key.accountOrderKey(order.accountId, id), emptyValue);
   if (order.serial !== '') state.put(key.certificateOwnerKey(order.serial), textEncoder.encode(order.accountId));
-  // A nonzero `deleteAtMs` means that the order was finalized, so record that its account is in use.
+  // Update the account's last-used time if the order is finalized. Only finalized orders have a nonzero `deleteAtMs`.
   if (order.deleteAtMs !== 0) state.put(key.accountLastUsedKey(order.accountId), encodeCounter(order.createdMs));
   state.wake(key.orderKey(id), order.deleteAtMs === 0 ? order.expiresMs + orderRetentionMs : order.deleteAtMs);
   return put(state, key.orderKey(id), acmeOrderCodec.encode(order));

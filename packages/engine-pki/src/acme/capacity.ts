@@ -1,5 +1,7 @@
-// Accounts cost nothing to create, so a limit per account cannot keep one client from filling a mount. A full mount therefore evicts
-// a record of its largest consumer. Consumers are grouped by the network that registered the account, and then by account.
+// Evicts ACME orders and accounts when a mount is full.
+//
+// Per-account limits are not enough, because one client can create many accounts. Eviction therefore picks the client
+// network with the most records, and then that network's largest account.
 import { createHmac } from 'node:crypto';
 import { type Call, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { parseIpAddress, unmapIpv4 } from '@lockstep/x509/general-names';
@@ -30,7 +32,10 @@ export function generateAnonymousAccountId(call: Call, { nonceKey }: AcmeConfig)
   return `${tag}${generateUuid(call.random).slice(networkTagLength)}`;
 }
 
-/** Makes room for one order. Throws `rateLimited` if the account is at its own limit, or is the largest consumer of a full mount. */
+/**
+ * Makes room for a new order, evicting another account's order if the mount is full. Throws `rateLimited` if this
+ * account has reached its order limit or would itself be chosen for eviction.
+ */
 export async function reserveOrderCapacity(call: Call, accountId: string): Promise<AcmeRecordEviction> {
   // Each entry is `<account id>/<order id>`.
   const entries = await listIds(call, accountOrdersPrefix, ordersPerMountMax);
@@ -46,7 +51,10 @@ export async function reserveOrderCapacity(call: Call, accountId: string): Promi
   return { facts: [{ type: 'acmeOrderDeleted', id }], expects: [expectUnchanged(call.state, orderKey(id))] };
 }
 
-/** Makes room for one anonymous account. Evicts only anonymous accounts that never got a certificate, or throws `rateLimited`. */
+/**
+ * Makes room for a new anonymous ACME account. If the mount is full, evicts an anonymous account that never obtained a
+ * certificate. Throws `rateLimited` if none is found.
+ */
 export async function reserveAccountCapacity(call: Call, accountId: string): Promise<AcmeRecordEviction> {
   const { state } = call;
   const ids = await listIds(call, accountPrefix, accountsPerMountMax);

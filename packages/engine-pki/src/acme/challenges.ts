@@ -84,7 +84,8 @@ async function validateWithTimeout(call: Call, authorization: AcmeAuthorization,
     config: getAcmeConfig(call.state),
     signal,
   };
-  // Time out before the scheduled job does. Otherwise the attempt would not be counted and would repeat forever.
+  // Fail the validation before the scheduler aborts the whole job. An aborted job does not count toward the attempt
+  // limit and would be retried forever.
   const timeout = once(signal, 'abort').then(() => ({
     type: 'connection',
     detail: `validation of ${params.name} timed out`,

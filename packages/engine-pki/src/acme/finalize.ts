@@ -30,7 +30,7 @@ export function finalizeOrder(
   const { call, directory, payload = {} } = request;
   const current = requireOrder(request, account, id);
   const { order, status } = current;
-  // A client that lost the first response may retry.
+  // The order is already finalized. Return it again, because the client may have lost the first response.
   if (status === 'valid') return { body: formatOrder(directory, current) };
   if (status !== 'ready')
     throw new AcmeProblem('orderNotReady', `the order is ${status}: not all identifiers are validated`);

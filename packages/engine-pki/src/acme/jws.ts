@@ -61,7 +61,8 @@ export async function verifyJwsSignature(
 }
 
 async function verifyJws(values: JwsValues, key: KeyObject | Uint8Array, algorithm: string): Promise<boolean> {
-  // RFC 8555 forbids base64 padding (section 6.1) and an unprotected header (section 6.2), which jose accepts.
+  // Reject base64 padding and omit any unprotected header. The `jose` library accepts both, but RFC 8555 (§6.1, §6.2)
+  // forbids them.
   decodeBase64Url('signature', values.signature);
   const jws = { protected: values.protected, payload: values.payload, signature: values.signature };
   try {

@@ -20,7 +20,7 @@ export const authorizationKey = (id: string): string => `${authorizationPrefix}$
 export const authorizationPrefix = 'acme/authorization/';
 /** Returns the storage key that maps a certificate's serial number to the ID of the account that ordered it. */
 export const certificateOwnerKey = (serial: string): string => `acme/orderer/${serial}`;
-/** Identifies the scheduled job that deletes the used nonces that expire in the given hour. */
+/** Returns the key of a scheduled cleanup job. The job deletes used nonces that expire in the given hour. */
 export const nonceCleanupKey = (hour: number): string => `acme/nonces/${hour}`;
 export const spentNoncePrefix = (hour: number): string => `acme/nonce/${hour}/`;
 export const spentNonceKey = (hour: number, nonce: string): string => `${spentNoncePrefix(hour)}${nonce}`;

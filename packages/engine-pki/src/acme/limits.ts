@@ -26,8 +26,8 @@ export const accountEvictionCandidatesMax = 64;
 export const orderLifetimeMs: number = 24 * 3600_000;
 export const orderRetentionMs: number = 48 * 3600_000;
 /**
- * Retention of a finalized order. It is short because clients fetch the certificate at once, and a large fleet that
- * renews often would otherwise fill the mount.
+ * How long a finalized order is kept. Clients fetch the certificate immediately, and a short retention keeps frequent
+ * renewals from filling the mount.
  */
 export const finalizedOrderRetentionMs = 3600_000;
 

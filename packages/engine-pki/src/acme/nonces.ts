@@ -22,7 +22,7 @@ export function generateNonce(call: Pick<Call, 'now' | 'random'>, { nonceKey }: 
 const computeMac = (key: Uint8Array, head: Uint8Array): Buffer =>
   createHmac('sha256', key).update('acme nonce').update(head).digest().subarray(0, macBytes);
 
-/** The fact that marks a nonce as used, and the expectation that it was unused before. */
+/** The state change that marks a nonce as used, and the precondition that the nonce is still unused. */
 export interface SpentNonce {
   readonly fact: AcmeFact;
   readonly expect: Expectation;

@@ -1,5 +1,7 @@
-// Converts a CEL program's certificate template to a one-off role and issues through the normal path. The mount's
-// maximum TTL, the issuer's expiry and name and key validation still apply, and the result is never a CA.
+// Issues certificates through CEL roles. The CEL program's output is converted to a temporary ordinary role.
+//
+// The usual checks still apply: maximum TTL, issuer expiry, names and keys. A CEL role can never issue a CA
+// certificate.
 import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyField, type FieldSpec } from '@lockstep/contract/fields';

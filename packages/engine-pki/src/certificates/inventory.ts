@@ -45,7 +45,7 @@ export const certificateSearchFields: {
 
 /** A parsed search query. Times are in Unix seconds. */
 interface SearchQuery {
-  /** Name to search for, encoded by `encodeIndexName`, without a leading dot. */
+  /** Name to search for, encoded by `encodeNameForIndex`, without a leading dot. */
   readonly name: string;
   readonly includesSubdomains: boolean;
   /** Name as it appears in certificates, in lower case. */
@@ -184,7 +184,8 @@ async function* scanByIssuerAndRole(
     const group = issuerRoleIndexPrefix(issuerId, role);
     const begin = `${issuerRoleIndexPrefix(issuerId, query.role ?? role)}${encodeExpiry(query.after)}`;
     if (query.role !== undefined && role !== query.role) {
-      // Seek forward to the requested role, or to the next issuer if the scan has passed it.
+      // Skip ahead to the requested role's index entries. If the scan is already past that role, skip to the next
+      // issuer.
       from = key < begin ? begin : `${inventoryPrefix}${issuerId}0`;
       continue;
     }

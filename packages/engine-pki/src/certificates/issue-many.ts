@@ -37,8 +37,8 @@ export async function issueMany(
   call: Call,
   values: BatchIssuanceValues & IssuerPathParams,
 ): Promise<Decision<PkiFact>> {
-  // A retried request revokes the certificates of its earlier attempt. Clear `supersedes` so that this happens once for
-  // the batch, not once per item.
+  // On a retry, the previous attempt's certificates are revoked once for the whole batch, below. Clear `supersedes` so
+  // that each item does not revoke them again.
   const itemCall: Call = { ...call, supersedes: undefined };
   const decision = await runBatch(values, issueFields, async (fields) => {
     return await issueCertificate(itemCall, { ...fields, ...pickIssuerRef(values) });

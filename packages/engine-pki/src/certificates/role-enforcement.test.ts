@@ -112,7 +112,7 @@ const role: fc.Arbitrary<TestRole> = fc.record({
   basic_constraints_valid_for_non_ca: fc.boolean(),
   no_store: fc.boolean(),
 });
-/** Roles with a random key size if the key type is `ec`. */
+/** Generates random roles. EC roles also get a random key size. */
 const sizedRole = fc
   .tuple(role, fc.constantFrom(0, 256, 384))
   .map(([rules, key_bits]) => (rules.key_type === 'ec' ? { ...rules, key_bits } : rules));

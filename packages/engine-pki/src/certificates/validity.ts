@@ -12,7 +12,7 @@ export interface Validity {
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
   readonly warnings: readonly string[];
-  /** Leader's time at which the validity was computed. */
+  /** Time on the leader's clock when this validity period was computed. */
   readonly decidedMs: number;
 }
 
@@ -50,8 +50,8 @@ export function computeLeafValidity(
   if (fixed !== undefined && requested.notAfter !== undefined)
     checkNotAfterBound(call, role, { ...desired, ...limits });
   const isExplicit = fixed !== undefined || (requested.ttl ?? 0) !== 0 || role.ttl !== 0;
-  // A certificate that would outlive its issuer is shortened, not rejected, if its TTL came only from the mount's
-  // default.
+  // If neither the request nor the role sets a lifetime, shorten the certificate to the issuer's expiry instead of
+  // rejecting the request.
   const end = applyIssuerExpiry(
     desired.notAfterMs,
     issuer,
@@ -90,7 +90,7 @@ function checkValidityOrder(validity: Validity): Validity {
 
 interface TtlLimits {
   readonly defaultSeconds: number;
-  /** Whether the role sets the default TTL. If so, capping it produces a warning. */
+  /** Whether the default TTL comes from the role. If so, the response warns when that TTL is reduced to the maximum. */
   readonly isRoleDefault: boolean;
   readonly maxSeconds: number;
 }

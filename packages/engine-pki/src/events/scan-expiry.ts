@@ -1,6 +1,5 @@
-// Background scan that emits events for certificates that are about to expire. The certificate index is ordered by
-// expiry within each issuer and role, so each pass reads only the certificates that have come close to expiry since the
-// previous pass.
+// Background scan that emits events for certificates that are about to expire. Each pass reads only the certificates
+// that entered the warning period since the previous pass.
 import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -48,8 +47,8 @@ export async function scanExpiringCertificates({ state, now }: Call): Promise<De
 }
 
 /**
- * Returns the scan pass in progress, or starts a new one at the end of the previous time range, skipping expired
- * certificates.
+ * Returns the scan pass in progress, or starts a new one. A new pass covers only future expiry times that the previous
+ * pass did not cover.
  */
 function getCurrentPass(scan: ExpiryScan, nowSeconds: number): ExpiryScan {
   if (scan.cursor !== '') return scan;

@@ -71,8 +71,8 @@ export async function rotateRoot(call: Call, values: GenerateRootValues): Promis
 }
 
 /**
- * Returns a fact that makes the issuer the default, if there is no default yet or the default follows the latest
- * issuer.
+ * Returns the change that makes this issuer the default. Returns no change if a default already exists and
+ * `default_follows_latest_issuer` is off.
  */
 export function buildDefaultIssuerFacts(call: Pick<Call, 'state'>, issuerId: string): readonly PkiFact[] {
   const keepsDefault =

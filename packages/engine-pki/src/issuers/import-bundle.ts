@@ -204,7 +204,7 @@ export async function importKey(call: Call, values: KeyImportValues): Promise<De
     return { reply: { data: { ...data, key_name: name } } };
   }
   await checkKeyName(call.state, values.key_name);
-  // Link the key to issuers that were imported before it.
+  // Link the imported key to existing issuers that have the same public key.
   const waiting = before.issuers.filter(({ issuer }) => isSameKey(issuer.certificate.publicKey, publicKey));
   return {
     facts: [

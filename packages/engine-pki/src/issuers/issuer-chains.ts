@@ -135,8 +135,8 @@ function hasSameSubjectAndKey(
 }
 
 /**
- * Sorts roots last. OpenSSL takes the first match and stops at an untrusted root, even if a cross-signed certificate
- * would complete the path.
+ * Sorts root certificates after cross-signed ones. OpenSSL uses the first matching certificate in a chain, and fails if
+ * that is an untrusted root.
  */
 const compareRootsLast = (a: IssuerEntry, b: IssuerEntry): number =>
   Number(isSelfIssued(a.issuer.certificate)) - Number(isSelfIssued(b.issuer.certificate));

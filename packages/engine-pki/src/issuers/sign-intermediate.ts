@@ -150,7 +150,7 @@ function formatCertificate(
   return {
     certificate: format === 'pem_bundle' ? [own, ...chain].join('\n') : own,
     issuing_ca: issuer.pem,
-    // The chain starts with the new CA's certificate, so that the CA can serve it unchanged.
+    // Put the new CA's own certificate first, so that `ca_chain` is a complete chain for that CA.
     ca_chain: [own, ...chain],
   };
 }

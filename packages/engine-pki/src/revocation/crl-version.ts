@@ -9,16 +9,17 @@ import type { CrlEntryCache } from './revoked-entries.ts';
 export interface CrlVersion {
   /** Sequence number of the last revocation included in the CRL. */
   readonly lastOrdinal: number;
-  /** Nominal build time of the CRL, in Unix seconds. */
+  /** Time at which the CRL counts as built, in Unix seconds. It is the same on every node. */
   readonly atSeconds: number;
-  /** Count of configuration changes and rotations, which also increase the CRL number. */
+  /** Number of CRL configuration changes and `crl/rotate` calls so far. Each one increases the CRL number. */
   readonly generation: number;
 }
 
 /**
- * Returns the version of the complete CRL. By default it includes all revocations and its time is rounded to the
- * minute, which limits re-signing. With `auto_rebuild` it is unchanged until the grace period begins or `crl/rotate` is
- * called.
+ * Returns the current version of the complete (non-delta) CRL.
+ *
+ * By default, the version changes with each revocation and once a minute. With `auto_rebuild`, it stays the same until
+ * the grace period begins or a rebuild is forced.
  */
 export function getCompleteCrlVersion(config: CrlConfig, entries: CrlEntryCache, nowMs: number): CrlVersion {
   const settings = getCrlSettings(config);
@@ -46,16 +47,17 @@ function getVersionAt(config: CrlConfig, entries: CrlEntryCache, atSeconds: numb
   return { lastOrdinal: entries.getLastOrdinalAt(atSeconds), atSeconds, generation: config.generation };
 }
 
-/** Returns the start of the current interval or the time of the last forced rebuild, whichever is later. */
+/** Returns the time of the latest CRL rebuild, whether periodic or forced, in Unix seconds. */
 function getLastRebuildSeconds({ changedAtMs }: CrlConfig, nowMs: number, intervalSeconds: number): number {
   const intervalStart = Math.floor(nowMs / 1000 / intervalSeconds) * intervalSeconds;
   return Math.max(intervalStart, Math.floor(changedAtMs / 1000));
 }
 
 /**
- * Encodes the CRL number (RFC 5280 §5.2.3, at most 20 bytes). It increases with each revocation and with time, and CRLs
- * with the same number differ only in their signature. A restore or recovery can decrease the counters, so its time,
- * `rollbackMs`, forms the most significant bytes.
+ * Encodes the CRL number (RFC 5280 §5.2.3), which increases with each revocation and with time.
+ *
+ * The most significant bytes hold `rollbackMs`, the time of the last snapshot restore or recovery. This keeps the
+ * number increasing even if a restore lowers the revocation count.
  */
 export function encodeCrlNumber({ lastOrdinal: through, generation, atSeconds }: CrlVersion, rollbackMs: number): Der {
   const bytes = Buffer.alloc(18);

@@ -39,8 +39,8 @@ export async function handleOcspGet(call: Call, { req }: OcspPathParams): Promis
 }
 
 /**
- * Returns candidate repairs of a base64 string that is one character short, each with a slash reinserted. URL path
- * normalization drops a doubled or trailing slash from about one OCSP GET request in 40.
+ * Returns every way to reinsert one lost slash into a base64 string. OCSP GET requests carry base64 in the URL path,
+ * where normalization removes doubled and trailing slashes.
  */
 function listSlashRepairs(base64: string): readonly string[] {
   if (base64.length % 4 !== 3) return [];
@@ -117,8 +117,10 @@ const canRespond = (issuer: ParsedIssuer, certId: CertificateId): boolean =>
   issuer.record.keyId !== '' && !issuer.record.mayNotSignOcsp && isIssuerOf(issuer.certificate, certId);
 
 /**
- * Returns a certificate's OCSP status. As in Vault, an unknown serial number is `good`, because its role may set
- * `no_store`. Issuers with the same name and key, such as a reissued root, respond for each other.
+ * Returns a certificate's OCSP status.
+ *
+ * As in Vault, an unknown serial number is reported as `good`, because `no_store` roles issue certificates without
+ * storing them. Issuers with the same subject and key count as one issuer.
  */
 function getCertificateStatus(
   state: ReadableState,

@@ -1,9 +1,7 @@
-// Certificate revocation lists (RFC 5280 §5), built on read.
+// Builds certificate revocation lists (RFC 5280 §5) on demand.
 //
-// A revocation is one small fact, whatever the CRL's size. The CRL is derived from the state and the log's time, so
-// every node builds the same one and includes every acknowledged revocation. Storing CRLs in the log would instead
-// rewrite an unbounded value for each revocation. A read scans only new revocations, and copies and signs the entries
-// once per change or per minute.
+// The Raft log stores individual revocations, because storing the CRL would rewrite a large value for each one. Every
+// node derives the same CRL from the replicated state. A signed CRL is cached until its content or timestamp changes.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField } from '@lockstep/contract/fields';
@@ -83,7 +81,7 @@ const toPemResponse = (crl: Crl): Decision<PkiFact> => ({
   reply: { raw: { contentType: 'application/x-pem-file', body: crl.pem } },
 });
 
-/** A signed CRL. The PEM form is built lazily and cached, because for 100,000 entries it costs as much as signing. */
+/** A signed CRL. Its PEM form is built on first use and cached, because encoding a large CRL is slow. */
 class Crl {
   readonly der: Buffer;
   #pem: Buffer | undefined;
@@ -169,8 +167,8 @@ function getOrSignCrl(
   found: ResolvedIssuer,
   { scope, entries, last }: Pick<CrlCache, 'entries' | 'last'> & { readonly scope: Scope },
 ): Promise<Crl> {
-  // Older server versions do not include the time of the last restore in CRL numbers. Omit it until the whole cluster
-  // is upgraded, so that all nodes produce the same numbers.
+  // Include the time of the last snapshot restore in CRL numbers only once every node is upgraded. Older nodes omit
+  // that time, and all nodes must produce the same numbers.
   const rollbackMs = call.factVersion >= 4 ? call.cluster.rollback().timeMs : 0;
   const stored = decodeCrlConfig(call.state.get(crlConfigKey));
   // Treat a restore or recovery as a forced CRL rebuild, so that the CRL's thisUpdate time never decreases.
@@ -190,8 +188,8 @@ function getOrSignCrl(
 }
 
 /**
- * Returns the distribution point URLs specific to a shard. They scope its CRL, so that another shard's CRL cannot be
- * substituted.
+ * Returns the distribution point URLs of one CRL shard. The shard's CRL embeds these URLs, so an attacker cannot
+ * substitute another shard's CRL.
  */
 function getShardUrls(state: ReadableState, found: ResolvedIssuer, shard: number): readonly string[] {
   const distributionPoints = resolveIssuerUrls(state, found, shard).crlDistributionPoints;
@@ -215,10 +213,7 @@ interface CrlParams {
   readonly rollbackMs: number;
 }
 
-/**
- * Signs a CRL. An entry is dropped only after it has appeared in a CRL issued after the certificate's expiry (RFC 5280
- * §3.3).
- */
+/** Signs a CRL. A revoked certificate stays listed for one CRL lifetime after it expires (RFC 5280 §3.3). */
 async function signCrl(
   state: ReadableState,
   { issuer }: ResolvedIssuer,

@@ -12,8 +12,8 @@ import {
 import { crlEntriesMax, crlPageSize, crlCompactionEntriesMin } from '../limits.ts';
 
 /**
- * Caches an issuer's encoded CRL entries, so that a read scans only new revocations. It tracks the highest revocation
- * sequence number (ordinal) loaded, so concurrent readers cannot add an entry twice.
+ * Caches an issuer's encoded CRL entries, so that a CRL request loads only new revocations. Sequence numbers prevent
+ * concurrent requests from adding a revocation twice.
  */
 export class CrlEntryCache {
   #bytes: Buffer = Buffer.alloc(4096);
@@ -84,8 +84,7 @@ export class CrlEntryCache {
   }
 
   /**
-   * Counts the leading entries that satisfy the predicate, by binary search. Entries are sorted by both ordinal and
-   * time.
+   * Counts the leading entries that satisfy the predicate, by binary search. Entries are sorted in order of revocation.
    */
   #countWhile(predicate: (entry: Entry) => boolean): number {
     let [low, high] = [0, this.#entries.length];
@@ -99,8 +98,8 @@ export class CrlEntryCache {
   }
 
   /**
-   * Returns the concatenated DER of entries with ordinals in (`after`, `lastOrdinal`], omitting certificates that
-   * expire before `notAfterSecondsMin`.
+   * Returns the DER of the CRL entries with sequence numbers from `after + 1` through `lastOrdinal`. Omits certificates
+   * that expire before `notAfterSecondsMin`.
    */
   slice({ after, lastOrdinal: through, notAfterSecondsMin: endingFrom }: CrlEntryRange): {
     readonly der: Buffer;
@@ -159,7 +158,7 @@ export interface CrlEntryRange {
   readonly notAfterSecondsMin: number;
 }
 
-/** Reads one page of an issuer's revocations, starting at `ordinal`. */
+/** Reads one page of an issuer's revocations, starting at the sequence number `ordinal`. */
 export async function readRevocationPage(
   state: ReadableState,
   issuerId: string,

@@ -1,4 +1,5 @@
-// Signs CRLs from externally supplied entries, for clusters that share an issuer or for a migrated CA.
+// Signs CRLs whose entries the caller supplies. This is useful when several clusters share an issuer, or after
+// migrating a CA.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { parseDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';

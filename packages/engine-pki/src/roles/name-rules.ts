@@ -22,8 +22,8 @@ import type { Role } from '../facts.generated.ts';
 export interface NameRules {
   readonly role: Role;
   /**
-   * The role's normalized `allowed_domains`. An entry with a `*` matches only under `allow_glob_domains` or
-   * `allow_bare_domains`.
+   * The role's normalized `allowed_domains`. Entries that contain `*` apply only if `allow_glob_domains` or
+   * `allow_bare_domains` is set.
    */
   readonly domains: readonly string[];
   readonly networks: readonly IpNetwork[];
@@ -77,7 +77,7 @@ export function checkNames(requested: RequestedNames, rules: NameRules): Validat
     if (!list.includes(parsed.name)) list.push(parsed.name);
   };
   if (commonName?.parsed !== undefined && !requested.excludesCommonName) {
-    // Even if common name validation is disabled, the name becomes a SAN only if the role allows it.
+    // Add the common name as a SAN only if the role allows that name, even if common name validation is disabled.
     if (commonName.isChecked || findViolation(commonName.parsed, rules) === undefined) add(commonName.parsed);
   }
   if (
@@ -135,9 +135,7 @@ function checkCommonName(name: string | undefined, rules: NameRules): CommonName
   return { name, parsed, isChecked: true };
 }
 
-/**
- * Returns the reason that a common name is forbidden, if any. A non-hostname requires `enforce_hostnames` to be off.
- */
+/** Returns the reason that the role forbids a common name, or undefined if the name is allowed. */
 function findCommonNameViolation(name: string, parsed: ParsedName | undefined, rules: NameRules): string | undefined {
   if (parsed !== undefined) return findViolation(parsed, rules);
   const { role } = rules;

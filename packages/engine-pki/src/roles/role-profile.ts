@@ -1,4 +1,4 @@
-// A role prepared for issuance: parsed once, with the certificate parts that depend only on the role pre-encoded.
+// Prepares a role for issuance by parsing its name rules and pre-encoding its subject attributes and extensions.
 import { type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
@@ -26,8 +26,8 @@ export interface RoleProfile {
 }
 
 /**
- * Builds a role's profile, and throws if a setting cannot be encoded. It also runs on write, so a stored role is always
- * valid.
+ * Parses and pre-encodes a role's settings for issuance. Throws if a setting is invalid. Also used to validate a role
+ * before storing it.
  */
 export function buildRoleProfile(role: Role): RoleProfile {
   const usage = parseLeafKeyUsage(role.key_usage);

@@ -52,7 +52,7 @@ function pickProvidedFields(values: { readonly [name: string]: unknown }): Parti
 }
 
 function saveRole({ state }: Call, name: string, request: Role): Decision<PkiFact> {
-  // A lease cannot revoke a certificate that is not stored.
+  // `no_store` turns off `generate_lease`, because revoking a lease requires the stored certificate.
   const role = { ...checkRole(request), generate_lease: request.generate_lease && !request.no_store };
   const warnings = [
     ...(role.generate_lease
@@ -110,8 +110,8 @@ function resolveKeyBits(role: Role): number {
 }
 
 /**
- * Formats a role with durations in seconds. Includes the unsupported flag, because clients compare the response with
- * the values they wrote.
+ * Formats a role for a response. Includes the unsupported `allow_token_displayname`, because clients expect to read
+ * back every field that they wrote.
  */
 export function formatRole(role: Role): JsonObject {
   return {

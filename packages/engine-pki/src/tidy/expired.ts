@@ -56,7 +56,7 @@ export async function scanExpiredRecords(call: Call, from: string, work: TidyOpt
   return { expired, revoked, accounts: [], next: at ?? nextPhase };
 }
 
-/** Returns the part of an index key before the expiry time: the issuer and role, or the legacy index prefix. */
+/** Strips the trailing expiry time and serial number from a certificate index key. */
 const getGroup = (key: string): string => key.split('/').slice(0, -2).join('/');
 
 /** Returns the first storage key after all keys under `<group>/`. `0` follows `/` in ASCII. */

@@ -64,7 +64,7 @@ describe('tidy', () => {
     expect(second).toMatchObject({ cert_store_deleted_count: 0, revoked_cert_deleted_count: 1 });
     expect(await listKeys('certs')).toEqual([good, getString(mount.root, 'serial_number')].toSorted());
     expect(await listKeys('certs/revoked')).toEqual([]);
-    // The mount has grown by four storage entries for the unexpired certificate, plus the tidy status and the
+    // Six new storage entries remain: four for the unexpired certificate, one for the tidy status and one for the
     // revocation counter.
     expect(mount.state.size).toBe(size + 4 + 2);
   });

@@ -48,7 +48,7 @@ export function apply(state: WritableState, fact: AuditFact): undefined {
   }
 }
 
-/** Records the latest line of an audit hash chain. Ignores a delayed report with an older sequence number. */
+/** Updates the stored head (latest entry) of an audit log's hash chain, unless the stored head is newer. */
 function mergeHead(heads: readonly ChainHead[], head: ChainHead): readonly ChainHead[] {
   const at = heads.findIndex(({ run }) => run === head.run);
   const existing = heads[at];

@@ -35,7 +35,10 @@ export const deviceDisabledCodec: wire.MessageCodec<DeviceDisabled> = wire.messa
   name: wire.text(1),
 });
 
-/** The latest line written by one device on one node. The device's files must contain the chain up to this line. */
+/**
+ * The head of an audit hash chain: the latest line that one audit device wrote on one node. The audit files must
+ * contain every line up to this one.
+ */
 export interface ChainHead {
   readonly device: string;
   /** ID of the hash chain, as written in its audit lines. */

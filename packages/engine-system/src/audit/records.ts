@@ -8,13 +8,16 @@ import {
   storedHeadsCodec,
 } from './facts.generated.ts';
 
-/** Storage key of the audit device list. It is one value, read on every request and parsed once per change. */
+/** Storage key of the list of audit devices. */
 export const auditDevicesKey = 'devices';
 /** Storage key of the list of audited headers. */
 export const auditedHeadersKey = 'headers';
 export const chainHeadsPrefix = 'heads/';
 
-/** Returns the storage key of the record that lists the latest line of each of a node's audit hash chains. */
+/**
+ * Returns the storage key of a node's audit chain heads. A head identifies the latest entry of a hash-chained audit
+ * log.
+ */
 export function chainHeadsKey(node: number): string {
   return `${chainHeadsPrefix}${node}`;
 }

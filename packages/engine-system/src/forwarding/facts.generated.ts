@@ -43,7 +43,7 @@ export const forwardedMountCodec: wire.MessageCodec<ForwardedMount> = wire.messa
   heldUntilMs: wire.uint(3),
 });
 
-/** Ends forwarding for a mount, which this cluster serves from now on. */
+/** Stops forwarding a mount's requests to the source Vault. This cluster serves the mount from now on. */
 export interface MountMoved {
   readonly path: string;
 }
@@ -60,7 +60,7 @@ export const journalStartedCodec: wire.MessageCodec<JournalStarted> = wire.messa
   id: wire.text(2),
 });
 
-/** Records that the Vault server being migrated from has responded to a forwarded write. */
+/** Records a write that was forwarded to the source Vault during a migration. Logged after that Vault responds. */
 export interface WriteJournaled {
   readonly mount: string;
   /** Path relative to the mount. */

@@ -1,8 +1,8 @@
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { type StoredJournal, storedJournalCodec } from './facts.generated.ts';
 
-// While a mount is migrated from Vault, its write journal lists the paths of the writes that this cluster forwarded to
-// that Vault server.
+// The write journal is used while a mount is being migrated from Vault. It records the path of every write that this
+// cluster forwards to Vault.
 
 /**
  * Number of paths in the write journal's ring buffer. Never change it: storage keys are derived from it, so nodes with
@@ -12,7 +12,7 @@ export const writeJournalCapacity = 4_096;
 
 type Readable = Pick<ReadableState, 'get'>;
 
-/** Returns the storage key of the ID and write count of a mount's journal of forwarded writes. */
+/** Returns the storage key of a mount's write journal header, which holds the journal's ID and write count. */
 export function journalKey(mount: string): string {
   return `journal/${mount}`;
 }
@@ -21,15 +21,15 @@ function slotKey(mount: string, position: number): string {
   return `written/${position % writeJournalCapacity}/${mount}`;
 }
 
-/** Returns the ID and write count of a mount's journal of forwarded writes, or undefined if it has no journal. */
+/** Returns the ID and write count of a mount's write journal, or undefined if the mount has no journal. */
 export function readWriteJournalHeader(state: Readable, mount: string): StoredJournal | undefined {
   const stored = state.get(journalKey(mount));
   return stored === undefined ? undefined : storedJournalCodec.decode(stored);
 }
 
 /**
- * Returns the distinct paths written after the first `count` writes, or undefined if the ring buffer no longer has all
- * of them.
+ * Returns the distinct paths in the journal, skipping its first `count` writes. Returns undefined if some of the
+ * requested entries have been overwritten.
  */
 export function listPathsWrittenAfter(state: Readable, mount: string, count: number): readonly string[] | undefined {
   const length = (readWriteJournalHeader(state, mount)?.count ?? -1) - count;

@@ -5,15 +5,12 @@ import { type ForwardedMount, type OldVault, oldVaultCodec, storedMountsCodec } 
 export const sourceVaultKey = 'old-vault';
 export const forwardedMountsKey = 'mounts';
 
-/**
- * Returns the key of the scheduled job that resumes a mount's writes after a migration paused them. No value is stored
- * at this key.
- */
+/** A migration can pause writes to a mount. Returns the key of the scheduled job that resumes them. */
 export function writeHoldExpiryKey(path: string): string {
   return `hold/${path}`;
 }
 
-/** Returns the mount path in a key from `writeHoldExpiryKey`, or undefined for any other key. */
+/** Extracts the mount path from a key built by `resumeWritesJobKey`. Returns undefined for any other key. */
 export function parseWriteHoldExpiryKey(dueKey: string): string | undefined {
   return dueKey.startsWith('hold/') ? dueKey.slice('hold/'.length) : undefined;
 }

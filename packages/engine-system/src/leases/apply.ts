@@ -6,8 +6,8 @@ import { type Lease, leaseCodec, type LeaseFact } from './facts.generated.ts';
 import { leaseCountKey, tokenLeasesPrefix, leaseKey, totalLeaseCountKey } from './keys.ts';
 
 /**
- * Applies a lease change to the state. Returns the ID of a new lease, so that a retry with the same idempotency key can
- * revoke the lease of the first attempt.
+ * Applies a lease change to the state. If it creates a lease, returns the lease ID, which lets a retry of the request
+ * revoke that lease.
  */
 export function apply(state: WritableState, fact: LeaseFact, at: FactApplyContext): JsonObject | undefined {
   switch (fact.type) {

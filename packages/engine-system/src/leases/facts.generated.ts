@@ -22,8 +22,8 @@ export interface Lease {
   /** Whether revocation is in progress, which makes the lease invalid. */
   readonly isRevoking: boolean;
   /**
-   * Latest time to which the lease can be renewed, or 0 for no such limit. It keeps a lease from outliving its batch
-   * token, whose expiry is not stored anywhere else.
+   * Latest expiry time that a renewal may set, or 0 for no limit. Prevents the lease from outliving the batch token
+   * that owns it.
    */
   readonly maxExpiresMs: number;
 }

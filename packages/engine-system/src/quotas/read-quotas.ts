@@ -29,8 +29,8 @@ export function readRateLimitExemptPaths(state: Pick<ReadableState, 'get'>): rea
 }
 
 /**
- * Returns the most specific quota of a kind that matches a request, if any. A role-based quota takes precedence, then
- * the longest path. `role` is called only if a role-based quota matches the path.
+ * Returns the most specific quota of the given kind for a request, if any. A quota for a login role wins over other
+ * quotas. Otherwise the longest path wins. The `role` callback runs only if needed.
  */
 export function findMatchingQuota(
   state: Pick<ReadableState, 'get'>,

@@ -83,7 +83,8 @@ async function createCredential(settings: AzureKeyVaultSettings): Promise<TokenC
   const options = {
     retryOptions: { maxRetries: 0 },
     ...(caPem === undefined ? {} : { tlsOptions: { ca: caPem } }),
-    // Instance discovery queries the public cloud, which does not know private authorities.
+    // Disable instance discovery for a custom authority host. Discovery asks Azure's public cloud, which does not know
+    // private hosts.
     ...(authorityHost === undefined ? {} : { authorityHost, disableInstanceDiscovery: true }),
   };
   if (tenantId !== undefined && clientId !== undefined && clientSecret !== undefined)

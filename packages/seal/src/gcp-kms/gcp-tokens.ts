@@ -77,7 +77,10 @@ export function loadGoogleAuth(): Promise<typeof GoogleAuth> {
   return loadOptionalPackage('google-auth-library', () => import('google-auth-library'));
 }
 
-/** Gives the library's token request the deadline, size limit and error redaction of the seal's other requests. */
+/**
+ * Creates an HTTP transport for Google's auth library. The transport enforces a deadline and a response size limit, and
+ * redacts secrets from errors.
+ */
 function createTransporter(name: string, url: string, signal: AbortSignal): GoogleAuth.Transporter {
   return {
     request: async <T>({ data: form }: GoogleAuth.gaxios.GaxiosOptions) => {

@@ -4,9 +4,9 @@ import { Secret } from '@lockstep/contract/secret';
 import { symmetricKeyBytes } from '../keyring.ts';
 import { encodedShareLengthMax } from '../limits.ts';
 
-// A share consists of y (32 bytes), x (1 byte) and a checksum (4 bytes). The first 33 bytes match Vault's layout. The
-// checksum is their truncated HMAC-SHA256, keyed by the public set ID. It detects a mistyped or foreign share
-// immediately and reveals nothing about the key without the share.
+// A Shamir share consists of y (32 bytes) and x (1 byte), as in Vault, followed by a checksum (4 bytes). The checksum
+// detects typos and shares from another set. It is a truncated HMAC-SHA256 of y and x, keyed with the public ID of the
+// share set. The checksum alone reveals nothing about the key.
 
 const checksumBytes = 4;
 export const shareBytes: number = symmetricKeyBytes + 1 + checksumBytes;

@@ -18,7 +18,7 @@ export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
       for (const dueKey of fact.dueKeys) deleteIdempotencyRecord(writer, dueKey);
       return undefined;
     case 'keysDropped': {
-      // Mount ids are never reused, so a mount that still exists was never disabled.
+      // Never delete the data of a mount that still exists. Mount ids are not reused, so it cannot be a disabled mount.
       if (findMountById(writer.mount(rootNamespaceMounts.system), fact.mount) !== undefined) return undefined;
       const mount = writer.mount(MountId(fact.mount));
       for (const key of fact.keys) mount.delete(key);

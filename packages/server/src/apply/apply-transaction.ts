@@ -30,7 +30,7 @@ export type TransactionResult =
   /** Apply threw and the transaction was rolled back. The mount stays in service. */
   | { readonly kind: 'failed'; readonly mount: MountId; readonly cause: unknown };
 
-/** Returns the engine of a mount, taking the entry's earlier writes into account. */
+/** Returns the engine of a mount. Sees mount changes made earlier in the same log entry. */
 export type EngineResolver = (writer: EntryWriter, mount: MountId) => Pick<Engine, 'apply'> | undefined;
 
 /** The log index and time at which a transaction is applied. */
@@ -42,8 +42,8 @@ export interface ApplyContext extends Omit<FactApplyContext, 'factVersion'> {
 /**
  * Applies one transaction atomically. Every node calls this in log order.
  *
- * @throws {OutdatedBuild} If this build does not support a fact. The node must then stop, because newer nodes apply the
- * fact.
+ * @throws {OutdatedBuild} If this build does not support one of the facts. The node must stop, or its state would
+ * diverge from that of newer nodes.
  */
 export function applyTransaction(
   writer: EntryWriter,

@@ -8,8 +8,10 @@ import {
 } from '@lockstep/seal/seal-configuration';
 
 /**
- * An unencrypted log entry that takes effect at commit on every node. The initializing entry also embeds the encrypted
- * bootstrap transactions (token salt, root token), so an initialized cluster always has a root token.
+ * An unencrypted log entry that every node processes as soon as it commits.
+ *
+ * The entry that initializes the cluster also carries encrypted transactions that create the token salt and root token.
+ * This makes initialization atomic.
  */
 export interface ControlEntry {
   /** New seal configuration, or undefined to keep the current one. */
@@ -23,7 +25,10 @@ export interface ControlEntry {
   readonly recovery?: Recovery | undefined;
 }
 
-/** Log position reserved for the bootstrap transactions, which are encrypted before their real position is known. */
+/**
+ * Placeholder log index and term for encrypting the transactions that initialize the cluster. Their real log position
+ * is not known at that point.
+ */
 export const bootstrapLogPosition: { readonly index: LogIndex; readonly term: Term } = {
   index: LogIndex(0),
   term: Term(0),

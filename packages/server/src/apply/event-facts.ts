@@ -5,8 +5,8 @@ import type { FactRecord } from './transaction.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
 
 /**
- * Encodes the events that a request publishes as facts. In the transaction, they must directly follow the request's
- * other facts.
+ * Converts a request's events to facts. The caller must place them directly after the request's other facts in the
+ * transaction.
  */
 export function buildEventFacts(
   { path: mountPath, accessor }: Pick<MountView, 'path' | 'accessor'>,

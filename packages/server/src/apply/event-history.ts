@@ -81,7 +81,7 @@ export function resolveEventMetadata(record: EventRecord, result: JsonObject | u
   return { ...record, metadata: [...record.metadata, ...resolved], fromResult: [] };
 }
 
-/** Reads the range of retained blocks. A snapshot restore starts a new history. */
+/** Reads the bounds of the stored event history. Events from before the last snapshot restore count as dropped. */
 export function readEventHistoryBounds(state: PointState, { restoredIndex, restoredMs }: LastRestore): EventBlocks {
   const stored = state.get(blocksKey);
   const bounds = stored === undefined ? noBlocks : parseBlocks(stored);
@@ -89,7 +89,7 @@ export function readEventHistoryBounds(state: PointState, { restoredIndex, resto
   return { ...bounds, firstSinceRestore: bounds.next, droppedIndex: restoredIndex, droppedCount: 0, restoredMs };
 }
 
-/** Returns the earliest position after which all events are still stored. */
+/** Returns the oldest position from which a subscriber can resume without missing events. */
 export function getOldestEventPosition(state: PointState, restore: LastRestore): EventPosition {
   const { droppedIndex, droppedCount } = readEventHistoryBounds(state, restore);
   return { index: droppedIndex, count: droppedCount };

@@ -1,15 +1,13 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 
-/**
- * Storage key of the operator's permission to resume changes to external systems after a restore or forced recovery.
- */
+/** Storage key that records that an operator ran `lockstep lease resume`. See {@link areExternalCallsAllowed}. */
 export const externalCallsAllowedKey = 'outside-calls';
 
 /**
- * Returns whether this cluster may change external systems such as databases. A restore or forced recovery can lose
- * lease renewals, so lease expiry could drop database users that are still in use. An operator must therefore allow
- * external calls again after every restore or recovery.
+ * Returns whether this cluster may change external systems such as databases. After a snapshot restore or forced
+ * recovery, returns false until an operator approves. The restored state may lack recent lease renewals, so the cluster
+ * could otherwise revoke credentials that are still in use.
  */
 export function areExternalCallsAllowed(
   host: Pick<ReadableState, 'get'>,

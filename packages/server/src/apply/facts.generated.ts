@@ -3,7 +3,7 @@ import * as wire from '@lockstep/contract/wire';
 
 /** Deletes expired idempotency records. */
 export interface IdempotencyRecordsExpired {
-  /** Keys of the records in the expiry index. */
+  /** Storage keys of the expiry index entries that point to the expired idempotency records. */
   readonly dueKeys: readonly string[];
 }
 export const idempotencyRecordsExpiredCodec: wire.MessageCodec<IdempotencyRecordsExpired> = wire.message({
@@ -61,8 +61,8 @@ export const jobDeferredCodec: wire.MessageCodec<JobDeferred> = wire.message({
 });
 
 /**
- * Records that an operator allowed changes to external systems, such as databases, to resume after the snapshot restore
- * or forced recovery at `restored_index`.
+ * Records an operator's approval to resume changes to external systems, such as databases. The snapshot restore or
+ * forced recovery at `restored_index` had paused these changes.
  */
 export interface ExternalCallsAllowed {
   readonly restoredIndex: number;
@@ -94,8 +94,8 @@ export interface EventRecord {
   readonly dataPath: string;
   readonly metadata: readonly NamedText[];
   /**
-   * Event metadata whose values are known only after the preceding fact is applied. Maps each metadata name to a field
-   * of that fact's result.
+   * Event metadata to copy from the result of applying the preceding fact. Each entry maps a metadata name to a field
+   * of that result.
    */
   readonly fromResult: readonly NamedText[];
 }
@@ -149,16 +149,16 @@ export const eventBlockCodec: wire.MessageCodec<EventBlock> = wire.message({
 
 /** The range of EventBlock records that are still stored for subscribers. */
 export interface EventBlocks {
-  /** Number of the oldest retained block. The retained range is [first, next). */
+  /** Sequence number of the oldest stored EventBlock. The stored range is [first, next). */
   readonly first: number;
   readonly next: number;
   readonly bytes: number;
-  /** Log index of the last pruned event. The next field is the number of events in that entry. */
+  /** Index of the last log entry whose events were pruned. `dropped_count` is the number of events in that entry. */
   readonly droppedIndex: number;
   readonly droppedCount: number;
   /**
-   * Number of the first event block written since the last snapshot restore. Earlier blocks are never served, because
-   * their log indexes may belong to another cluster.
+   * Sequence number of the first EventBlock written after the last snapshot restore. Subscribers never receive earlier
+   * blocks, whose log indexes may come from another cluster.
    */
   readonly firstSinceRestore: number;
   /** Time of the last snapshot restore, or 0 if there was none. */

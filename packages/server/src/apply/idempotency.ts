@@ -17,9 +17,8 @@ export interface IdempotentOutcome {
 }
 
 /**
- * Derives the state key of an idempotency record, scoped to token, path and body so that it cannot match another
- * request. State keys are stored unencrypted and the body may contain a password, so the hash is keyed with the
- * cluster's secret salt.
+ * Returns the storage key of an idempotency record: an HMAC of the request's idempotency key, token, path and body. A
+ * plain hash could expose a password in the body, because storage keys are not encrypted.
  */
 export function idempotencyStateKey(scope: {
   readonly salt: Uint8Array;
@@ -99,7 +98,10 @@ export async function listExpiredIdempotencyKeys(
   return keys.filter((key) => parseExpiryTime(key) <= nowMs);
 }
 
-/** Deletes an expiry index key during apply, and also its record unless a later request has replaced it. */
+/**
+ * Deletes an expired idempotency record, given its `key` in the expiry index. If a later request has replaced the
+ * record, deletes only the index entry.
+ */
 export function deleteIdempotencyRecord(writer: EntryWriter, key: string): void {
   const host = writer.mount(internalMountId);
   host.delete(key);

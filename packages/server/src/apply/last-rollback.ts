@@ -20,8 +20,8 @@ const parseLastRecovery = memoizeParser((bytes) => lastRecoveryCodec.decode(byte
 export function readLastRollback(host: Pick<ReadableState, 'get'>, restored: LastRestore = noRestore): StateRollback {
   const stored = host.get(lastRecoveryKey);
   const recovery = stored === undefined ? undefined : parseLastRecovery(stored);
-  // Ignore a recovery record that was part of the restored snapshot, because its index may refer to another cluster's
-  // log.
+  // Count a forced recovery only if it happened after the last snapshot restore. An earlier one came from the snapshot,
+  // and its log index may belong to another cluster.
   const isAfterRestore = recovery?.restoredIndex === restored.index && recovery.restoredMs === restored.timeMs;
   const { index, timeMs } = isAfterRestore ? recovery : restored;
   return index === 0 ? noRollback : { index, timeMs, version: index + restored.versionOffset };

@@ -74,7 +74,10 @@ export class PendingWrites {
     this.#controls.push({ index, term, done });
   }
 
-  /** Must be called for every committed entry, even while the node is sealed. */
+  /**
+   * Notifies callers that are waiting for `index` to commit. Must be called for every committed entry, even while the
+   * node is sealed.
+   */
   committed(index: LogIndex, term: Term): void {
     if (this.#controls.length === 0) return;
     const passed = this.#controls.filter((control) => control.index <= index);

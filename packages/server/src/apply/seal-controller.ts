@@ -115,8 +115,8 @@ export class SealController {
   }
 
   /**
-   * Seals the node and adopts the configuration restored from another cluster, whose keys are then needed to unseal.
-   * Does nothing unless the version is newer.
+   * Seals the node and switches to the seal configuration from another cluster's snapshot. Unsealing then requires that
+   * cluster's keys. Does nothing unless the configuration is newer than the current one.
    */
   replace(configuration: SealConfiguration): void {
     if (this.#configuration !== undefined && configuration.version <= this.#configuration.version) return;

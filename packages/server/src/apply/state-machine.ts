@@ -105,8 +105,8 @@ export class NodeStateMachine implements StateMachine {
     // Raft has already changed the membership for a forced recovery. `#applyRecovery` updates the state later.
     if (recovery !== undefined) return this.#pendingWrites.committed(entry.index, entry.term);
     if (restore !== undefined) {
-      // Do not mark this entry as processed until the restore completes, so that it and all later entries are replayed
-      // after a crash.
+      // Start the snapshot restore, but do not mark its log entry as processed yet. If the node crashes during the
+      // restore, it must replay the log from this entry.
       this.#deferredControl = [];
       if (seal !== undefined) this.#sealController.replace(seal);
       this.#restores.begin({ index: entry.index, restore, seal });
@@ -172,8 +172,8 @@ export class NodeStateMachine implements StateMachine {
     for (const entry of entries) this.#pendingWrites.committed(entry.index, entry.term);
     if (this.#sealController.isSealed || this.#state.isBehind || this.isCorrupt()) return false;
     const pending = this.#restores.pending;
-    // A pending restore has replaced the encryption keys, so earlier entries may be undecryptable. The restore discards
-    // their effects anyway.
+    // Apply nothing while a snapshot with different encryption keys is being restored. Earlier log entries may no
+    // longer decrypt, and the snapshot overwrites their changes anyway.
     if (pending?.seal !== undefined) return false;
     try {
       for (const entry of entries) {
@@ -206,8 +206,8 @@ export class NodeStateMachine implements StateMachine {
   }
 
   /**
-   * Runs the snapshot restore in a log entry again. This is needed if the node has since installed a peer's state from
-   * before that restore. Returns false if the entry is not a restore.
+   * Restarts the snapshot restore that a log entry requests. Returns false for other entries. A node must repeat a
+   * restore if its state was later replaced by an older snapshot from a peer.
    */
   #resumeRestore({ type, index, data }: CommittedEntry): boolean {
     if (type !== 'control') return false;
@@ -217,7 +217,7 @@ export class NodeStateMachine implements StateMachine {
     return true;
   }
 
-  /** Stops the node if a newer build wrote the state with an unsupported fact version. */
+  /** Stops the node if the state uses a log format version that is too new for this build. */
   #requireKnownFacts(): void {
     try {
       requireSupportedFactVersion(
@@ -233,7 +233,8 @@ export class NodeStateMachine implements StateMachine {
     try {
       return this.#state.mountState(rootNamespace, internalMountId).get(timeKey);
     } catch (error) {
-      // The read found the state corrupt. The timestamp is loaded again once a peer's snapshot has replaced the state.
+      // Ignore the error if the state is corrupt. The node reads the timestamp again after fetching a snapshot from a
+      // peer.
       if (this.isCorrupt()) return undefined;
       throw error;
     }
@@ -307,9 +308,11 @@ export class NodeStateMachine implements StateMachine {
   }
 
   /**
-   * Decrypts an entry's transactions. Returns undefined for an undecryptable entry shortly after a restore that
-   * replaced the encryption keys: the leader uses the old keys until the restore commits. Those transactions are based
-   * on the discarded state, so every node skips them.
+   * Decrypts a log entry's transactions. Returns undefined if the entry must be skipped.
+   *
+   * Restoring another cluster's snapshot replaces the encryption keys. The leader uses the old keys until the restore
+   * commits, so the next few entries may not decrypt. Every node skips them, because they are based on the discarded
+   * state.
    */
   #openTransactions({ index, term, data }: CommittedEntry): ReturnType<Barrier['openEntry']> | undefined {
     try {
@@ -332,7 +335,7 @@ export class NodeStateMachine implements StateMachine {
     return hasLogTime || this.#state.restored !== undefined;
   }
 
-  /** Returns the active fact version, or 0 if the state is unreadable. */
+  /** Returns the log format version that the cluster uses, or 0 if the state is unreadable. */
   readonly neededVersion = (): number => {
     const isReadable =
       !this.#sealController.isSealed && !this.isCorrupt() && this.#restores.pending?.seal === undefined;

@@ -4,7 +4,9 @@ import { type Expect as ExpectWire, type IdempotencyRequest, transactionCodec } 
 
 import { OutdatedBuild } from './outdated-build.ts';
 
-/** A precondition of a transaction: an engine's expectation bound to its mount, or a condition that the host adds. */
+/**
+ * A condition that must hold for a transaction to be applied. It comes from a mount's engine or from the server itself.
+ */
 export type HostExpectation =
   | (Expectation & { readonly mount: MountId })
   | { readonly kind: 'token-alive'; readonly tokenId: string }

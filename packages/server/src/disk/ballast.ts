@@ -26,7 +26,8 @@ export class Ballast {
   }
 
   /**
-   * Creates the file in the background if it is missing and there is room. Called after each free space measurement.
+   * Creates the ballast file in the background if it is missing and the disk has room. Called after each free space
+   * measurement.
    */
   maybeCreate({ level, freeBytes, warnBytes }: DiskSpace): void {
     if (this.#bytes === 0 || this.#isClosed || this.#creation !== undefined) return;

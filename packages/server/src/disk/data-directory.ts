@@ -19,8 +19,9 @@ const identityFileName = 'NODE';
 const [logPointer, statePointer] = ['CURRENT', 'current'];
 
 /**
- * A node's data directory. Opening fails if the log was lost: with a new log under the same id, the node could vote
- * twice in one term and the cluster could lose acknowledged writes. A lost state can be fetched from other nodes.
+ * A node's data directory. Opening fails if the Raft log was lost. With an empty log, the node could vote twice in one
+ * term, and the cluster could lose acknowledged writes. A lost state database is tolerated, because peers can supply a
+ * copy.
  */
 export class DataDirectory {
   readonly stateDirectory: string;
@@ -35,7 +36,7 @@ export class DataDirectory {
   readonly #stamp: string | undefined;
   /** Whether a log exists, even a corrupt one. */
   readonly hasLog: boolean;
-  /** Whether the state once existed but is now missing. */
+  /** Whether the state database once existed but is now missing. */
   readonly isStateMissing: boolean;
 
   private constructor(path: string) {
@@ -79,7 +80,8 @@ export class DataDirectory {
   /** Returns whether a new log may be created. Throws if `state` shows that a log existed and was lost. */
   canCreateLog(state: { readonly appliedIndex: number; readonly controlIndex: number }): boolean {
     if (this.hasLog) return false;
-    // An interrupted first start can leave a state without a log, but that state is empty.
+    // A non-empty state database proves that the Raft log was lost. An empty one can result from an interrupted first
+    // start.
     if (state.appliedIndex > 0 || state.controlIndex > 0) throw this.#incompleteError('its log is gone');
     return true;
   }

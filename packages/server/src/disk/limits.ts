@@ -10,8 +10,8 @@ export const defaultDiskWarnFreeBytes: number = 1024 * MiB;
 export const defaultWriteStopFreeBytes: number = 256 * MiB;
 
 /**
- * Lowest configurable free space threshold for rejecting client writes. Internal writes stop at a quarter of the
- * threshold, which must still leave room for LevelDB's compactions.
+ * Lowest allowed setting for the free disk space below which client writes are rejected. Internal writes continue until
+ * a quarter of that space remains. LevelDB needs the remainder for compaction.
  */
 export const writeStopFreeBytesMin: number = 64 * MiB;
 
@@ -24,18 +24,18 @@ export const defaultBallastFileBytes: number = 64 * MiB;
 /** Maximum configurable size of the ballast file. */
 export const ballastFileBytesMax: number = 64 * 1024 * MiB;
 
-/** Bytes written to the ballast file between fsyncs. Bounds the delay to the Raft log's fsync. */
+/** Bytes written to the ballast file between fsyncs. Small chunks avoid stalling Raft log writes on the same disk. */
 export const ballastFileChunkBytes: number = 1 * MiB;
 
 /**
- * Free space required above the warning threshold to create the ballast file, as a multiple of its size. Prevents the
- * ballast from filling the disk.
+ * Safety margin that keeps the ballast file from filling the disk. To create the file, free space must exceed the
+ * warning threshold by this factor times the file size.
  */
 export const ballastHeadroomFactor = 2;
 
 /**
- * Interval between saves of the highest log position that each peer has reported. A lost update only makes a rollback
- * of a peer's disk harder to detect.
+ * Interval at which a node saves each peer's highest reported log position. Losing the latest positions in a crash is
+ * tolerable: they serve only to detect peers whose disks were rolled back.
  */
 export const highWaterMarkFlushIntervalMs = 5_000;
 

@@ -33,9 +33,10 @@ interface TrackedConnection {
 }
 
 /**
- * Tracks a listener's connections and the memory that their requests use. A connection is unauthenticated until it
- * presents a valid token. Unauthenticated connections have separate count and memory limits. Exceeding these evicts the
- * largest unauthenticated consumers, never an authenticated connection.
+ * Tracks a listener's connections and the memory that their requests use.
+ *
+ * A connection is unauthenticated until it presents a valid token. Unauthenticated connections have their own count and
+ * memory limits. Exceeding those limits never closes an authenticated connection.
  */
 export class ConnectionTracker {
   readonly #tokenChecker: TokenChecker;

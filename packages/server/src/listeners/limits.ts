@@ -25,11 +25,14 @@ export const unauthenticatedInFlightBytesMax: number = 32 * MiB;
  */
 export const bodyDrainBytesMax: number = 16 * MiB;
 /**
- * Number of HTTP chunks or frames that every request body may have. Larger bodies may have more. Each chunk costs about
- * 4 µs of CPU time.
+ * Base limit on the number of HTTP chunks or frames in a request body. The limit grows with the body's size. It bounds
+ * the CPU time spent on tiny chunks.
  */
 export const bodyChunksMax: number = 2 * KiB;
-/** Body bytes required for each chunk beyond `bodyChunksMax`. */
+/**
+ * Number of bytes that a request body must contain for each chunk beyond `bodyChunksMax`. Prevents floods of tiny
+ * chunks.
+ */
 export const bodyBytesPerExtraChunk = 64;
 /** Maximum total header size. Service meshes send 20 KiB or more, which exceeds Node's default of 16 KiB. */
 export const headerBytesMax: number = 64 * KiB;
@@ -49,7 +52,7 @@ export const headerValueBytesMax = 512;
 
 /** Maximum JSON nesting depth. V8 can parse deeper than it can stringify, and Vault clients never exceed 10. */
 export const jsonDepthMax = 64;
-/** Maximum number of JSON tokens in a body. This many parse in 3 ms, while a megabyte of `{},` blocks for 280 ms. */
+/** Maximum number of JSON tokens in a request body. It limits parsing time to about 3 ms. */
 export const jsonTokensMax: number = 32 * KiB;
 
 /** Maximum number of times the JSON scan reads each byte, which keeps its cost linear. Enforced by tests. */
@@ -80,7 +83,10 @@ export const uploadResponseTimeoutMs: number = 30 * 60_000;
 export const tlsHandshakeTimeoutMs = 5_000;
 /** Interval between Node's checks for timed-out requests. */
 export const connectionTimeoutCheckIntervalMs = 1_000;
-/** Maximum authenticated connections per listener, at 40 KiB each with TLS. Further ones count as unauthenticated. */
+/**
+ * Maximum authenticated connections per listener. Additional connections count toward the limit for unauthenticated
+ * connections.
+ */
 export const connectionsMax = 4_096;
 /**
  * Maximum unauthenticated connections per listener (health checks, logins, CRL downloads). Beyond it, the longest idle
@@ -127,8 +133,8 @@ export const slowSubscriberTimeoutMs = 30_000;
 /** Interval between pings to subscribers. A WebSocket that has not responded by the next ping is closed. */
 export const subscriberPingIntervalMs = 30_000;
 /**
- * Maximum bytes from a subscriber between two pings. Frames bypass quotas and cost CPU. This allows several client
- * pings per second.
+ * Maximum bytes that an event subscriber may send between two server pings. The limit is needed because rate limit
+ * quotas do not cover WebSocket frames.
  */
 export const subscriberBytesPerPingIntervalMax: number = 16 * KiB;
 /** Maximum size of a WebSocket close reason: 125 bytes minus the status code (RFC 6455, section 5.5). */

@@ -3,10 +3,10 @@ import { pathSegmentBytesMax } from './limits.ts';
 import { requestPathBytesMax, requestPathSegmentsMax } from '../limits.ts';
 
 /**
- * Returns the validated path after `/v1/`, or undefined for other targets. As in Go, it is decoded once, so `%2F` is a
- * slash.
+ * Returns the validated path after `/v1/`, or undefined if that prefix is missing. The path is percent-decoded once, so
+ * `%2F` becomes a slash.
  *
- * @param target - The raw request target. A URL object would resolve dot segments before they could be rejected.
+ * @param target - The raw request target. Do not parse it with `URL` first, which would hide `.` and `..` segments.
  */
 export function parseRequestPath(target: string): string | undefined {
   if (!target.startsWith('/v1/')) return undefined;

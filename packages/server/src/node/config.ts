@@ -67,8 +67,8 @@ export interface NodeConfig {
   /** Settings for bootstrapping or joining a cluster automatically; see docs/operations/membership.md. */
   readonly autoJoin?: AutoJoinConfig | undefined;
   /**
-   * Whether the node initializes from a cluster file. `sys/init` is then rejected, since its first caller would get the
-   * root token.
+   * Whether the node initializes the cluster automatically. If so, `sys/init` is disabled, so that no client can call
+   * it first and obtain the root token.
    */
   readonly initialisesItself?: boolean;
   /** Seals for auto-unseal. Empty if operators unseal the node manually. */

@@ -23,8 +23,8 @@ export function findCertificateProblem({ certPem, keyPem }: ListenerTls): string
 }
 
 /**
- * Logs listener certificates that are expired or not yet valid. The node starts anyway, so that the cluster keeps its
- * voter during the renewal.
+ * Logs an error for each listener certificate that is expired or not yet valid. The node still starts, so that the
+ * cluster does not lose a voter.
  */
 export function logCertificateValidityErrors(
   { http, grpc }: Pick<NodeConfig, 'http' | 'grpc'>,

@@ -55,8 +55,8 @@ function createFlatResponse(status: number, body: JsonObject): ApiResponse {
 }
 
 /**
- * Serves `sys/health` without authentication. The body is the same for every status, since Go's client requests 299 and
- * reads the body.
+ * Serves `sys/health` without authentication. The body has the same format for every status code, because Vault's Go
+ * client always parses it.
  */
 function handleHealth(node: NodeContext, request: ApiRequest): ApiResponse {
   const isSealed = node.sealController.isSealed;
@@ -140,8 +140,8 @@ const metricsFields = {
 } as const;
 
 /**
- * Serves `sys/metrics` to an authorized token, or to the node's configured metrics token, which also works while
- * sealed.
+ * Serves `sys/metrics`. Requires a token with read access, or the metrics token from the node's configuration. The
+ * metrics token also works while the node is sealed.
  */
 async function handleMetrics(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
   const hash = node.config.metricsTokenHash;

@@ -74,14 +74,15 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     dependencies;
   const { stored, store, identity } = opened;
   await directory.stamp(identity);
-  // A single node cannot fetch a newer state from a peer, so it fails to start if its state is behind.
+  // Only a node with peers can recover if its state is older than the start of its Raft log. A single node fails to
+  // start in that case.
   if (hasPeers(config, opened)) machine.checkLogGap(stored.snapshot.index);
   let events: PeerEvents | undefined;
   const { peers, pullSnapshot } = await openGrpcPeers({
     self: { node: config.node.id, clusterId: config.clusterId, incarnation: identity.incarnation },
     listen: { host: config.peer.host, port: config.peer.port },
     tls: config.peer,
-    // Events before the driver starts are dropped. Raft retransmits what it needs.
+    // Drop peer events that arrive before Raft has started. Raft retransmits lost messages.
     events: {
       onMessages: (from, messages) => events?.onMessages(from, messages),
       onDisconnected: (from) => events?.onDisconnected(from),

@@ -107,7 +107,8 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const directory = await DataDirectory.open(config.dataDirectory);
   const driverResources = opened.use(new AsyncDisposableStack());
   const logParts = { ...dependencies, directory };
-  // Open an existing log first: its membership shows whether a corrupt state can be fetched from a peer.
+  // Open the Raft log before the state database, to learn whether this node has peers. A corrupt database can be
+  // replaced only from a peer.
   const existingLog = directory.hasLog ? await openRaftLog(logParts, false, driverResources) : undefined;
   const isMultiNode = hasPeers(config, existingLog);
   if (!isMultiNode) directory.requireState();

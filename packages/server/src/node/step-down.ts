@@ -1,10 +1,7 @@
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { Logger } from '../telemetry/log.ts';
 
-/**
- * Timeout for a leadership transfer, which takes one round trip and one election. It never completes if all nodes stop
- * at once.
- */
+/** Timeout for a leadership transfer. Without it, shutdown would hang when all nodes stop at once. */
 const waitMsMax = 1_000;
 
 /** Transfers leadership before a node stops. Never rejects: the node stops whether or not another one takes over. */

@@ -1,6 +1,6 @@
 /**
- * Window in which repeated signals are ignored. One Ctrl-C arrives from the terminal and from each parent that forwards
- * it.
+ * Period during which repeated signals are ignored. A single Ctrl-C can arrive several times, because parent processes
+ * forward it.
  */
 const duplicateSignalMs = 1_000;
 

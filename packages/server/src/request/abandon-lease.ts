@@ -31,7 +31,8 @@ async function recordAbandoned(host: Host, lease: Lease, deadline: number): Prom
   };
   await record({ type: 'leaseRevocationsStarted', ids: [lease.id] }, []);
   if (readLease(host.state(host.mounts.lease), lease.id) !== undefined) return;
-  // The lease was revoked while this node was still creating the credential. Recreate it so that revocation runs again.
+  // The lease was revoked before the credential was fully created, so the credential may still exist. Recreate the
+  // lease to trigger another revocation.
   const expiresMs = await host.confirmRead(deadline);
   await record({ type: 'leaseCreated', ...lease, expiresMs, isRevoking: true }, [
     { kind: 'absent', mount: host.mounts.lease, key: leaseKey(lease.id) },

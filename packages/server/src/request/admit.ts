@@ -19,7 +19,7 @@ import type { HostExpectation } from '../apply/transaction.ts';
 import { createInvalidWrappingTokenError } from './no-wrapping-token.ts';
 import { canonicalizeRequestTarget } from './canonicalize.ts';
 
-/** An authorized request with its caller, route, validated fields and the expectations that authorization relied on. */
+/** A request that has passed authentication, authorization, routing and field validation. */
 export interface AdmittedRequest {
   readonly caller: Caller | undefined;
   readonly token: Token | undefined;

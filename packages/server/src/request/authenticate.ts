@@ -67,8 +67,8 @@ function isAuthMethodDisabled(host: Host, { loginMount }: Token): boolean {
 }
 
 /**
- * Builds the expectations that a token is still valid. A batch token has no record, so its expiry and parent are
- * checked instead.
+ * Builds preconditions that require the token to still be valid. Batch tokens are not stored, so their expiry time and
+ * parent token are checked instead.
  */
 function expectTokenValid(token: Token): readonly HostExpectation[] {
   if (!isBatchToken(token)) return [{ kind: 'token-alive', tokenId: token.id }];

@@ -27,7 +27,9 @@ export interface VersionedIdentity {
 
 export interface ExpandedAcl {
   readonly acl: Acl;
-  /** True if a template reads the entity's aliases, so that a login can change the ACL. */
+  /**
+   * True if a policy template refers to the entity's aliases. The ACL can then change when a login updates an alias.
+   */
   readonly usesAliases: boolean;
 }
 

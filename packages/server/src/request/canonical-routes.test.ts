@@ -1,5 +1,5 @@
-// Checks every route: a handler may normalize a path parameter (such as by lowercasing it) only if its field declares
-// this, so that ACL checks see the same name.
+// Checks that every route declares how it normalizes its path parameters, for example by lowercasing. Otherwise the ACL
+// check and the handler could see different names.
 import { randomBytes } from 'node:crypto';
 import { identity } from '@lockstep/auth/identity/engine';
 import { createTokenEngine } from '@lockstep/auth/token/engine';
@@ -27,7 +27,7 @@ function listParameters({ path }: Route<Uint8Array>): readonly string[] {
   return path.match(/(?<=:)\w+/g) ?? [];
 }
 
-/** Runs a route on an empty mount. Returns its facts, and the arguments of each state access by the handler and apply. */
+/** Runs a route on an empty mount. Returns the facts that it produced and the storage keys that it accessed. */
 async function trace(engine: Engine, route: Route<Uint8Array>, parameter: object): Promise<readonly string[]> {
   const seen: string[] = [];
   const traced = <State extends object>(state: State): State =>

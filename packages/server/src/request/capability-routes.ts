@@ -97,7 +97,7 @@ function aclInspectionRoutes(host: Host): readonly Route<never>[] {
       fields: {},
       handle: async (call) => {
         const acl = resolveTokenPermissions(host, requireCallerToken(host, call))?.acl;
-        // Compiling a large ACL and listing it should not share one turn of the event loop.
+        // Yield to the event loop between compiling and formatting the ACL. Both steps are slow for a large ACL.
         await setImmediate();
         return { reply: { data: acl === undefined ? { root: false } : formatResultantAcl(acl) } };
       },

@@ -11,7 +11,8 @@ export function createClusterView(
 ): ClusterView {
   return {
     address: () => {
-      // Every node must pick the same member, or tokens signed by one node would fail verification on another.
+      // Use the member with the lowest id, so that all nodes report the same address. Otherwise tokens signed by one
+      // node would fail verification on another.
       const [first] = [...consensus.status().members].sort((a, b) => a.node - b.node);
       return first?.apiAddress ?? '';
     },

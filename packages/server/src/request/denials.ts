@@ -36,7 +36,7 @@ const denialWire = message({
   broken: text(8),
 });
 
-/** Maximum bytes of the path and of the policy names in a denial id, so that it fits in a gRPC status message. */
+/** Size limits for the fields encoded in the id of a denied request. The id must fit in a gRPC status message. */
 const denialPathBytesMax = 320;
 const policyBytesMax = 192;
 const nameBytesMax = 64;

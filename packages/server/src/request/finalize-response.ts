@@ -17,8 +17,8 @@ export interface RequestContext {
 }
 
 /**
- * Wraps the reply if requested and writes its audit line. After a slow request (a paused node, a stalled disk), also
- * checks that the issued credentials are still valid. Any failure revokes the undelivered lease.
+ * Wraps the reply if requested and writes its audit line. If the request was slow, also checks that the issued
+ * credentials are still valid. Revokes the new lease if any step fails.
  */
 export async function finalizeResponse(
   host: Host,
@@ -63,9 +63,7 @@ export async function revalidateRequest(
     throw new LockstepError('failed-precondition', 'the lease was revoked while the request was in flight');
 }
 
-/**
- * Throws if a token in the reply is no longer valid. The caller's own token is not checked, because a login needs none.
- */
+/** Throws if a newly issued token in the reply is no longer valid. Does not check the caller's own token. */
 async function revalidateIssuedTokens(
   host: Host,
   { deadline }: RequestContext,

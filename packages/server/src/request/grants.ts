@@ -161,7 +161,7 @@ function buildLease(
     explicitMaxTtlSeconds: maxTtlSeconds,
     ageSeconds: 0,
   });
-  // A batch token has no record to revoke, so its leases end with its parent or at its expiry.
+  // Cap the lease at the batch token's expiry time, because a batch token is not stored and cannot be revoked.
   const latestMs = isBatchToken(token) ? token.expiresMs : 0;
   const longestMs = call.now + ttl.seconds * 1_000;
   const expiresMs = latestMs === 0 ? longestMs : Math.min(latestMs, longestMs);
@@ -184,8 +184,8 @@ function buildLease(
 }
 
 /**
- * Enforces the mount's and the global lease count quotas. The returned expectations stop concurrent requests from
- * exceeding them.
+ * Enforces the per-mount and global lease count quotas. Returns preconditions that stop concurrent requests from
+ * exceeding a quota.
  */
 function checkLeaseQuotas(host: Host, { id, path }: MountView): readonly HostExpectation[] {
   const quotas = readQuotas(host.state(host.mounts.system)).filter(
@@ -259,8 +259,8 @@ export function buildReplacedCredentialRevocations(
 }
 
 /**
- * Throws unless the tokens issued by an earlier request with the same idempotency key are still valid and unused.
- * Otherwise replacing them would undo a revocation, an expiry or a use limit.
+ * Checks the tokens that an idempotent retry is about to replace. Throws if one is revoked, expired or already used,
+ * because a replacement would restore the lost access.
  *
  * @returns Preconditions that repeat this check when the transaction is applied.
  */

@@ -10,7 +10,10 @@ import type { RequestContext } from './finalize-response.ts';
 export interface HostFeatures {
   /** The built-in mounts. If several share a path, the first with a matching route handles the request. */
   readonly mounts: readonly FixedMount[];
-  /** Runs before authorization. Returns an audited response, or undefined to handle the request locally. */
+  /**
+   * Forwards a request to the source Vault during a migration. Runs before authorization. Returns the response, already
+   * audited, or undefined if this cluster should handle the request.
+   */
   readonly forward: (
     request: ApiRequest,
     context: { readonly now: TimeMs; readonly deadline: number; readonly audited: RequestAuditWriter },
@@ -30,9 +33,9 @@ export interface FixedMount {
 
 /** Tokens issued by the Vault that this cluster is migrating from. */
 export interface ExternalTokens {
-  /** Returns the token that `forward` validated for this request, if any. */
+  /** Returns the request's token if the source Vault issued it and the `forward` hook has validated it. */
   readonly getResolvedToken: (request: ApiRequest) => Token | undefined;
-  /** Looks the token up at its issuer, or in the cache. */
+  /** Looks up the token in the cache or on the Vault server that issued it. */
   readonly find: (
     request: Pick<ApiRequest, 'token' | 'signal' | 'remoteAddress'>,
     now: TimeMs,

@@ -57,7 +57,10 @@ export interface HostOptions {
 export class Host {
   readonly audit: RequestAuditor;
   readonly acls: AclCache = new AclCache();
-  /** Requests in flight that have spent a token use, so that a later failure does not spend another. */
+  /**
+   * In-flight requests that were already counted against their token's use limit. Prevents counting a failed request
+   * twice.
+   */
   readonly chargedRequests: WeakSet<ApiRequest> = new WeakSet();
   readonly rateLimits: RateLimiter = new RateLimiter(() => performance.now());
   /** The namespace that this host serves. */
@@ -81,10 +84,7 @@ export class Host {
     return this.#options.state.mountState(this.namespace, mount);
   }
 
-  /**
-   * The most recent snapshot restore or forced recovery. Both can lose writes, whereas `restoredMs` and `restoredIndex`
-   * cover only restores.
-   */
+  /** The most recent event that may have discarded writes: a snapshot restore or a forced recovery. */
   get rollback(): StateRollback {
     return readLastRollback(this.state(internalMountId), this.#options.state.restored);
   }
@@ -249,8 +249,8 @@ export class Host {
   }
 
   /**
-   * Runs a slow task under the request's deadline. The queue can hold minutes of work, and `signal` aborts only on a
-   * disconnect.
+   * Runs a slow task and cancels it at the request's deadline. `signal` alone is not enough, because it aborts only
+   * when the client disconnects.
    */
   #runSlow<R>(work: OffloadTask, client: string, signal: AbortSignal, deadline: number): Promise<R> {
     const { offload, pendingWrites } = this.#options;

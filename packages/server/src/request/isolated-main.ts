@@ -4,8 +4,8 @@ import { Worker } from 'node:worker_threads';
 import type { IsolatedResponse } from './isolated-process.ts';
 import { type ModuleFunctionCall, callModuleFunction } from './run-export.ts';
 
-// V8's heap limit does not cover array buffers, so a second thread polls resident memory while a job runs. Its source is
-// inline because loading TypeScript in another thread would use a large part of the limit.
+// Source of a watchdog thread that kills the process if it uses too much memory. V8's heap limit is not enough, because
+// it excludes array buffers. The source is inline JavaScript, because loading TypeScript needs too much memory.
 const watchdogSource = `
   const { parentPort, workerData: { busy, bytesMax } } = require('node:worker_threads');
   parentPort.postMessage('ready');

@@ -21,15 +21,17 @@ interface Job {
 export type IsolatedResponse = OffloadResult & { readonly residentBytes: number };
 
 /**
- * Maximum memory retained after a job. A larger process is replaced, so that one job's garbage does not count against
- * the next.
+ * Maximum memory that the child process may hold after a job. Above this, the process is replaced, so that the next job
+ * has enough memory.
  */
 const retainedBytesMax = 0.75 * isolatedProcessMebibytesMax * 2 ** 20;
 
 /**
- * Runs interpreters of user-supplied programs in a child process, one job at a time, with memory and time limits. A
- * worker thread is not enough: V8 aborts the whole process when one allocation is too large, whatever the worker's
- * `resourceLimits`. The process starts on demand, and clients take turns.
+ * Runs user-supplied programs in a child process with memory and time limits. Jobs run one at a time, round-robin
+ * between clients.
+ *
+ * A worker thread would be unsafe: one oversized allocation makes V8 abort the whole server, regardless of
+ * `resourceLimits`.
  */
 export class IsolatedProcess {
   readonly #queue = new RoundRobinQueue<Job>();
@@ -109,7 +111,8 @@ export class IsolatedProcess {
     });
     child.on('exit', (code, signal) => {
       if (this.#child !== child) return;
-      // V8 and the watchdog both end the process with a signal. SIGTERM and SIGINT come from a supervisor.
+      // Treat termination by a signal as exceeding the memory limit. SIGTERM and SIGINT are exceptions, because they
+      // come from a process supervisor.
       const isOverLimit = signal !== null && signal !== 'SIGTERM' && signal !== 'SIGINT';
       this.#fail(
         isOverLimit ? limitError('memory limit') : unavailableError(new Error(`exited with ${signal ?? code}`)),

@@ -15,7 +15,7 @@ export class MountResourceCache {
       const resources = this.#byMount.get(mount) ?? new Map<string, MountResource>();
       this.#byMount.set(mount, resources);
       const cached = resources.get(name);
-      // The cast is safe because a caller always uses one name for one type.
+      // The cast is safe because each resource name is always used with the same type.
       if (cached !== undefined) return cached as ReturnType<typeof create>;
       const created = create();
       resources.set(name, created);

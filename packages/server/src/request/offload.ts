@@ -30,9 +30,10 @@ interface Job {
 export type OffloadResult = { readonly result: unknown } | { readonly error: string };
 
 /**
- * Runs CPU-intensive tasks in worker threads, so that they block neither the event loop nor the log's fsync, which
- * shares Node's thread pool with asynchronous crypto. A full queue rejects with `rate-limited`. Under contention,
- * unauthenticated tasks such as password checks get every second slot, shared round-robin between client networks.
+ * Runs CPU-intensive tasks in worker threads. Node's built-in thread pool is avoided because the Raft log needs it for
+ * fsync.
+ *
+ * Under load, authenticated and unauthenticated tasks alternate. A full queue rejects tasks with `rate-limited`.
  */
 export class WorkerPool {
   readonly #queue: Job[] = [];
@@ -63,8 +64,8 @@ export class WorkerPool {
   }
 
   /**
-   * Runs a slow task. Such tasks share one worker in round-robin order, and a full queue rejects the client with the
-   * most tasks.
+   * Runs a slow task. Slow tasks share one worker, round-robin between clients. If the queue is full, the client with
+   * the most queued tasks loses its newest task.
    */
   runSlow<R>(work: OffloadTask, client: string, signal: AbortSignal): Promise<R> {
     if (work.isIsolated === true) return this.#isolated.run(work, client, signal);

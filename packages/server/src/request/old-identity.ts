@@ -28,9 +28,10 @@ export function parseSourceVaultEntity(data: Fields): SourceVaultEntity {
 }
 
 /**
- * Converts an entity of the source Vault for policy templates. Each alias matches both its old accessor and that of the
- * local mount at the same path, which the importer writes into policies. Groups are omitted because a token cannot read
- * its own groups.
+ * Converts an entity from the migration's source Vault to an identity for policy templates.
+ *
+ * Each alias is listed twice: with its original mount accessor, and with the local accessor that imported policies use.
+ * Groups are omitted because a token cannot read its own groups.
  */
 export function buildSourceVaultIdentity(
   entity: SourceVaultEntity | 'unreadable',

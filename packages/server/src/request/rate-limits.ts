@@ -33,7 +33,7 @@ export class RateLimiter {
     this.count(quota, { path, remoteAddress });
   }
 
-  /** Counts a request against the given quota, which may be built in. Throws `rate-limited` if it is exceeded. */
+  /** Counts a request against the given quota. Throws `rate-limited` if the quota is exceeded. */
   count(quota: RateQuota, { path, remoteAddress }: Pick<ApiRequest, 'path' | 'remoteAddress'>): void {
     const window = this.#getWindow(quota, getNetworkPrefix({ remoteAddress }));
     window.used += 1;
@@ -50,10 +50,12 @@ export class RateLimiter {
     const now = this.#nowMs();
     const current = this.#windows.get(name);
     if (current !== undefined && current.endsMs > now) return current;
-    // Evict the oldest window. A client with enough addresses to force this has a separate allowance for each anyway.
+    // Evict the oldest counter if the table is full. Forcing an eviction gains an attacker little: it takes many
+    // addresses, and each already has its own quota.
     const [oldest] = this.#windows.keys();
     if (this.#windows.size >= rateLimitAddressesMax && oldest !== undefined) this.#windows.delete(oldest);
-    // A rate below one request per interval becomes one request per longer interval.
+    // Lengthen the window for rates below 1. For example, 0.5 requests per second becomes one request every two
+    // seconds.
     const stretch = Math.max(1, 1_000 / quota.milliRate);
     const window = { endsMs: now + quota.intervalSeconds * 1_000 * stretch, used: 0, isBlocked: false };
     this.#windows.delete(name);

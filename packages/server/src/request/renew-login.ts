@@ -43,8 +43,8 @@ export async function renewLoginToken(
 }
 
 /**
- * Removes the entity from the external groups that the auth method no longer reports, even if the renewal then fails.
- * Adds no membership, because some methods can only repeat the groups of the original login.
+ * Removes the entity from external groups that the auth method no longer reports. The removal persists even if the
+ * token renewal fails. Never adds groups, because some auth methods report stale groups from the original login.
  */
 async function leaveGroups(host: Host, reported: Parameters<typeof diffExternalGroups>[1]): Promise<void> {
   const mount = host.mounts.identity;

@@ -137,8 +137,8 @@ export class RequestAuditor {
       response: async (reply) =>
         await this.#lines.record('response', (form) => auditLine(toAuditedResponse(reply), form)),
       refusal: async (refusal) => {
-        // Rate-limit only unauthenticated requests that have no audit line yet, because an audited request must always
-        // get a response line.
+        // Rate-limit the audit lines of unauthenticated rejections. If the request line was already written, always
+        // write the response line too.
         const isAnonymousRejection = requestFields.size === 0 && !this.#callers.has(request);
         if (isAnonymousRejection && !this.#unauthenticated.tryAcquire(request.remoteAddress)) return;
         await this.#recordRefusal(refusal, (form) => auditLine(toAuditedError(refusal), form));
@@ -196,7 +196,8 @@ export class RequestAuditor {
     try {
       await this.#lines.record('response', formatFields);
     } catch (cause) {
-      // The default audit error says that the request may have taken effect, which is wrong for a rejected request.
+      // If the request was rejected, report that nothing changed. The default audit error would wrongly say that the
+      // request may have taken effect.
       if (!errorTable[refusal.code].refused) throw cause;
       throw new LockstepError(
         'unavailable',

@@ -148,9 +148,9 @@ function completeWithoutWrite(host: Host, admitted: AdmittedRequest, decision: D
 }
 
 /**
- * A retry revokes and replaces the credential issued earlier. Allow that only if the client is still connected and the
- * retry started after the credential was issued. Otherwise a delayed, abandoned attempt could revoke the credential
- * that a later attempt returned.
+ * Checks that a retry may replace a previously issued credential. The client must still be connected, and the retry
+ * must have started after the credential was issued. This stops an abandoned request from revoking a credential that is
+ * in use.
  */
 async function requireLiveRetry({ request, number }: Attempt): Promise<void> {
   if (number > 1)
@@ -158,15 +158,15 @@ async function requireLiveRetry({ request, number }: Attempt): Promise<void> {
       'contended',
       'a request with this idempotency key was applied concurrently; nothing was changed by this one, retry to replace the earlier result',
     );
-  // A busy or paused node reads the request before it notices that the client has disconnected.
+  // Wait for any pending disconnect event. A busy node may read a request before noticing that the client is gone.
   await setTimeout(disconnectDetectionMs);
   if (request.signal.aborted)
     throw new LockstepError('deadline-exceeded', 'the client has disconnected; nothing was changed by this request');
 }
 
 /**
- * Rejects an idempotency key if the issued credential is not stored, because a retry could not revoke it before issuing
- * another.
+ * Rejects an idempotent request that issues an untracked credential. A retry must revoke the first credential, which is
+ * possible only if it was stored.
  */
 function requireRevocable(decision: Decision<Uint8Array>): void {
   if (decision.isUntracked === true)
@@ -224,7 +224,7 @@ function findIdempotencyRecord(
   return { key, ...readIdempotencyRecord(host.state(internalMountId), key, admitted.call.now) };
 }
 
-// Rebuilds the first request's reply. Running the handler again would be wrong, because the state has changed since.
+// Rebuilds the original reply for an idempotent retry. The handler must not run again, because the state has changed.
 function replayReply(outcome: IdempotentOutcome): Reply {
   if (outcome.reply !== undefined) return JSON.parse(outcome.reply);
   const first = outcome.results[0];
@@ -239,11 +239,11 @@ interface TransactionInput {
   readonly admitted: AdmittedRequest;
   readonly decision: Decision<Uint8Array>;
   readonly idempotency: IdempotencyRecord | undefined;
-  /** Facts and expectations that the host adds to the engine's decision. */
+  /** Facts and expectations that the server adds to those returned by the engine. */
   readonly hostChanges: {
     readonly facts: readonly FactRecord[];
     readonly expects: readonly HostExpectation[];
-    /** Whether the host changes anything besides the token's use count. */
+    /** Whether these facts change anything besides the token's use count. */
     readonly hasGrants: boolean;
   };
 }
@@ -263,8 +263,9 @@ function buildTransaction({ admitted, decision, idempotency, hostChanges }: Tran
     expects,
     restoredIndex: admitted.restoredIndex,
     facts: [...facts, ...eventRecords, ...hostChanges.facts],
-    // Store no idempotency record for a request that changes nothing: it is safe to repeat, and its reply may contain a
-    // token. Store none for a rejected request either, because replaying its empty reply would report success.
+    // Skip the idempotency record in two cases:
+    // - The request changes nothing. It is safe to repeat, and its reply may contain a token.
+    // - The request was rejected. Replaying its empty reply would report success.
     idempotency:
       idempotency === undefined || decision.refusal !== undefined || (!hostChanges.hasGrants && facts.length === 0)
         ? undefined
@@ -273,7 +274,8 @@ function buildTransaction({ admitted, decision, idempotency, hostChanges }: Tran
 }
 
 /**
- * Builds the idempotency record. It includes the reply only if that has no secret and does not depend on apply results.
+ * Builds the idempotency record. The reply is omitted if it contains a secret or is only known after the transaction is
+ * applied.
  */
 function buildIdempotencyWrite(
   idempotency: IdempotencyRecord,

@@ -17,7 +17,7 @@ export interface AccessCheck {
   /** Capabilities of which the caller needs at least one. */
   readonly anyOf: readonly Capability[];
   readonly needsSudo: boolean;
-  /** Defaults to the request's own path, with no declared fields. */
+  /** Path and fields to check against the ACL. Defaults to the request's unnormalized path and no fields. */
   readonly target?: CanonicalRequestTarget;
   /** False if the route never wraps its response, and so cannot satisfy a rule that requires wrapping. */
   readonly canWrap?: boolean;
@@ -55,7 +55,7 @@ function getPolicyInput({ data, wrapTtl }: ApiRequest, { canWrap = true }: Acces
   const seconds = parseDuration('X-Vault-Wrap-TTL', wrapTtl ?? 0);
   return {
     parameters: data,
-    // A TTL below one second satisfies no wrapping constraint.
+    // For policy checks, a wrapping TTL below one second counts as no wrapping.
     wrapSeconds: canWrap && seconds > 0 ? seconds : undefined,
   };
 }

@@ -77,8 +77,8 @@ function toResolvedMount(view: MountView, engine: Engine, path: string): Resolve
 }
 
 /**
- * Returns a mount and its engine by id, even if the mount is being disabled or was recently unmounted (at `leftMs`).
- * Returns undefined after its final removal.
+ * Returns a mount and its engine by id. Also finds disabled mounts that are not yet permanently removed. `leftMs` is
+ * the time of the unmount.
  */
 export function findMountedEngine(
   system: Pick<ReadableState, 'get'>,

@@ -25,7 +25,7 @@ export class RoundRobinQueue<T> {
     return undefined;
   }
 
-  /** Removes and returns the newest item of the network with the longest queue. */
+  /** Finds the client with the most queued items, then removes and returns that client's newest item. */
   evict(): T | undefined {
     let longest: readonly [string, T[]] | undefined;
     for (const entry of this.#networks) if (entry[1].length > (longest?.[1].length ?? 0)) longest = entry;

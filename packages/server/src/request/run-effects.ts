@@ -8,8 +8,8 @@ import type { Host } from './host.ts';
 import { type RequestContext, revalidateRequest } from './finalize-response.ts';
 
 /**
- * Runs a decision's effects on external systems after its facts and lease are recorded. Then revalidates the token and
- * the lease, so that no client receives a revoked credential. Any failure revokes the lease.
+ * Runs a decision's calls to external systems after its facts are committed. Then checks that the token and lease are
+ * still valid, so that no client receives a revoked credential. Revokes the lease on any failure.
  */
 export async function runEffects(
   host: Host,
@@ -22,8 +22,8 @@ export async function runEffects(
   const call: Call = { ...admitted.call, lease: leaseInfo, signal };
   try {
     const reply = await runEffectSteps(host, { call, decision: context.decision, deadline });
-    // Skip the check for an empty reply: the effect may have revoked the caller's own token, for example by disabling
-    // its auth method.
+    // Revalidate the caller's token only if the reply contains data. A request may legitimately revoke its own token,
+    // for example by disabling its auth method.
     const returnsData = lease !== undefined || [reply.data, reply.auth, reply.raw].some((part) => part !== undefined);
     if (returnsData) await revalidateRequest(host, context, lease?.id);
     return reply;
@@ -33,7 +33,10 @@ export async function runEffects(
   }
 }
 
-/** Runs a chain of effects, recording each step's facts before the next step. Returns the last reply. */
+/**
+ * Runs a multi-step operation on an external system. Commits each step's facts before starting the next step. Returns
+ * the last reply.
+ */
 export async function runEffectSteps(
   host: Host,
   context: { readonly call: Call; readonly decision: Decision<Uint8Array>; readonly deadline: number },

@@ -18,9 +18,12 @@ export interface PublishedEvent {
 
 /** A client's stream of events. It has no queue, because it reads directly from the stored event history. */
 export interface Subscription {
-  /** Ends when `close` is called. Throws when the client loses access, or its position is no longer stored. */
+  /**
+   * The event stream, which ends when `close` is called. Throws if the client loses access or falls behind the retained
+   * event history.
+   */
   readonly events: AsyncIterable<PublishedEvent>;
-  /** The position reached, in the form of an event's id. */
+  /** Returns the subscriber's current position in the event history, as an event id. */
   readonly position: () => string;
   readonly close: () => Promise<void>;
 }

@@ -37,10 +37,9 @@ export interface RequestProgress {
 }
 
 /**
- * Counts a failed request against its token's use limit, unless it was already counted.
+ * Counts a failed request against its token's use limit, unless the request was already counted.
  *
- * @returns The error to report. The original error could reveal information, so it is replaced if the use cannot be
- * recorded.
+ * @returns The error to send. If counting fails, the original error is withheld, because it could reveal information.
  */
 export async function consumeTokenUseOnFailure(
   host: Host,
@@ -62,16 +61,16 @@ export async function consumeTokenUseOnFailure(
 }
 
 /**
- * Returns true for client errors that count against a token's use limit. Errors that clients retry automatically and
- * unknown outcomes do not.
+ * Returns true if a request that fails with this error counts against its token's use limit. Retryable errors and
+ * unknown outcomes are not counted.
  */
 function isClientError(error: unknown): boolean {
   return error instanceof LockstepError && [400, 403, 404, 405, 413, 415].includes(errorTable[error.code].http);
 }
 
 /**
- * Returns true if the request does not count against a token's use limit: as in OpenBao, unauthenticated routes and the
- * CLI's mount lookup.
+ * Returns true if the request does not count against a token's use limit. As in OpenBao, unauthenticated routes and the
+ * CLI's mount lookup are exempt.
  */
 function isUseExempt(host: Host, { operation, path }: ApiRequest): boolean {
   if (path.startsWith('sys/internal/ui/mounts/')) return true;

@@ -10,8 +10,8 @@ export interface UnauthenticatedClient {
 }
 
 /**
- * Schedules the handlers of unauthenticated requests. Some take milliseconds of CPU time, such as RSA signatures, so
- * they get only a short time slice per event loop turn and cannot starve consensus or other requests.
+ * Runs unauthenticated requests for only a short time per event loop turn. This stops CPU-intensive requests, such as
+ * RSA signing, from starving Raft and other requests.
  */
 export class UnauthenticatedQueue {
   readonly #waiting = new RoundRobinQueue<() => void>();
@@ -43,8 +43,7 @@ export class UnauthenticatedQueue {
       return;
     }
     begin();
-    // Measure the time after the task's promise continuations have run: Node drains the microtask queue before the next
-    // tick.
+    // Defer the elapsed-time check until all microtasks have run, so that it includes the task's promise callbacks.
     queueMicrotask(() => process.nextTick(this.#continueOrYield));
   };
 

@@ -4,9 +4,9 @@ import { crc32, createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
 import { decompressionAllowanceBytes, archiveExpansionRatioMax } from './limits.ts';
 
-// Vault clients expect a snapshot to be a gzipped tar with a non-empty SHA256SUMS.sealed. This module wraps the
-// snapshot file in such an archive. Ciphertext does not compress, so it uses stored blocks (RFC 1951, section 3.2.4),
-// which are cheap and make the length known in advance.
+// Wraps a snapshot file in the archive format that Vault clients expect: a gzipped tar with a non-empty
+// SHA256SUMS.sealed. The gzip blocks are uncompressed (RFC 1951, section 3.2.4), because ciphertext does not compress.
+// This also makes the archive's size predictable.
 
 const fileName = 'state.lockstep';
 const [sumsName, sealedName] = ['SHA256SUMS', 'SHA256SUMS.sealed'];

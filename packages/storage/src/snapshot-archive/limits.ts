@@ -15,9 +15,9 @@ export const takeSnapshotRetryMs = 250;
 export const takeSnapshotTimeoutMs = 60_000;
 
 /**
- * Fixed allowance for an archive's growth on decompression. Only the header and tar padding compress; ciphertext does
- * not.
+ * Bytes by which a decompressed archive may exceed the ratio limit. This allows for the header and tar padding, which
+ * compress well.
  */
 export const decompressionAllowanceBytes: number = 2048 * KiB;
-/** Maximum decompression ratio of an archive. Allows for chunk framing, which grows with the file. */
+/** Maximum ratio of an archive's decompressed size to its compressed size. */
 export const archiveExpansionRatioMax = 2;

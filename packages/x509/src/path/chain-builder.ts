@@ -22,10 +22,11 @@ export interface ChainRequest {
 const anyPurpose = '0604551d2500';
 
 /**
- * Builds and validates the certification paths of one leaf (RFC 5280 §6.1). The anchor's own validity and constraints apply too. The caller
- * checks revocation.
+ * Builds and validates chains from a leaf certificate to a trust anchor (RFC 5280 §6.1). Also enforces the anchor's
+ * validity period and constraints. Does not check revocation.
  *
- * The search starts at the anchor, so it verifies signatures only with keys that the anchor has certified. All calls share one work limit.
+ * The search starts at the anchor, to avoid verifying signatures with untrusted keys. `pathValidationCostMax` limits
+ * the total work of one builder.
  */
 export class ChainBuilder {
   readonly #leaf: PathCertificate;

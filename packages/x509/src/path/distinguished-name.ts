@@ -40,8 +40,8 @@ function decodeString({ tag, content }: Pick<DerElement, 'tag' | 'content'>): st
   if (tag === utf8String && isUtf8(bytes)) return bytes.toString('utf8');
   if (singleByteStrings.includes(tag)) return bytes.toString('latin1');
   if (tag === bmpString && bytes.length % 2 === 0) return bytes.swap16().toString('utf16le');
-  // Reject the remaining encodings. OpenSSL treats some of them as text, so comparing them as bytes could let a name
-  // bypass an excluded name constraint.
+  // Reject unsupported string encodings. OpenSSL decodes some of them as text. Comparing such a name as raw bytes could
+  // miss a name constraint that excludes it.
   if (tag !== bitString) throw new LockstepError('invalid-input', 'a name has an unsupported string encoding');
   return undefined;
 }

@@ -29,15 +29,18 @@ const forms = {
   id: 0x88,
 };
 
-/** Reports whether one CA's constraints allow a name. A name of a constrained form is rejected if it is malformed or unsupported. */
+/**
+ * Reports whether a CA's name constraints allow a name. A malformed or unsupported name fails if the CA constrains
+ * names of that type.
+ */
 export function satisfiesConstraints(name: GeneralName, subtrees: NameConstraintSubtrees): boolean {
   const permitted = subtrees.permitted.filter(({ form }) => form === name.form);
   const excluded = subtrees.excluded.filter(({ form }) => form === name.form);
   if (permitted.length + excluded.length === 0) return true;
   const isWithin = createMatcher(name);
   if (isWithin === undefined) return false;
-  // In RFC 5280, an excluded email or URI constraint matches only the exact host. Follow Go and Vault, which also
-  // exclude its subdomains.
+  // For emails and URIs, excluding a host also excludes its subdomains, as in Go and Vault. RFC 5280 excludes only the
+  // exact host.
   const excludesSubdomains = name.form === forms.email || name.form === forms.uri;
   const isExcludedBy = (base: string): boolean =>
     isWithin(base) || (excludesSubdomains && isWithin(`.${base}`)) || wildcardCovers(name, base);
@@ -67,8 +70,8 @@ const matchesHost = (host: string, base: string): boolean =>
   base === '' || (base.startsWith('.') ? host.endsWith(base) : host === base);
 
 /**
- * Reports whether a wildcard matches `base`. For example, `*.example.com` matches `pay.example.com` without being in
- * its subtree.
+ * Reports whether a wildcard DNS name matches the hostname `base`. For example, `*.example.com` matches
+ * `pay.example.com`.
  */
 function wildcardCovers({ form, value }: GeneralName, base: string): boolean {
   return form === forms.dns && value.startsWith('*.') && base.slice(base.indexOf('.') + 1) === value.slice(2);
@@ -89,7 +92,10 @@ export function getSubjectNames(subject: Uint8Array): readonly GeneralName[] {
   return value === '' ? [] : [{ form: forms.directory, value }, ...emails];
 }
 
-/** Returns the common names that look like host names, if the leaf has no DNS name. OpenSSL constrains these too. */
+/**
+ * Returns the certificate's common names that look like hostnames. As in OpenSSL, DNS name constraints apply to them.
+ * Returns none if the certificate has a DNS alternative name.
+ */
 export function getHostnamesFromCommonName(leaf: {
   readonly subject: Uint8Array;
   readonly dnsNames: readonly string[];

@@ -98,10 +98,7 @@ function readPolicyExtensions(extensions: Extensions): PolicyExtensions {
   };
 }
 
-/**
- * Tracks a certificate's unprocessed extensions. `take` reads and removes one, so any critical extension left at the
- * end is unrecognized.
- */
+/** Tracks which extensions of a certificate have not been read yet. Used to detect unrecognized critical extensions. */
 class Extensions {
   readonly #byId = new Map<string, { readonly isCritical: boolean; readonly value: DerReader }>();
 

@@ -14,11 +14,10 @@ export interface PolicyExtensions {
 const anyPolicy = '0604551d2000';
 
 /**
- * Reports whether a chain, leaf first, satisfies its certificate policy constraints, including the trust anchor's (RFC
- * 5280 §6.1.3 to §6.1.5).
+ * Reports whether a chain satisfies its certificate policy constraints (RFC 5280 §6.1.3 to §6.1.5). The chain starts
+ * with the leaf. The trust anchor's constraints also apply. No specific policy is required.
  *
- * Any policy is acceptable to the caller, so it only matters whether the RFC's policy tree ends up empty. Only the
- * tree's deepest level is tracked, because the full tree can grow exponentially (RFC 9618).
+ * Tracks only the deepest level of the RFC's policy tree, because the full tree can grow exponentially (RFC 9618).
  */
 export function satisfiesPolicies(
   chain: readonly { readonly policy: PolicyExtensions; readonly isSelfIssued: boolean }[],

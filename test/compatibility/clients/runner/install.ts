@@ -53,7 +53,7 @@ export const openTofuInstallation: ClientInstallation = fromConda(
 );
 export const vaultInstallation: ClientInstallation = fromConda('vault', 'vault=2.0.1');
 
-/** Builds the module in the folder `name` as the program `checks`, without optimization to save build time. */
+/** Defines how to compile the Go test client in the folder `name`. Optimization is disabled to save build time. */
 export const createGoInstallation = (name: string): ClientInstallation => ({
   name,
   installer: 'go',

@@ -23,7 +23,10 @@ export function parseClientResult({ status, output }: ProgramResult): ClientResu
   return { version: after('version')[0] ?? '', passed, failed, skipped: after('skip') };
 }
 
-/** Writes a result into the client's row of docs/reference/clients.md. The last three cells are the version and the two servers' counts. */
+/**
+ * Updates a client's version and number of passed checks in the table of docs/reference/clients.md. Returns the updated
+ * page.
+ */
 export function updateResultRow(
   page: string,
   name: string,

@@ -4,7 +4,7 @@ import { delegateTokenRequest, buildEnableAuthRequests, passwordHashes, writePol
 const asDelegate = { token: '$delegate', isIndependent: true };
 const write = ['create', 'read', 'update', 'delete'];
 
-/** Collections of named objects, each with a valid body. */
+/** API paths under which objects can be created, each paired with a valid request body. */
 const collections = [
   ['auth/$run/users', { password_hash: passwordHashes.first }],
   ['sys/policies/acl', { policy: '# empty' }],
@@ -14,7 +14,10 @@ const collections = [
   ['identity/group/name', { policies: ['reader'] }],
 ] as const;
 const names = ['open', 'guarded', 'GUARDED', 'Guarded', '%47uarded'];
-/** Names used only in writes: OpenBao can return 404 for reads and deletes of them even if the policy allows access. */
+/**
+ * Malformed object names, tested only in writes. OpenBao may return 404 when reading or deleting them, even if the
+ * policy allows access.
+ */
 const malformedNames = ['%20guarded', 'guarded%20', 'guarded/'];
 
 function protect(capabilities: readonly string[]): ApiRequest {
@@ -57,10 +60,7 @@ export const pathsScenario: Scenario = {
 
 const role = 'auth/$run/role/web';
 
-/**
- * Rows of a role field's name, the value listed in the policy's parameter constraint, and the values that requests
- * send.
- */
+/** Test cases: [role field, value in the policy's parameter constraint, values to send in requests]. */
 const fields = [
   ['token_policies', 'admin', ['reader', 'admin', 'Admin', ' admin', ['admin'], ['ADMIN'], 'reader,admin']],
   ['bind_secret_id', false, [true, false, 'false', '0', 0, 'F']],
@@ -70,10 +70,7 @@ const fields = [
 const constrain = (constraint: Fields): ApiRequest =>
   writePolicy('delegate', { [role]: { capabilities: write, ...constraint } });
 
-/**
- * Tests bypass of a policy's parameter constraints: a token writes a role using other spellings of the constrained
- * names and values.
- */
+/** Tries to bypass a policy's parameter constraints with alternative spellings of parameter names and values. */
 export const parametersScenario: Scenario = {
   name: 'parameters',
   setup: [

@@ -91,7 +91,7 @@ export const externalGroupsScenario: Scenario = {
     defineOperation('change policies', 1, [samplePolicyLists], (policies) =>
       post('identity/group/id/$group', { policies }),
     ),
-    // A renewal refreshes the entity's external groups.
+    // A token renewal affects later requests here, because it refreshes the entity's external group memberships.
     defineRenewOperation(2, { isIndependent: false }),
   ],
 };

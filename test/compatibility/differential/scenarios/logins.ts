@@ -28,7 +28,7 @@ const tokenSettings = [
   { token_period: 0, token_ttl: '1h' },
   { token_period: '1h' },
   { token_explicit_max_ttl: '1h' },
-  // Keep one policy: OpenBao refuses to renew a token with no policies if the user's policy list was never set.
+  // Give the token at least one policy. Otherwise OpenBao refuses to renew it if the user's policy list was never set.
   { token_no_default_policy: true, token_policies: ['reader'] },
 ];
 
@@ -53,8 +53,8 @@ function roleOperations(
 }
 
 /**
- * Adds an Idempotency-Key header. OpenBao ignores it and evaluates each retry afresh, which exposes any access that
- * Lockstep wrongly grants to a retry.
+ * Adds an Idempotency-Key header. OpenBao ignores the header and authorizes every retry again. Comparing the two
+ * servers shows whether Lockstep wrongly allows a retry.
  */
 const withIdempotencyKey = (request: ApiRequest): ApiRequest => ({
   ...request,
@@ -64,8 +64,8 @@ const withIdempotencyKey = (request: ApiRequest): ApiRequest => ({
 const user = 'auth/$run/users/ann';
 const password = { password_hash: passwordHashes.first };
 /**
- * Policy lists for users, all in lower case: OpenBao never renews the token of a user whose policy name has capitals,
- * such as `Admin`.
+ * Policy lists for test users. The names are lower case, because OpenBao cannot renew a token if one of the user's
+ * policy names contains upper case.
  */
 const userPolicyLists = [['reader'], ['admin'], ['reader', 'admin'], [], 'admin,reader', [' admin']];
 const failedLogin = withIdempotencyKey(logIn('token', { password: 'wrong' }, 'login/ann'));
@@ -124,7 +124,7 @@ export const appRoleScenario: Scenario = {
   ],
 };
 
-/** Both servers cache a JWK set for some time, so the published key changes only together with a write of the configuration. */
+/** Changes the JWT issuer's published key. Then rewrites the auth configuration to clear both servers' JWKS caches. */
 const publishKey = (publishedKey: 'A' | 'B'): readonly Step[] => [
   { issuer: { publishedKey } },
   post('auth/$run/config', { jwks_url: '$issuerUrl/jwks', jwks_ca_pem: '$issuerCa', jwt_supported_algs: ['ES256'] }),

@@ -20,7 +20,10 @@ export const samplePolicyLists: readonly unknown[] = [
 /** Clients connect from 127.0.0.1 unless a request sets this address. */
 export const secondLoopbackAddress = '127.0.0.2';
 
-/** Enables an auth method at `auth/$run` and saves `$mountAccessor`. Disables the userpass lockout, which would hide later results. */
+/**
+ * Returns requests that enable an auth method and save its accessor as `$mountAccessor`. For userpass, they also
+ * disable lockout, which would make later test logins fail.
+ */
 export function buildEnableAuthRequests(type: string): readonly ApiRequest[] {
   return [
     post('sys/auth/$run', { type }),
@@ -29,7 +32,10 @@ export function buildEnableAuthRequests(type: string): readonly ApiRequest[] {
   ];
 }
 
-/** Saves the issued token as `$variable`, and its accessor as `$variableAccessor`. */
+/**
+ * Returns request options that save the issued token and its accessor in scenario variables. For example, `admin` sets
+ * `$admin` and `$adminAccessor`.
+ */
 export function saveTokenAs(variable: string): Pick<ApiRequest, 'save'> {
   return { save: { [variable]: 'auth.client_token', [`${variable}Accessor`]: 'auth.accessor' } };
 }

@@ -23,7 +23,7 @@ const tokenOptions = [
 const createParent = (policy: string): ApiRequest =>
   post('auth/token/create', { policies: ['delegate', policy] }, saveTokenAs('token'));
 
-/** A token creates children, while tokens are revoked and policies change. */
+/** Tests child token creation, interleaved with token revocations and policy changes. */
 export const tokensScenario: Scenario = {
   name: 'tokens',
   setup: [allowCreation, createParent('admin')],
@@ -117,7 +117,7 @@ const failingRequests = [
   post('auth/token/create', {}, asLimited),
 ];
 
-/** Both successful and failed requests spend the uses of a token. */
+/** Tests that both successful and failed requests count toward a token's use limit. */
 export const useLimitsScenario: Scenario = {
   name: 'use-limits',
   setup: [allowCreation, createLimited(2)],

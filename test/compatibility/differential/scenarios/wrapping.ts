@@ -18,13 +18,13 @@ const read = (ttl: string): ApiRequest =>
     isIndependent: true,
   });
 
-/** Policies require response wrapping, and a wrapping token can be used once. */
+/** Tests policies that require response wrapping, and that wrapping tokens are single-use. */
 export const wrappingScenario: Scenario = {
   name: 'wrapping',
   setup: [requireWrapping({ max_wrapping_ttl: '1h' }), delegateTokenRequest, { ...read('1h'), save }],
   operations: [
     defineOperation('change limits', 1, [limits], requireWrapping),
-    // These tokens are not saved, because they could expire during the sequence.
+    // Do not reuse these short-lived wrapping tokens in later requests. They could expire during the test.
     defineOperation('read with a short TTL', 3, [['', '0', '0s', '500ms', '1', '-1']], read),
     defineOperation('wrap', 4, [['1h', '3600', '3601', '2h']], (ttl) => ({ ...read(ttl), save })),
     defineOperation('unwrap', 1, [], () => post('sys/wrapping/unwrap', {}, { token: '$wrapped' })),

@@ -1,5 +1,5 @@
-// Test hook, loaded with `node --import`. While a file named HOLD exists next to the node's configuration, response
-// audit lines block, and so do the responses. The hook creates the file HELD when a response is blocked.
+// Test hook that delays responses by blocking their audit writes. Load it with `node --import`. It is active while a
+// file named HOLD exists next to the node's configuration. It creates the file HELD when it blocks a response.
 import { existsSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

@@ -21,7 +21,10 @@ interface HeldCall {
   readonly gate: PausePoint;
 }
 
-/** An account store that completes every call, however late, like a database that waits for a lock. */
+/**
+ * A fake database of user accounts. Tests can pause a call, which then takes effect late, like a statement that waits
+ * for a lock.
+ */
 export class FakeExternalSystem {
   readonly accounts: Set<string> = new Set();
   readonly #held = new Map<string, HeldCall>();
@@ -47,7 +50,7 @@ export class FakeExternalSystem {
     return [...this.accounts].filter((username) => parseRole(username) === role);
   }
 
-  /** Pauses matching calls from process `pid` at `gate`. */
+  /** Pauses calls with the given process ID, operation and role. `gate` selects the point at which they pause. */
   hold(call: { readonly pid: number; readonly operation: string; readonly role: string }, gate: PausePoint): void {
     this.#held.set(`${call.pid} ${call.operation} ${call.role}`, {
       arrived: Promise.withResolvers(),

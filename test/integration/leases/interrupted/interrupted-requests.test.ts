@@ -9,10 +9,10 @@ import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { credentialRevalidationThresholdMs } from '@lockstep/server/limits';
 import { type PausePoint, getExternalSystemPlugin, FakeExternalSystem } from './external-system.fixture.ts';
 
-// Runs real nodes against a fake external system. With one request stopped at each stage, the serving node is killed,
-// or paused until all leases have ended. No client may receive an invalid credential, and no account may be orphaned.
+// Kills or pauses a node while it handles database credential requests, with one request held at each processing stage.
+// No client may receive an invalid credential, and no database account may be orphaned.
 
-/** Stages at which a request is stopped. Each stage has its own database role. */
+/** Processing stages at which the test holds a request. The request's database role selects the stage. */
 const steps: readonly (readonly [role: string, where: string, gate: PausePoint | undefined])[] = [
   ['begun', 'before its lease is recorded', undefined],
   ['connected', 'after its lease is recorded, before the external call', 'connected'],
@@ -104,7 +104,7 @@ const isLeased = async (node: DevNode, { leaseId }: Credential): Promise<boolean
 const isActive = async (node: DevNode, credential: Credential): Promise<boolean> =>
   external.accounts.has(credential.username) && (await isLeased(node, credential));
 
-/** A set of create, renew and revoke requests to one node, stopped at every stage. */
+/** Sends create, renew and revoke requests to one node, and holds one of each at every processing stage. */
 class Round {
   readonly node: DevNode;
   /** Another node, used to observe the cluster's state. */
@@ -145,7 +145,7 @@ class Round {
     await external.allArrived();
     await this.#holdResponses();
     this.#send('begun');
-    // After this response, the node has read all earlier requests.
+    // Use a health request as a barrier: once it returns, the node has read all earlier requests.
     await cluster.call(this.node, 'GET', 'sys/health');
     // Without a quorum, the node cannot commit anything.
     for (const { process } of this.others) process.pause();

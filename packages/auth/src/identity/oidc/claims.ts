@@ -16,10 +16,7 @@ export function validateClaimsTemplate(given: string): string {
   return template;
 }
 
-/**
- * Renders a claims template for an identity. The template is JSON in which each `{{…}}` placeholder is a complete
- * value.
- */
+/** Renders a JSON claims template by replacing each `{{…}}` placeholder with a JSON value from the identity. */
 export function renderClaims(
   template: string,
   { identity, nowMs }: { readonly identity: TemplateIdentity; readonly nowMs: number },

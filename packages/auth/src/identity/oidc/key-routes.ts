@@ -47,7 +47,7 @@ async function writeKey(call: Call, input: KeyInput): Promise<Decision<IdentityF
   return { facts: [{ type: 'oidcKeyStored', ...key }], expects: [found.unchanged], reply: {} };
 }
 
-/** Returns the next rotation time. A shortened period is counted from now. */
+/** Returns the key's next rotation time: the scheduled time or one rotation period from now, whichever is earlier. */
 function getNextRotationMs(call: Call, { nextRotationMs: rotatesMs, rotationSeconds }: OidcKey): number {
   return rotatesMs === 0 ? 0 : Math.min(rotatesMs, call.now + rotationSeconds * 1000);
 }

@@ -59,8 +59,8 @@ export function isActiveKeyVersion({ expiresMs }: OidcKeyVersion): boolean {
 }
 
 /**
- * Retires the current version and promotes the next one; with `all`, replaces both. Retired versions still verify for
- * `verificationSeconds`.
+ * Rotates a signing key: retires the current version and activates the next one. If `all` is true, both versions are
+ * retired and replaced. Retired versions can verify tokens for another `verificationSeconds`.
  */
 export async function rotateKey(
   call: Call,

@@ -22,12 +22,12 @@ export const genericResourceHandler: ResourceHandler = {
     const details = current['connection_details'];
     return isObject(details) ? { ...details, ...current } : withLegacyFieldNames(current);
   },
-  // Compare only fields that the server returns, which excludes write-only fields such as passwords. A null field is
-  // still compared, because the server returns an empty list or map as null.
+  // Skip fields that the server does not return, such as passwords. Do not skip null fields: null stands for an empty
+  // list or map.
   comparableFields: ({ data }, current) =>
     Object.fromEntries(Object.entries(data).filter(([field]) => current[field] !== undefined)),
   write: async (api, { path, data }, current) => {
-    // Do not reset an existing account's password: the user or rotate-root may have changed it.
+    // Do not overwrite an existing account's password. The user or the `rotate-root` endpoint may have changed it.
     const { password: _, ...others } = data;
     const isSameAccount =
       current !== undefined &&
@@ -44,8 +44,8 @@ export const genericResourceHandler: ResourceHandler = {
 };
 
 /**
- * Rejects unknown fields. The server only warns about them, so a misspelled restriction would be dropped without
- * showing as drift.
+ * Rejects unknown fields. The server would ignore them with only a warning, so a misspelled security setting could go
+ * unnoticed.
  */
 async function requireKnownFields(api: ApiClient, path: string, fields: readonly string[]): Promise<void> {
   if (fields.length === 0) return;

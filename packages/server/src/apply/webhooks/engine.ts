@@ -2,7 +2,7 @@ import { defineEngine, type Engine, type EngineSpec } from '@lockstep/contract/e
 import { applyWebhookFact } from './apply.ts';
 import { type WebhookFact, webhookFacts } from './facts.generated.ts';
 
-/** The webhook engine without its routes, which features/events adds. */
+/** The webhook engine's definition, without routes. The routes are defined in `features/events`. */
 export const webhookEngineSpec: Omit<EngineSpec<WebhookFact>, 'class'> = {
   kind: 'webhooks',
   description: 'signed webhooks',

@@ -14,8 +14,8 @@ export interface Webhook {
   readonly timeoutSeconds: number;
   readonly attemptsMax: number;
   /**
-   * Token policies of the client that last configured the webhook. Together with `entity_id`, they determine which
-   * events it receives.
+   * Policies of the token that last configured the webhook. These policies and `entity_id` determine which events the
+   * webhook may receive.
    */
   readonly policies: readonly string[];
   readonly entityId: string;
@@ -54,10 +54,7 @@ export interface Progress {
   /** Log index up to which this webhook has processed all events. */
   readonly index: number;
   readonly count: number;
-  /**
-   * Time of the last snapshot restore when this progress was recorded, or 0. A later restore invalidates the recorded
-   * log index.
-   */
+  /** Time of the most recent snapshot restore, or 0 for none. If another restore happens, `index` is no longer valid. */
   readonly restoredMs: number;
   readonly delivered: number;
   /** Number of events dropped after all delivery attempts failed. */

@@ -7,8 +7,8 @@ type PointState = Pick<ReadableState, 'get'>;
 export const webhookNamesKey = 'webhooks';
 export const webhookKey = (name: string): string => `webhook/${name}`;
 /**
- * Storage key of a webhook's delivery progress. Every change to the webhook rewrites it, so its version detects
- * concurrent changes.
+ * Returns the storage key of a webhook's delivery progress. Editing the webhook also rewrites this record, so a
+ * compare-and-set on the record detects concurrent edits.
  */
 export const webhookProgressKey = (name: string): string => `progress/${name}`;
 

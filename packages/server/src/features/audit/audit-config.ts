@@ -43,7 +43,7 @@ export interface AuditDeviceConfig {
 
 /** Restrictions on the audit devices that can be enabled through `sys/audit`. */
 export interface AuditApiRestrictions {
-  /** Dedicated directory for the log files of these devices. */
+  /** Directory for the log files of audit devices that are enabled through the API. */
   readonly directory: string | undefined;
   /** Allowed destinations, each a `host:port` or a socket path. */
   readonly addresses: readonly string[];
@@ -111,7 +111,7 @@ export function createAuditDevicesSchema(file: string): z.ZodType<readonly Audit
           ...device,
         }));
         if (!areUnique(devices.map(({ name }) => name))) rejectConfigValue([], 'must have different names');
-        // Otherwise one device could rotate and compress a file that another is still writing.
+        // Audit devices must not share a file. One device could rotate the file while another is still writing to it.
         if (!areUnique(devices.flatMap(({ path }) => path ?? []))) rejectConfigValue([], 'must name each file once');
         return devices;
       }),

@@ -68,5 +68,5 @@ async function requireAuditFile(path: string): Promise<void> {
   }
 }
 
-/** Bytes read to recognize an audit file: enough for a prefix and the start of a line. */
+/** Number of leading bytes to read when checking whether a file is an audit log. */
 const probeBytes = 128;

@@ -165,7 +165,7 @@ function hashRoute({ configured, fingerprint }: AuditRouteOptions): Route<AuditF
   });
 }
 
-/** Maximum length of the input to hash, matching the longest value in a request. */
+/** Maximum input length for `sys/audit-hash`. No value in a request can be longer. */
 const hashedLengthMax = 1024 * 1024;
 
 function getDeviceName({ name = 'file' }: AuditDeviceConfig): string {

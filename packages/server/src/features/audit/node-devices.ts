@@ -45,7 +45,9 @@ export class NodeAuditDevices {
   readonly #all: AuditBroker;
   readonly #opener: DeviceOpener;
   readonly #options: NodeAuditDevicesOptions;
-  /** Devices that were opened and tested for an enable request that is not applied yet. */
+  /**
+   * Audit devices that passed their test write. They stay open for reuse once the request that enables them is applied.
+   */
   readonly #probed = new Map<string, { readonly record: DeviceRecord; readonly device: AuditDevice }>();
   #enabled: readonly EnabledDevice[] = [];
   #reconciledRecords: readonly DeviceRecord[] = [];
@@ -152,8 +154,8 @@ export class NodeAuditDevices {
     const probed = this.#probed.get(record.name);
     this.#probed.delete(record.name);
     if (probed !== undefined) {
-      // Reuse the device that was opened for the test write only if its options match. It may be left over from a
-      // request that never committed.
+      // Reuse the device that is still open from the test write, but only if its options match. The test may have
+      // belonged to a different request that failed.
       if (isDeepStrictEqual(toAuditDeviceConfig(probed.record, undefined), toAuditDeviceConfig(record, undefined)))
         return probed.device;
       await withTimeout(this.#closeDevice(probed.device), auditDeviceOpenTimeoutMs).catch(() => undefined);

@@ -56,8 +56,8 @@ export async function sweepTokenDependents(host: Host): Promise<SweepBatch> {
 }
 
 /**
- * Builds the facts that revoke the next batch of tokens and leases of mounts being disabled, and remove mounts that
- * have none left.
+ * Builds the next batch of cleanup facts for mounts that are being disabled. The facts revoke each mount's tokens and
+ * leases. Once none remain, they remove the mount.
  *
  * @param cursors - Lease scan position by mount id. Updated in place.
  */
@@ -122,8 +122,8 @@ function hasExternalEffects(mount: MountEntry): boolean {
 }
 
 /**
- * Builds the facts that finally remove detached mounts, once their grace period has passed and they have no leases
- * left.
+ * Builds the facts that permanently remove unmounted engines. An engine is removed once its grace period has passed and
+ * it has no leases.
  */
 export async function sweepDetachedMounts(host: Host, now: number): Promise<SweepBatch> {
   const system = host.state(host.mounts.system);

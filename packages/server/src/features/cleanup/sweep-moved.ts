@@ -12,10 +12,10 @@ import { buildLeaseRevocationFacts, type SweepBatch } from './sweep-dependents.t
 type Step = SweepBatch & { readonly next: string };
 
 /**
- * Builds the next batch of revocations for tokens, then leases, issued under a moved mount's old path. The last batch
- * completes the move.
+ * Builds the next batch of cleanup facts for a mount that moved to a new path. The facts revoke the tokens and leases
+ * issued under the old path. The last batch marks the move as complete.
  *
- * @param after - Scan position: a key of the login index or of the lease index.
+ * @param after - Storage key at which the previous batch stopped.
  */
 export async function sweepMovedMount(host: Host, after: string): Promise<Step> {
   const moved = readMountTable(host.state(host.mounts.system)).all.find((mount) => mount.isMoving);

@@ -25,7 +25,7 @@ export interface SweepCursor {
   expired: string;
   /** Position in the scan of all tokens. */
   allTokens: string;
-  /** Lease scan position of each mount being disabled, by mount id. */
+  /** Maps the id of each mount that is being disabled to the position reached in scanning its leases. */
   closing: Map<string, string>;
   /** Position in the scan of a moved mount's old tokens and leases. */
   moved: string;
@@ -36,11 +36,10 @@ export function newSweepCursor(): SweepCursor {
 }
 
 /**
- * Runs one round of garbage collection. Deletes bounded batches of expired idempotency records, expired or invalid
- * tokens, dependents of ended tokens and closing mounts, and keys of a disabled mount. Also records the build's version
- * the first time it leads.
+ * Runs one round of garbage collection. Removes a limited number of expired idempotency records and invalid tokens, and
+ * cleans up after revoked tokens and disabled mounts. Also adds this build to the version history if it is missing.
  *
- * @returns The number of keys swept, and whether more remain.
+ * @returns The number of storage keys swept, and whether more remain.
  * @throws {LockstepError} If no leader is available.
  */
 export async function sweepExpiredRecords(
@@ -93,8 +92,8 @@ export async function sweepExpiredRecords(
     keys += swept;
     passed();
   }
-  // Report more work after any progress on a mount being disabled, because its data is deleted only in the following
-  // round.
+  // Request another round if this one worked on a mount that is being disabled. The mount's data still has to be
+  // deleted.
   return {
     keys,
     isMore: closing.keys > 0 || moved.keys > 0 || batches.some(({ keys: swept }) => swept >= cleanupBatchKeysMax),

@@ -142,7 +142,7 @@ async function addLearner(consensus: Consensus, member: Member): Promise<void> {
   await changeMembers(consensus, { steps: [{ kind: 'add-learner', node: member.node }], members: [member] });
 }
 
-/** Lists the peers that the joining node uses until it receives the membership in a snapshot. */
+/** Lists the other members for a joining node. The node uses this list until it receives its first Raft snapshot. */
 async function listPeers(consensus: Consensus, joiningNode: number): Promise<JsonObject[]> {
   const { membership } = await fetchMembers(consensus);
   return (membership.roster?.members ?? [])

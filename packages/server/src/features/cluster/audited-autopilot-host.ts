@@ -25,8 +25,8 @@ export interface AuditedAutopilotHostOptions {
 }
 
 /**
- * Connects the leader's autopilot to its stored settings and to the audit log. A promotion or removal starts only after
- * a quorum read confirms that the settings are current and the step is audited like an operator's request.
+ * Gives autopilot access to its stored settings and to the audit log. Before each promotion or removal, it confirms
+ * with a quorum that the settings are current, and writes an audit entry.
  */
 export class AuditedAutopilotHost implements AutopilotHost {
   readonly #options: AuditedAutopilotHostOptions;
@@ -45,9 +45,7 @@ export class AuditedAutopilotHost implements AutopilotHost {
     return { promoted: this.#promoted, removed: this.#removed, failed: this.#failed };
   }
 
-  /**
-   * Supplies the audit log and quorum reads once they are available. Autopilot changes no membership before this call.
-   */
+  /** Gives autopilot access to the audit log and to linearizable reads. Autopilot is paused until this is called. */
   connect(host: Pick<Host, 'confirmRead' | 'audit'>): void {
     this.#host = host;
   }

@@ -48,8 +48,8 @@ export async function executeMembershipChange(
   const plan = planMembershipChange(options.view, request, { ...rules, ifMembershipIndex });
   if (isDryRun) return { reply: { data: { dry_run: true, ...buildMembershipChangeReply(plan) } } };
   throwIfRefused(plan);
-  // Store the members' intended roles before the change, because a node that removes itself cannot write afterwards.
-  // The stored role alone never demotes a voter.
+  // Record which members should be voters before changing the membership, because a node that removes itself can no
+  // longer write. If the change then fails, this record does not cause any voter to be demoted.
   await recordIntent(options.steps);
   const { votersMin } = rules;
   const index = await changeMembers(consensus, {
@@ -89,7 +89,7 @@ function planTransfer(
 }
 
 function throwIfRefused(plan: MembershipChangePlan): void {
-  // Ignore transient rejections here, because `changeMembers` retries them.
+  // Ignore transient rejections here, because `requestMembershipChange` retries them.
   const permanent = plan.refusals.filter(({ reason }) => reason !== 'change-pending' && reason !== 'joint');
   const [first] = permanent;
   if (first !== undefined) throw toLeaderRejectionError(first, buildMembershipChangeReply(plan));

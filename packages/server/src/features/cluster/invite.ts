@@ -82,8 +82,8 @@ export async function readInvitesAndCheckLimit(call: Call): Promise<readonly Sto
 }
 
 /**
- * Returns the facts and expectations that store an invitation, and the cluster CA's public key pin. The first
- * invitation also stores the CA.
+ * Builds the facts and expectations that store an invitation. For the first invitation, they also store the cluster CA.
+ * The result includes the hash of the CA's public key.
  */
 export async function buildInviteFacts(
   call: Call,

@@ -2,8 +2,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { failedJoinsMax, failedJoinsWindowMs, trackedJoinAddressesMax } from './limits.ts';
 
 /**
- * Rate-limits failed join attempts per client address. A valid invitation is always accepted, so an attacker behind the
- * same address cannot lock out a joining node. This is safe because a 256-bit secret cannot be guessed.
+ * Rate-limits failed join attempts per client address. Valid join tokens are never limited, so an attacker cannot lock
+ * out a node that shares its address. Their 256-bit secrets are too long to guess.
  */
 export class JoinRateLimiter {
   /** Failure counts by address, least recently seen first. */

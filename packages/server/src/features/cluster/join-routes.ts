@@ -138,7 +138,7 @@ function autoJoinRoute(options: JoinRouteDependencies): Route<SystemFact> {
   });
 }
 
-/** Returns routes that reject join requests. Only a node without a cluster serves these paths. */
+/** Returns routes that reject requests to join a cluster, because this node already belongs to one. */
 function alreadyJoinedRoutes(): readonly Route<SystemFact>[] {
   return (['cluster/join', 'storage/raft/join'] as const).map((path) =>
     route({

@@ -1,4 +1,4 @@
-/** Timeout and poll interval when waiting for a concurrent membership change, which takes a few round trips. */
+/** Maximum time to wait for another membership change to finish. A change normally takes a few round trips. */
 export const membershipChangeWaitMs = 2_000;
 export const membershipChangePollIntervalMs = 50;
 
@@ -8,9 +8,7 @@ export const unusedInvitesMax = 64;
 /** Maximum number of stored invitations, including used and expired ones retained for inspection. */
 export const storedInvitesMax: number = 2 * unusedInvitesMax;
 
-/**
- * Default and maximum invitation lifetime: long enough to set up a machine, but short enough that stray tokens expire.
- */
+/** Default lifetime of a join invitation: long enough to set up a machine. */
 export const defaultInviteTtlSeconds = 3_600;
 export const inviteTtlSecondsMax: number = 7 * 86_400;
 
@@ -58,10 +56,7 @@ export const autoJoinInviteTtlMs: number = 10 * 60_000;
 /** Maximum size of a join response. Far more than nine member records and two certificates need. */
 export const joinResponseBytesMax: number = 1024 * 1024;
 
-/**
- * Maximum failed join attempts per address, and the window for counting them. Allows a few manual retries with a bad
- * token.
- */
+/** Maximum failed join attempts per address within `failedJoinsWindowMs`. Allows a few manual retries. */
 export const failedJoinsMax = 10;
 export const failedJoinsWindowMs = 60_000;
 

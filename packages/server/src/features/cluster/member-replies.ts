@@ -13,7 +13,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 
 export interface MemberReplyContext {
   readonly rules: MembershipChangeRules;
-  /** Returns whether a member is intended to be a voter, or undefined if no intent is recorded. */
+  /** Returns whether a member should be a voter, or undefined if no desired role is stored for it. */
   readonly isIntendedVoter: (node: NodeId) => boolean | undefined;
 }
 

@@ -65,7 +65,7 @@ export function buildUpgradeReply({ activeVersion, next, members, blocker }: Upg
 }
 
 /**
- * Raises the cluster's fact version, after which older builds cannot run. Throws `failed-precondition` until all
+ * Raises the cluster's log format version. Older builds cannot run afterwards. Throws `failed-precondition` until all
  * members support the new version.
  */
 export function finishUpgrade(call: Call, status: NodeStatus, isDryRun: boolean): Decision<SystemFact> {

@@ -3,8 +3,8 @@ export const eventSubscriptionsPerNodeMax = 256;
 /** Maximum subscriptions per token on one node. Clients that share a token can spread over several nodes. */
 export const subscriptionsPerTokenMax = 32;
 /**
- * Maximum subscriptions per entity, or per token tree without an entity, so that one client cannot fill a node by
- * creating tokens.
+ * Maximum subscriptions per client. Tokens count as one client if they share an entity or, without an entity, an
+ * ancestor token. Creating more tokens therefore does not bypass the limit.
  */
 export const subscriptionsPerClientMax = 128;
 /** Interval between authorization checks of an idle subscriber. */

@@ -14,7 +14,10 @@ export function parseEventPosition(text: string): EventPosition | undefined {
 export const getEventDataPath = ({ mountPath, path, dataPath }: EventRecord): string =>
   `${mountPath}${dataPath === '' ? path : dataPath}`;
 
-/** Converts the `count`th stored event of a block (starting at 1) to the form that subscribers receive. */
+/**
+ * Converts a stored event to the form that subscribers receive. `count` is the event's one-based position within its
+ * log entry.
+ */
 export function toPublishedEvent(
   event: EventRecord,
   { index, timeMs }: EventBlock,

@@ -11,7 +11,8 @@ import { stuckLeaseFailureThreshold } from './limits.ts';
 export function buildStuckLeaseFacts(host: Host, id: string, attempts: number): readonly FactRecord[] {
   const lease = attempts === stuckLeaseFailureThreshold ? readLease(host.state(host.mounts.lease), id) : undefined;
   if (lease === undefined) return [];
-  // Do not report the leases of a removed mount, whose revocation is repeated on purpose during a grace period.
+  // Publish no event if the lease's mount was removed. Such leases are deliberately revoked several times, so repeated
+  // attempts do not indicate a failure.
   if (findMountedEngine(host.state(host.mounts.system), lease.mount)?.leftMs !== undefined) return [];
   const event = { type: 'lease/stuck', path: `leases/lookup/${id}`, metadata: { lease_id: id, modified: 'false' } };
   return buildEventFacts({ path: 'sys/', accessor: '' }, [event], host.factVersion);

@@ -64,7 +64,7 @@ async function subscribe(node: SubscribeContext, request: ApiRequest): Promise<A
   return { kind: 'events', requestId: request.requestId, subscription };
 }
 
-/** Returns the position after all events that this node has applied. */
+/** Returns the position at the end of this node's event history. */
 function getLatestPosition({ pendingWrites }: SubscribeContext): EventPosition {
   return { index: pendingWrites.appliedIndex + 1, count: 0 };
 }

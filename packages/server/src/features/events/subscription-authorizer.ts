@@ -45,7 +45,7 @@ export class SubscriptionAuthorizer {
   #evaluate(now: TimeMs): Authorization {
     const host = this.#host;
     const { restoredIndex } = host;
-    // Depend on the mount table, because disabling an auth method invalidates all its tokens.
+    // Invalidate the cached authorization when the mount table changes. The token's auth method may have been disabled.
     const version = host.state(host.mounts.system).version(mountsKey);
     const mounts: HostExpectation = { kind: 'unchanged', mount: host.mounts.system, key: mountsKey, version };
     const caller = authenticateRequest(host, this.#request, now);

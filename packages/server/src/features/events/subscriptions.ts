@@ -49,8 +49,8 @@ export class Subscriptions {
   }
 
   /**
-   * Opens a subscription for an authorized request. Throws `rate-limited` at a subscription limit, and
-   * `failed-precondition` if the position is no longer stored.
+   * Opens a subscription for an authorized request. Throws `rate-limited` if there are too many subscriptions, and
+   * `failed-precondition` if the events to replay are no longer stored.
    */
   open(
     request: ApiRequest,
@@ -124,8 +124,8 @@ export class Subscriptions {
   }
 
   /**
-   * Returns a cached cluster clock. Each refresh is a linearizable read, so the node also sees all revocations
-   * acknowledged by then.
+   * Returns a clock that caches the cluster time and periodically refreshes it with a linearizable read. That read also
+   * ensures that this node sees recent token revocations.
    */
   #clock(nowMs: number): { readonly now: () => Promise<number> } {
     const { host, requireState } = this.#dependencies;

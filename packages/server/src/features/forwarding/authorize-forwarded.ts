@@ -13,9 +13,10 @@ const loginPaths = /^(?:login(?:\/.*)?|oidc\/(?:auth_url|callback|poll))$/;
 const anonymousReads = /^(?:(?:ca|ca_chain|cert|crl|ocsp|public_key)(?:\/|$)|issuer\/[^/]+\/(?:pem|der|json|crl))/;
 
 /**
- * Authorizes a locally authenticated client's forwarded request against local policies. Returns the token to send to
- * the source Vault: the forwarding token, or none. A write needs `update`, because only the source Vault knows whether
- * the path exists.
+ * Checks a request against this cluster's policies before it is forwarded to the source Vault. Every write requires
+ * `update` rather than `create`, because this cluster cannot tell whether the path exists.
+ *
+ * @returns The authenticated client, and the Vault token to send, if any.
  */
 export function authorizeForwardedRequest(
   host: Host,
@@ -28,7 +29,7 @@ export function authorizeForwardedRequest(
   const { mount, vault } = to;
   const { operation, path, data } = request;
   if (mount !== undefined && !`${path}/`.startsWith(mount.path)) {
-    // The request is a mount lookup under `sys/internal/ui/mounts/`.
+    // This is a `sys/internal/ui/mounts/` lookup. Allow it if the client has access to any path in the mount.
     if (operation !== 'read' || !principal.acl.grantsBelow(mount.path)) throw deniedError();
   } else {
     const anyOf = [operation === 'write' ? 'update' : operation] as const;
@@ -41,7 +42,8 @@ export function authorizeForwardedRequest(
       needsSudo: needsSudo(request, to),
     });
   }
-  // Policies checked the lease id in the path, but Vault prefers the one in the body.
+  // Reject a lease id in the body that differs from the one in the path. Vault would use the id in the body, but only
+  // the path was authorized.
   const lease = leasePathPattern.exec(path)?.[1];
   if (lease !== undefined && (data['lease_id'] || lease) !== lease)
     throw new LockstepError('invalid-input', 'lease_id must be the lease that the path names');
@@ -54,8 +56,8 @@ export function authorizeForwardedRequest(
 }
 
 /**
- * Throws `denied` unless the caller has sudo on `sys/forwarding`. Only the operator who migrates a forwarded mount may
- * use its incomplete local copy.
+ * Throws `denied` unless the caller has sudo on `sys/forwarding`. Bypassing forwarding exposes a partly migrated mount,
+ * which only the operator may access.
  */
 export function requireForwardingSudo(host: Host, request: ApiRequest, now: TimeMs): void {
   if (authenticateRequest(host, request, now)?.acl.allowsSudo('sys/forwarding') === true) return;
@@ -69,8 +71,9 @@ export function isForwardedLogin({ path }: ApiRequest, { mount }: ForwardingDest
 }
 
 /**
- * Returns whether to forward the request without a token: a login, a read of public PKI or SSH data that the policies
- * do not grant, or an OCSP request, whose binary body policies cannot inspect.
+ * Returns whether to forward the request without a token. This applies to logins, and to OCSP requests, because
+ * policies cannot inspect a binary body. It also applies to reads of public PKI or SSH data if the client lacks `read`
+ * on the path.
  */
 function isAnonymous(request: ApiRequest, to: ForwardingDestination, { acl }: Principal): boolean {
   const { operation, path, rawBody } = request;

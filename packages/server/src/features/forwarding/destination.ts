@@ -17,8 +17,8 @@ export interface ForwardingDestination {
    */
   readonly mount: ForwardedMount | undefined;
   /**
-   * `caller` sends the client's own token. `cluster` sends the forwarding token for a locally authenticated client, if
-   * its policies allow the request.
+   * Selects the token to send to the source Vault. `caller` is the client's own token. `cluster` is the token
+   * configured in `sys/forwarding`, which is sent only if local policies allow the request.
    */
   readonly as: 'caller' | 'cluster';
   readonly token: Secret | undefined;
@@ -27,7 +27,7 @@ export interface ForwardingDestination {
 const mountLookupPrefix = 'sys/internal/ui/mounts/';
 export const leasePathPattern: RegExp = /^sys\/(?:leases\/)?(?:renew|revoke|lookup)(?:\/(.+))?$/;
 const wrappingPaths = /^sys\/wrapping\/(?:unwrap|lookup|rewrap)$/;
-/** Paths that only the server that issued the calling token can serve. */
+/** Paths that must be served by the issuer of the client's token: either this cluster or the source Vault. */
 const tokenScopedPaths = /^(?:auth\/token|cubbyhole|sys\/wrapping)\//;
 
 /** Returns where to forward a request, or undefined if this cluster serves it or no source Vault is configured. */
@@ -51,8 +51,8 @@ export function resolveDestination(host: Host, request: ApiRequest, now: TimeMs)
     return isLocal ? undefined : { vault, mount: undefined, as: 'caller', token: isLocalToken ? wrapping : token };
   }
   if (token === undefined) return undefined;
-  // Route the request to the server that issued the target token or lease, because the other server would report
-  // success without revoking anything.
+  // Send a request about a token or lease to its issuer: this cluster or the source Vault. A revocation sent to the
+  // wrong server would report success but do nothing.
   const issuer =
     findTargetIssuer(host, request, now) ?? (!isLocalToken && tokenScopedPaths.test(path) ? 'old' : 'local');
   return issuer === 'old' ? buildDestination(undefined) : undefined;

@@ -25,11 +25,10 @@ const noForwardingHeader = 'x-vault-no-request-forwarding';
 const revocationPaths = /^(?:auth\/token|sys|sys\/leases)\/revoke/;
 
 /**
- * Forwards a request to the Vault server being migrated from if its target is still there, and audits the request and
- * response.
+ * Forwards a request to the source Vault if the requested resource has not been migrated yet. Audits the request and
+ * response. For a request that is served locally, it only looks up the client's Vault token, if needed.
  *
- * @returns Vault's response, or undefined if this cluster must serve the request. In that case, a Vault-issued client
- * token has already been looked up.
+ * @returns Vault's response, or undefined if this cluster must serve the request.
  */
 export async function forwardRequest(
   forwarding: ForwardingState,
@@ -138,7 +137,8 @@ function requireForwardable(request: ApiRequest): void {
 }
 
 /**
- * Audit placeholder for a caller that only the source Vault can identify. The audit line still has the token's HMAC.
+ * Placeholder identity in the audit log for callers that are authenticated by the source Vault. Their token's HMAC is
+ * still logged.
  */
 const oldCaller = { accessor: '', displayName: 'known to the old Vault', policies: [] };
 
@@ -162,8 +162,8 @@ function changesMount(host: Host, request: ApiRequest, destination: ForwardingDe
 }
 
 /**
- * Returns whether to record a forwarded write in the migration journal. A write that failed with 5xx may still have
- * been applied, so it is recorded too, but only for authenticated clients.
+ * Returns whether to record a forwarded write in the migration journal. Successful writes are always recorded. Writes
+ * by authenticated clients are also recorded after a 5xx response, because Vault may have applied them.
  */
 function isJournaled(status: number, { isKnown }: ForwardingClient): boolean {
   return status < 300 || (status >= 500 && isKnown);
@@ -192,7 +192,8 @@ function buildOutboundRequest(request: ApiRequest, token: Secret | undefined): O
   const { operation, data, rawBody, wrapTtl } = request;
   const hasBody = operation === 'write' || operation === 'patch';
   const type = rawBody === undefined ? 'application/json' : 'application/ocsp-request';
-  // Vault would treat `?scan=true` as a read, which needs a different capability. It safely rejects the SCAN method.
+  // Send scans with the SCAN method, which Vault rejects. Vault would run `GET ?scan=true` as a read, although the
+  // client may lack the `read` capability.
   const method = { read: 'GET', list: 'GET', scan: 'SCAN', write: 'PUT', patch: 'PATCH', delete: 'DELETE' } as const;
   return {
     method: method[operation],

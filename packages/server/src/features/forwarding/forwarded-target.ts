@@ -21,9 +21,9 @@ const tables = Object.values(engines).map((engine) => ({
 }));
 
 /**
- * Returns the path and field definitions for the ACL check of a forwarded request. The literal path is checked too,
- * because it is forwarded unchanged. If the mount's type is unknown, the fields of all engines with a matching route
- * are used.
+ * Returns the paths and field definitions needed to authorize a forwarded request. Includes both the normalized path
+ * and the original path, which Vault receives. If the mount's engine is unknown, combines the fields of every engine
+ * that has a matching route.
  */
 export function canonicalizeForwardedRequest(
   host: Host,

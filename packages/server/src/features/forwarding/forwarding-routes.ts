@@ -190,8 +190,8 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
 }
 
 /**
- * Returns the stored forwarding token. Throws if the address has changed, because the caller could otherwise have the
- * token sent to its own server.
+ * Returns the stored token for the source Vault. Throws if `address` differs from the stored address. Otherwise a
+ * caller could steal the token by changing the address to its own server.
  */
 function readStoredToken(state: ReadableState, address: string): string {
   const stored = readSourceVault(state);
@@ -210,8 +210,8 @@ function requireHeld(state: ReadableState, path: string, until: string): void {
 }
 
 /**
- * Resumes forwarding a mount's writes once their pause has expired, so that a slow or crashed importer cannot block
- * them indefinitely.
+ * Ends an expired pause on writes to a mount that is being migrated. Without this, a slow or crashed importer could
+ * block writes indefinitely.
  */
 async function expireHold({ state, now }: Call, dueKey: string): Promise<Decision<ForwardingFact>> {
   const path = parseWriteHoldExpiryKey(dueKey);
@@ -265,7 +265,7 @@ function parseMountPath(input: string): string {
   return path;
 }
 
-/** Verifies the address with the unauthenticated `sys/seal-status`, and then the token if one is set. */
+/** Checks that a Vault server responds at the configured address. Also verifies the token, if one is set. */
 async function requireVault(vault: OldVault, signal: AbortSignal): Promise<void> {
   const status = await fetchFromSourceVault(vault, 'sys/seal-status', {}, signal);
   const body: unknown = await status.json().catch(() => undefined);

@@ -13,9 +13,9 @@ import {
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
-// The journal lists the writes forwarded to the source Vault while a mount is being copied, so that the cutover loses
-// no acknowledged write. A forwarded write is acknowledged only if it finished before the journal started, or was
-// journaled before the cutover. The cutover commits only if the importer has read the whole journal.
+// While the importer copies a mount, clients keep writing to the source Vault through this cluster. The migration
+// journal lists those writes so that none is lost. Once the journal has started, a write is acknowledged only after it
+// is journaled. The mount switches to this cluster only after the importer has read the whole journal.
 
 /**
  * Records a forwarded write in the migration journal. Call it after the source Vault responds and before responding to

@@ -7,7 +7,7 @@ export const forwardedMountsMax = 1_000;
  * node.
  */
 export const forwardedRequestsInFlightMax = 512;
-/** Separate limit on concurrent forwarded requests of unauthenticated clients. Further requests queue per network. */
+/** Maximum concurrent requests forwarded for unauthenticated clients. Further requests are queued by client network. */
 export const unauthenticatedForwardedRequestsMax = 128;
 export const unauthenticatedForwardingQueueMax = 256;
 /** Maximum concurrent lookups of recently valid tokens. Unknown tokens have a separate limit. */
@@ -16,12 +16,12 @@ export const queuedTokenLookupsMax = 2_048;
 export const unknownTokenLookupsInFlightMax = 32;
 /** Maximum size of a response from the Vault server being migrated from. Lists and CRLs can be several megabytes. */
 export const forwardedResponseBytesMax: number = 16 * 1024 * 1024;
-/**
- * Lifetime of a cached token lookup, and so the longest delay before a revocation at the source Vault takes effect
- * here.
- */
+/** Lifetime of a cached token lookup. A token that is revoked at the source Vault may still work here for this long. */
 export const tokenLookupCacheTtlMs = 3_000;
-/** How long listeners treat a client as authenticated after the source Vault last accepted its token. */
+/**
+ * How long a token counts as recently valid after the source Vault accepts it. During this time, its client is exempt
+ * from the limits on unauthenticated clients.
+ */
 export const recentlyValidTokenTtlMs: number = 10 * 60_000;
 /** Maximum entries in each token cache. */
 export const cachedTokensMax = 20_000;
@@ -39,7 +39,7 @@ export const pausedWritePollIntervalMs = 50;
 export const forwardTimeoutSeconds = 30;
 export const forwardTimeoutSecondsMax = 90;
 /**
- * How long a token's `bound_cidrs` are cached. They never change, but a token with a custom id can be revoked and
- * issued again.
+ * How long a token's `bound_cidrs` are cached. Entries must expire, because a custom token id can be reused with
+ * different CIDRs.
  */
 export const tokenCidrCacheTtlMs = 60_000;

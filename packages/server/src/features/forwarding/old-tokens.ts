@@ -32,7 +32,7 @@ interface CachedLookup {
   readonly hasUseLimit: boolean;
 }
 
-/** A request for which a token is looked up. */
+/** Details of the request that triggered a token lookup. */
 interface LookupContext {
   readonly now: TimeMs;
   readonly address: string;
@@ -83,7 +83,10 @@ export class SourceVaultTokenCache {
       : result.token;
   }
 
-  /** Returns true if the token was recently valid, which qualifies it for the limits of authenticated clients. */
+  /**
+   * Returns true if the source Vault recently accepted the token. Request limits then treat the client as
+   * authenticated.
+   */
   wasRecentlyValid(presented: Secret): boolean {
     return this.#wasRecentlyValid(hashToken(presented));
   }
@@ -127,10 +130,12 @@ export class SourceVaultTokenCache {
     const found = await this.#limiter.run(
       { isKnown: this.#wasRecentlyValid(key), address, signal },
       async (): Promise<CachedLookup> => {
-        // Timestamp the result before sending, because a slow response may already be stale.
+        // Measure the cache entry's age from the start of the lookup, because a slow response may already be stale on
+        // arrival.
         const atMs = this.#nowMs();
         const data = await read('auth/token/lookup-self');
-        // Policy names are local to a namespace, and this cluster has only the root namespace's policies.
+        // Reject tokens from outside Vault's root namespace. This cluster does not have the policies of other
+        // namespaces.
         if (data === undefined || getStringField(data, 'namespace_path') !== '')
           return { token: undefined, atMs, hasUseLimit: false };
         const token = toLocalToken(data, key, now);
@@ -162,8 +167,8 @@ export class SourceVaultTokenCache {
 }
 
 /**
- * Throws `denied` unless the source Vault confirms that it lacks the policy too. A policy that was not imported might
- * deny paths that the token's other policies grant.
+ * Checks that a policy missing from this cluster is also missing from the source Vault, and throws `denied` otherwise.
+ * Ignoring a policy that has not been imported would skip its deny rules.
  */
 async function requireNoOldPolicy(vault: OldVault, name: string, signal: AbortSignal): Promise<void> {
   const headers = { 'x-vault-token': vault.token };
@@ -208,8 +213,8 @@ function hashToken(presented: Secret): string {
 }
 
 /**
- * Converts Vault's token lookup response to an in-memory token. The token gets the local policies of the same names,
- * except `root`, and its leases cannot outlive it.
+ * Converts Vault's token lookup response to an in-memory token. Its policy names refer to this cluster's policies, and
+ * `root` is dropped. Leases created with the token cannot outlive it.
  */
 function toLocalToken(data: { readonly [name: string]: unknown }, key: string, now: TimeMs): Token {
   const policies = [...toStringList(data['policies']), ...toStringList(data['identity_policies'])];

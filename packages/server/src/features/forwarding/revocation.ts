@@ -14,10 +14,10 @@ import { sourceVaultTokenIdPrefix } from '../../request/old-identity.ts';
 import type { ForwardingState } from './forwarding.ts';
 
 /**
- * Repeats a local prefix revocation at the Vault server being migrated from, if any, because leases issued there remain
+ * Revokes the leases under a prefix at the source Vault, if one is configured. Leases that Vault issued stay there even
  * after their mount is migrated.
  *
- * @throws {LockstepError} `outcome-unknown` unless that server confirms the revocation.
+ * @throws {LockstepError} `outcome-unknown` unless Vault confirms the revocation.
  */
 export async function forwardPrefixRevocation(
   forwarding: ForwardingState,

@@ -14,9 +14,10 @@ import { parseBoundCidrs, parseTokenLookupResponse } from './old-tokens.ts';
 const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup|rewrap)|cubbyhole\/response)$/;
 
 /**
- * Enforces the `bound_cidrs` of Vault-issued tokens on forwarded requests, because the source Vault sees only this
- * node's address. Lookups use the cluster's own Vault token if possible, because `lookup-self` consumes a use of the
- * client's token.
+ * Checks the client's address against its token's `bound_cidrs` before a request is forwarded. The source Vault cannot
+ * do this, because it sees only this node's address.
+ *
+ * Avoids `lookup-self` if possible, because that call counts against the token's use limit.
  */
 export class TokenCidrEnforcer {
   readonly #cache = new Map<string, { readonly cidrs: readonly string[]; readonly expiresMs: number }>();
@@ -27,8 +28,8 @@ export class TokenCidrEnforcer {
   }
 
   /**
-   * Returns the token to forward, or undefined if its `bound_cidrs` cannot be read, in which case the request is sent
-   * unauthenticated.
+   * Checks the token's `bound_cidrs` and returns the token. Returns undefined if the token lookup is denied. The
+   * request is then forwarded without a token.
    *
    * @throws {LockstepError} `denied` if the token is bound to other addresses.
    */

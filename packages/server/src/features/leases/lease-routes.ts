@@ -141,8 +141,8 @@ function revocationRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): re
 }
 
 /**
- * Runs `work` after the request's transaction commits. Otherwise a caller that revokes its own token would get an error
- * instead of a confirmation.
+ * Defers `work` until the request's transaction has committed. If `work` revoked the caller's own token before the
+ * commit, the request would fail.
  */
 function asEffect(work: (call: Call) => Promise<Reply>): Decision<LeaseFact> {
   return { reply: {}, effect: async (call) => ({ reply: await work(call) }) };
@@ -150,7 +150,7 @@ function asEffect(work: (call: Call) => Promise<Reply>): Decision<LeaseFact> {
 
 function getLeaseId(fields: { readonly lease_id: string; readonly url_lease_id: string }): string {
   const { lease_id: inBody, url_lease_id: inPath } = fields;
-  // Policies check the path, so the body must not select a different lease.
+  // Reject a lease id in the body that differs from the one in the path, because only the path was authorized.
   if (inBody !== '' && inPath !== '' && inBody !== inPath)
     throw new LockstepError('invalid-input', 'lease_id in the body differs from the lease id in the path');
   const leaseId = inBody === '' ? inPath : inBody;

@@ -14,8 +14,8 @@ import { requireLease } from './read-routes.ts';
 import { findTokenByLeaseId } from './token-leases.ts';
 
 /**
- * Renews a lease in the external system first, then records the new expiry. After a failure in between, the credential
- * is still revoked with its lease, and the lease never outlives the credential.
+ * Renews a credential in the external system, then records the lease's new expiry. This order ensures that the lease
+ * never outlives the credential. If recording fails, the credential is revoked at the old expiry.
  */
 export async function renewLease(
   host: Host,

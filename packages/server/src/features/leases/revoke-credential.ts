@@ -8,8 +8,8 @@ import type { Host } from '../../request/host.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
 
 /**
- * Revokes a lease's credential through the issuing engine and returns the facts to record. Rejects unless the external
- * system confirms, in which case the lease remains for a retry.
+ * Revokes a lease's credential through the issuing engine and returns the facts to record. Throws if the external
+ * system does not confirm the revocation. The lease then remains for a retry.
  */
 export async function revokeCredential(
   host: Host,

@@ -7,8 +7,8 @@ import { listedTokensMax, requestDeadlineMs, cleanupBatchKeysMax } from '../../l
 import type { Host } from '../../request/host.ts';
 import type { LeaseRequestContext } from './lease-routes.ts';
 
-// As in Vault, every expiring token is also a lease under its issuing path. The lease id ends with the token's keyed
-// hash, which cannot be used to authenticate.
+// As in Vault, every expiring token has a lease. The lease id is the path that issued the token, followed by a keyed
+// hash of the token. The hash cannot be used to authenticate.
 
 /** Returns the valid token that a lease id refers to, if any. */
 export function findTokenByLeaseId(host: Host, leaseId: string, nowMs: number): Token | undefined {
@@ -68,7 +68,7 @@ export async function listTokenLeaseNames(
     let scanned = 0;
     for await (const page of scanTokens(host, source, { folder, nowMs })) {
       for (const token of page.tokens) names.add(getChildName(`${token.path}/${token.id}`, folder));
-      // When listing a parent folder of the mount, one token is enough, because all of its tokens yield the same entry.
+      // Stop early if `folder` is above the mount path. All of the mount's tokens then appear under the same subfolder.
       if (page.tokens.length > 0 && folder.length < source.path.length) break;
       scanned += page.scanned;
       if (scanned > listedTokensMax)

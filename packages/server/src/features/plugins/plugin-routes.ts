@@ -139,8 +139,8 @@ function writeRoutes(plugins: PluginCatalog): readonly Route<SystemFact>[] {
 }
 
 /**
- * Registers a plugin, with Vault's error messages and validation order. This node must have the file. Other nodes check
- * on first use.
+ * Registers a plugin, with Vault's error messages and validation order. The plugin file must exist on this node. Other
+ * nodes check for the file when they first use the plugin.
  */
 async function register(
   call: Call,

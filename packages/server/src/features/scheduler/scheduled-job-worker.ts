@@ -185,8 +185,8 @@ export class ScheduledJobWorker {
   }
 
   /**
-   * Records the facts if `expect` holds, and returns false on a conflict. This resolves the race between a lease's
-   * expiry and a renewal that is not yet applied: the first in the log wins, before any external system is changed.
+   * Records the facts only if `expect` holds, and returns false otherwise. This detects a concurrent lease renewal
+   * before the credential is revoked in the external system.
    */
   async #recordIf(expect: HostExpectation, facts: readonly FactRecord[], { deadline }: JobContext): Promise<boolean> {
     try {

@@ -88,8 +88,8 @@ function authenticatedRoute(
 }
 
 /**
- * Builds a route that uses the `unauthenticated` handler on listeners that allow generate-root without a token, and
- * requires a token on all others.
+ * Builds a generate-root route. The route requires a token, unless the listener is configured to allow unauthenticated
+ * generate-root.
  */
 function breakGlass(capability: Capability, step: StepParser, unauthenticated: Route): Route {
   const authenticated = authenticatedRoute(capability, step, flat);

@@ -70,8 +70,8 @@ async function readConfig(node: SealContext, request: ApiRequest): Promise<ApiRe
 }
 
 /**
- * Builds the response of `sys/key-status`. `encryptions` counts log entries since the last rotation, because each is
- * encrypted once.
+ * Builds the response of `sys/key-status`. Its `encryptions` field is the number of log entries since the last key
+ * rotation.
  */
 function buildKeyStatus(node: SealContext): JsonObject {
   const { state } = node.sealController.barrier;

@@ -10,8 +10,8 @@ interface Dependencies {
 }
 
 /**
- * Periodically checks that each seal of an unsealed node can unwrap the root key. This detects a disabled key or
- * expired token before a restart needs it, and keeps periodic tokens renewed.
+ * Periodically checks that each auto-unseal provider can still decrypt the root key. This reveals a disabled KMS key or
+ * an expired token before the next restart. The check also keeps the providers' periodic tokens renewed.
  */
 export class SealHealthMonitor {
   readonly #deps: Dependencies;

@@ -65,7 +65,8 @@ const shareFields = {
 } as const;
 
 /**
- * Wraps the root key with a seal from this node's configuration. An existing seal is rewrapped with its current key.
+ * Adds a seal from this node's configuration by encrypting the root key with it. If the seal was already added,
+ * re-encrypts the root key with the seal's current key.
  */
 async function add(node: SealContext, request: ApiRequest, name: string): Promise<Reply> {
   if (name === shamirSealType) return await addShares(node, request);
@@ -135,7 +136,8 @@ async function remove(node: SealContext, name: string): Promise<Reply> {
       sealController.barrier.prepareSealChange(async (_, current) => without(current)),
     );
   else {
-    // No key shares remain, so the root key can be rotated right away. The removed seal cannot decrypt the new key.
+    // Rotate the root key, so that the removed seal cannot decrypt it. No rekey is needed, because no key shares
+    // remain.
     const rootKey = generateSymmetricKey(randomBytes);
     await changeSealConfiguration(node, () =>
       sealController.barrier.prepareRekey(

@@ -5,13 +5,13 @@ import type { ApiRequest } from '../../request/api-request.ts';
 import { buildEnvelope } from '../../request/response-format.ts';
 
 /**
- * The older way to unwrap, which the Ruby gem uses: a wrapping token reads `cubbyhole/response` and expects the wrapped HTTP response as
- * JSON text. Every other reply is returned unchanged.
+ * Formats the reply for Vault's legacy unwrap method, a read of `cubbyhole/response`. Clients such as the Ruby gem
+ * expect the wrapped response as a JSON string. Other replies are returned unchanged.
  */
 export function formatLegacyUnwrapReply(request: ApiRequest, token: Token | undefined, reply: Reply): Reply {
   const { operation, path, requestId } = request;
-  // Treat a single-use token as a wrapping token: it cannot have written the value itself, because that would have
-  // consumed its only use.
+  // A single-use token with data in its cubbyhole must be a wrapping token. An ordinary token would have spent its only
+  // use on writing the data.
   if (token?.numUses !== 1 || operation !== 'read' || path !== `cubbyhole/${wrappedResponsePath}`) return reply;
   if (reply.data === undefined) return reply;
   return { data: { response: JSON.stringify(buildEnvelope({ kind: 'reply', requestId, reply: reply.data })) } };

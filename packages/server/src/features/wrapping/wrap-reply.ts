@@ -18,7 +18,7 @@ import type { RequestContext } from '../../request/finalize-response.ts';
 export function parseWrapTtl(request: Pick<ApiRequest, 'wrapTtl'>): number | undefined {
   if (request.wrapTtl === undefined || request.wrapTtl === '') return undefined;
   const seconds = parseDuration('X-Vault-Wrap-TTL', request.wrapTtl);
-  // Only an exact zero turns wrapping off. Rounding a fraction of a second down would return the plaintext.
+  // Round a sub-second TTL up to one second. Rounding down to zero would disable wrapping and expose the response.
   if (seconds === 0) return /[1-9]/.test(request.wrapTtl) ? 1 : undefined;
   return Math.min(seconds, systemLeaseTtlSeconds);
 }

@@ -60,7 +60,10 @@ export class HealthService {
     this.#timer ??= setInterval(() => this.#publishChanges(), healthWatchIntervalMs).unref();
   }
 
-  /** Ends the oldest watch of the network that has the most, so that one client cannot take every slot. */
+  /**
+   * Finds the client subnet with the most health watches and ends its oldest watch. This stops one client from taking
+   * every slot.
+   */
   #evictOne(): void {
     const byNetwork = Map.groupBy(this.#watches.keys(), (watch) =>
       getNetworkPrefix({ remoteAddress: watch.getPeer().replace(/:\d+$/, '') }),

@@ -106,7 +106,8 @@ class IncomingMessage {
       this.#reject(new LockstepError('unsupported-operation', 'compressed messages are not supported'));
       return;
     }
-    // A single-chunk message is freed quickly. In a longer one, each chunk retains its entire network read buffer.
+    // A chunk keeps its whole network read buffer in memory, so count each new buffer in full. The first chunk is
+    // exempt, because single-chunk messages are freed quickly.
     const isNew = this.#bytes > 0 && chunk.buffer !== this.#pinned;
     this.#pinned = chunk.buffer;
     this.#bytes += chunk.length;

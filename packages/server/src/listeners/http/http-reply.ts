@@ -56,8 +56,7 @@ function buildJsonReply(status: number, body: JsonObject, headers: readonly stri
  */
 function buildErrorReply(response: ErrorReply): HttpReply {
   const headers = ['X-Lockstep-Error', response.code];
-  // The field name may come from the client, so send it only if it is a valid header value. The message always includes
-  // it.
+  // The field name may come from the client. Omit the header if the name is not a valid header value.
   if (response.field !== undefined && /^[\u0021-\u007e]{1,256}$/.test(response.field))
     headers.push('X-Lockstep-Field', response.field);
   if (response.retryAfterSeconds !== undefined)

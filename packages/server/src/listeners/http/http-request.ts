@@ -102,8 +102,8 @@ const operationsByMethod: { readonly [method: string]: Operation | undefined } =
 };
 
 /**
- * Returns the request's fields. JSON is detected by its first byte, because Go's client sends no content type and curl
- * sends that of a form.
+ * Returns the request's fields. Detects JSON by the body's first byte, because Content-Type is unreliable: the Go
+ * client omits it, and curl labels JSON as form data.
  */
 export function parseRequestFields(head: RequestHead, body: Buffer): { readonly [name: string]: unknown } {
   if (!head.takesBody) return head.query;
@@ -202,7 +202,7 @@ function rejectUnsupportedHeaders(headers: IncomingMessage['headers']): void {
 /** Returns the lower-case media type of a Content-Type header, without parameters. */
 const parseMediaType = (header: string | undefined): string => header?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
 
-/** Returns whether the body may be a form. As in Vault, a patch must be a merge patch (RFC 7396). */ function checkContentType(
+/** Returns true for a URL-encoded form. Throws if a PATCH request is not a JSON merge patch (RFC 7396), as in Vault. */ function checkContentType(
   operation: Operation,
   header: string | undefined,
 ): boolean {

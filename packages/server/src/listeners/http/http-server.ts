@@ -281,8 +281,8 @@ function send(listener: ListenerContext, response: ServerResponse, reply: HttpRe
   const namespace = response.req.headers['x-vault-namespace'];
   if (typeof namespace === 'string' && /^[\u0020-\u007e]{1,512}$/.test(namespace))
     headers.push('X-Vault-Namespace', namespace);
-  // If a client that expects "100 Continue" is rejected, its body may still arrive and be mistaken for the next
-  // request.
+  // Close the connection after rejecting an `Expect: 100-continue` request. The client may still send the body, which
+  // would be parsed as the next request.
   if (listener.isClosing || (response.req.headers.expect !== undefined && !response.req.complete))
     headers.push('Connection', 'close');
   response.writeHead(reply.status, headers);
@@ -308,10 +308,12 @@ function createHttpServer(options: HttpListenerOptions, limits: HttpLimits): Ser
           key: options.tls.key,
           cert: options.tls.cert,
           minVersion: options.requiresTls13 === true ? 'TLSv1.3' : 'TLSv1.2',
-          // For TLS 1.2: only forward secrecy with authenticated encryption, and one handshake for each connection.
+          // Restrict TLS 1.2 to cipher suites with forward secrecy and authenticated encryption.
           ciphers: 'ECDHE+AESGCM:ECDHE+CHACHA20',
-          // No resumption: a ticket omits the client's intermediate CAs, and allows a certificate login without the private key.
-          // Node also never rotates the ticket key, which decrypts recorded TLS 1.2 connections.
+          // Disable renegotiation and session tickets. Tickets have three problems:
+          // - They allow a certificate login without the private key.
+          // - They omit the client's intermediate CAs.
+          // - Node never rotates the ticket key, which can decrypt recorded TLS 1.2 traffic.
           secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET,
           // A client certificate is optional. It is used for certificate login.
           requestCert: true,
@@ -349,8 +351,8 @@ function enableCustomVerbs(server: Server, uploads: UploadTracker): void {
   const moved = new WeakSet<object>();
   const accepted = server instanceof Object && 'setSecureContext' in server ? 'secureConnection' : 'connection';
   server.on('clientError', (error, socket) => {
-    // Ignore errors from the old parser of a connection that was moved for LIST or SCAN, and request timeouts of
-    // uploads.
+    // Ignore errors from an HTTP parser that was replaced to support LIST and SCAN. Also ignore the request timeout
+    // during an upload.
     if (moved.has(socket) || uploads.isUploadTimeout(error, socket)) return;
     const bytes =
       socket instanceof Socket && socket.writable ? recoverListOrScanRequestBytes(error, socket) : undefined;

@@ -26,7 +26,8 @@ export class UploadTracker {
     return {
       [Symbol.asyncIterator]: () => chunks,
       [Symbol.dispose]: () => {
-        // An abandoned iterator keeps the stream paused. Not awaited, because a pending read may wait for the client.
+        // Close the iterator, or the request stream stays paused. Do not await the result, because a pending read may
+        // be blocked on the client.
         chunks.return(undefined).catch(() => request.destroy());
         drainBody(request);
       },

@@ -12,7 +12,10 @@ interface Verb {
   /** The verb followed by a space. */
   readonly prefix: string;
   readonly substitute: string;
-  /** Offset at which the parser fails: LI could still become LINK, but no known method starts with SC. */
+  /**
+   * Index of the verb's first character that Node's HTTP parser rejects. For LIST it is 2, because "LI" also starts the
+   * known method LINK.
+   */
   readonly failsAt: number;
 }
 
@@ -84,7 +87,8 @@ export class CustomVerbSocket extends Duplex {
   constructor(network: Socket, bytes: Buffer) {
     super({ allowHalfOpen: true });
     this.network = network;
-    // Node stops handling a socket's errors after CONNECT. An error has already closed the socket, so ignore it.
+    // Ignore errors, because they have already closed the socket. This handler is needed because Node removes its own
+    // after a CONNECT request.
     this.on('error', () => undefined);
     // Adding a 'data' listener also stops the old parser from reading directly from the socket's handle.
     network.on('data', (chunk: Buffer) => this.#feed(chunk));

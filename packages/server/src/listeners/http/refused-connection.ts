@@ -6,7 +6,8 @@ import { allowedMethods } from './http-request.ts';
  * connection.
  */
 export function rejectConnection(error: Error, socket: Duplex): void {
-  // Data written now would be mistaken for a response if the TLS handshake completed later.
+  // Send no error after a TLS handshake timeout. If the handshake completed late, the client would read the error as
+  // the response to its request.
   const hasNoTls = 'code' in error && error.code === 'ERR_TLS_HANDSHAKE_TIMEOUT';
   if (hasNoTls || !socket.writable) {
     socket.destroy();

@@ -2,8 +2,8 @@ import type { IncomingMessage } from 'node:http';
 import type { UnaryResponse } from '../../request/api-request.ts';
 
 /**
- * The source of the `X-Vault-Index` header, which Vault clients echo to read their own writes on any node. Reads here
- * are always linearizable, so only an index that the cluster has never reached gets Vault's 412.
+ * The values from which the `X-Vault-Index` header is built. Vault clients send this header back to read their own
+ * writes on any node.
  */
 export interface VaultIndexSource {
   readonly clusterId: string;
@@ -23,9 +23,8 @@ export function formatVaultIndexHeader({ clusterId, applied }: VaultIndexSource)
 }
 
 /**
- * Replaces a read's response with a `state-behind` error if the client's `X-Vault-Index` is ahead of the state. Since
- * reads are linearizable, such an index was never acknowledged. Node status responses, and those that issue a lease or
- * token, are returned unchanged.
+ * Returns a `state-behind` error (HTTP 412) if the client's `X-Vault-Index` exceeds this node's applied index.
+ * Otherwise returns the response unchanged. Node status responses and responses with a new lease or token are exempt.
  */
 export function enforceVaultIndexHeader(
   response: UnaryResponse,

@@ -113,7 +113,10 @@ function describeFailure(status: number, { errors }: { readonly [name: string]: 
   return message === '' ? `status ${status}` : message.slice(0, 300);
 }
 
-/** Builds a join token from the derived invitation and the addresses of the members that responded. */
+/**
+ * Builds a join token for the members that responded. The token's secret is derived from the auto-join keys and the
+ * nonce.
+ */
 function buildJoinToken(autoJoin: AutoJoinConfig, nonce: string, results: readonly ProbeResult[]): JoinToken {
   const members = results.flatMap(({ address, answer: response }) =>
     response !== 'unreachable' && response.is === 'member' ? [{ address, ...response }] : [],

@@ -72,8 +72,8 @@ function isRetryable({ code }: LockstepError): boolean {
 }
 
 /**
- * Returns the node's id and CSR, generating the id and key on first use. Retries must reuse both, because an invitation
- * is bound to one node.
+ * Returns the node's id and CSR. The id and private key are generated once and stored. Retries must reuse them, because
+ * a join token admits only one node.
  */
 export async function loadOrCreatePendingIdentity(
   folder: NodeIdentityStore,
@@ -134,8 +134,8 @@ async function requestAdmission(address: string, token: JoinToken, claim: JoinCl
 }
 
 /**
- * Converts a failed response to an error. Statuses 400, 403, 404 and 405 are final. Others, including an unknown
- * outcome, are safe for the same node to retry.
+ * Converts a failed join response to an error. Statuses 400, 403, 404 and 405 are permanent failures. All others can be
+ * retried.
  */
 function toJoinError(address: string, { status, body }: JoinHttpResponse): LockstepError {
   const errors: unknown = body['errors'];

@@ -74,8 +74,8 @@ export async function waitForJoinToken(
 type Tls = { readonly cert: string; readonly key: string };
 
 /**
- * Creates a self-signed certificate for use until the node has joined. It does not authenticate the node, so the
- * operator who sends a token must trust the address.
+ * Creates a self-signed certificate for use until the node joins a cluster. The certificate does not prove the node's
+ * identity. Operators must send join tokens only to addresses that they trust.
  */
 async function createTemporaryTls({ name, advertised }: DynamicNodeConfig, nowMs: number): Promise<Tls> {
   const random = (size: number): Buffer => randomBytes(size);
@@ -167,7 +167,10 @@ async function join(waiting: WaitingNode, { data, requestId }: ApiRequest): Prom
   }
 }
 
-/** Replies to an auto-join request that this node has no cluster, which allows the first node to bootstrap one. */
+/**
+ * Handles an auto-join request by reporting that this node has no cluster yet. The first configured node needs this
+ * report before it bootstraps a cluster.
+ */
 function handleAutoJoin(
   { config: { autoJoin, advertised } }: WaitingNode,
   { data, requestId }: ApiRequest,

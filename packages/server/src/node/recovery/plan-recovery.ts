@@ -42,7 +42,8 @@ export function planRecovery(disk: RecoveryDiskState, surviving: readonly string
   const self = findMemberById(before, node);
   const refusals = [
     self === undefined ? 'the log has no member list: give --config to read it from the configuration' : undefined,
-    // A surviving quorum cannot elect a leader if the term is too high to increment.
+    // Allow recovery even with a quorum if the Raft term is too high to increment. No leader can be elected in that
+    // case.
     forced.impossibleTerm === undefined ? checkQuorumLost(before, [node, ...survivors]) : undefined,
     disk.corruption === undefined
       ? undefined
@@ -72,7 +73,10 @@ function resolveMember(membership: Membership, idOrName: string): NodeId {
   );
 }
 
-/** Returns an error message if the survivors form a quorum, because they can then restart without data loss. */
+/**
+ * Returns an error message if the surviving nodes still form a quorum. Restarting them then recovers the cluster
+ * without data loss.
+ */
 function checkQuorumLost({ voters, votersOutgoing }: Membership, survivors: readonly NodeId[]): string | undefined {
   const hasMajority = (half: readonly NodeId[]): boolean =>
     half.filter((node) => survivors.includes(node)).length > Math.floor(half.length / 2);

@@ -5,10 +5,7 @@ export interface TraceParent {
   readonly isSampled: boolean;
 }
 
-/**
- * Parses a `traceparent` header. Returns undefined if it is missing or invalid, in which case the specification starts
- * a new trace.
- */
+/** Parses a `traceparent` header. Returns undefined if the header is missing or invalid. */
 export function parseTraceParent(values: readonly string[]): TraceParent | undefined {
   const [value = ''] = values;
   if (values.length !== 1 || value.length > 512) return undefined;

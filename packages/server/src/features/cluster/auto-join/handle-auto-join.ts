@@ -86,8 +86,8 @@ function countFailures(call: Call, failedJoins: JoinRateLimiter, open: () => Aut
 }
 
 /**
- * Throws if another member has the same address. The node has then lost its disk, and its old identity still counts
- * toward the quorum.
+ * Throws if an existing member has the joining node's address. This happens when a node loses its disk and rejoins with
+ * a new id. The old id still counts toward the quorum and must be removed first.
  */
 function requireNewAddress({ view: { membership } }: InviteDependencies, { address, node }: AutoJoinRequest): void {
   const conflicting = listMemberIds(membership)

@@ -5,8 +5,8 @@ import { Secret } from '@lockstep/contract/secret';
 import { BatchSealer, RecordOpener, saltBytes } from '@lockstep/seal/aead';
 
 /**
- * Configuration for nodes that form a cluster with a shared secret instead of invitations. As with a k3s token, any
- * holder of the secret can join, so it grants full access to the cluster.
+ * Auto-join configuration, with which nodes form a cluster using a shared secret. Anyone who knows the secret can join
+ * and gain full access to the cluster.
  */
 export interface AutoJoinConfig {
   /** HTTP API URLs of all nodes, including this one. The first node bootstraps the cluster. */
@@ -30,8 +30,8 @@ export function deriveAutoJoinKeys(secret: Secret): AutoJoinKeys {
 /** Request that a joining node sends to every other configured node. */
 export interface AutoJoinRequest {
   /**
-   * Random hex value, generated at each node start. It ties the response to this request and determines the join
-   * invitation.
+   * Random hex value, generated at each node start. It binds the response to this request. Both nodes also derive the
+   * join token's id and secret from it.
    */
   readonly nonce: string;
   /** Id that the joining node generated for itself. */
@@ -41,8 +41,8 @@ export interface AutoJoinRequest {
 }
 
 /**
- * Response to an auto-join request. `waiting` means that the responder has no cluster either. It includes the
- * responder's address, so that it cannot be replayed as another node's response.
+ * Response to an auto-join request. A node that has not joined a cluster yet responds with `waiting` and its own
+ * address. The address prevents an attacker from replaying the response on behalf of another node.
  */
 export type AutoJoinResponse =
   | { readonly is: 'waiting'; readonly address: string }

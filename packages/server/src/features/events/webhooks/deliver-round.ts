@@ -30,8 +30,10 @@ interface Round extends WebhookDeliveryContext {
 }
 
 /**
- * Sends a webhook's next events in order, then records the position. Recording after sending makes delivery at least once.
- * Returns whether the round ran out of time, so that the next should follow at once.
+ * Sends a webhook's pending events in order, then saves the delivery progress. This order guarantees at-least-once
+ * delivery.
+ *
+ * @returns True if time ran out and the caller should call again immediately.
  */
 export async function deliverWebhookRound(context: WebhookDeliveryContext, name: string): Promise<boolean> {
   const { host, isDue, signal } = context;
@@ -63,7 +65,10 @@ function hasWork(host: Host, progress: Progress): boolean {
   return skipGap(host, progress) !== progress || findNextBlock(host, progress) !== undefined;
 }
 
-/** Skips events that are no longer stored. Returns its argument if none are missing. */
+/**
+ * Advances a webhook's delivery position past events that are no longer stored. Returns `progress` itself if no events
+ * are missing.
+ */
 function skipGap(host: Host, progress: Progress): Progress {
   const { restoredMs } = host;
   const oldest = getOldestEventPosition(host.state(host.mounts.event), host);

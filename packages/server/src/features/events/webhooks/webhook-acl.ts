@@ -5,8 +5,8 @@ import type { Host } from '../../../request/host.ts';
 import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
 
 /**
- * Returns the current ACL of the client that wrote the webhook, or undefined if it no longer allows the equivalent
- * subscription.
+ * Returns the current ACL of the client that last configured the webhook. Returns undefined if that client may no
+ * longer subscribe to the webhook's events.
  */
 export function resolveWebhookAcl(host: Host, webhook: Webhook): Acl | undefined {
   const acl = resolveOwnerAcl(host, webhook);

@@ -3,7 +3,10 @@ import { type WebhookDeliveryContext, deliverWebhookRound } from './deliver-roun
 import { webhookPollIntervalMs } from './limits.ts';
 import { readWebhookNames } from '../../../apply/webhooks/records.ts';
 
-/** Delivers webhooks on the leader. Each has at most one request in flight, and none waits for another. */
+/**
+ * Delivers webhook events on the leader. Webhooks are served concurrently, with at most one request in flight per
+ * webhook.
+ */
 export class WebhookSender {
   readonly #parts: WebhookDeliveryContext;
   readonly #onFault: (error: unknown) => void;

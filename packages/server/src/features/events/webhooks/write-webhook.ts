@@ -56,8 +56,8 @@ export function writeWebhook(host: Host, call: Call, values: Values): Decision<W
   requireFactVersion(call, 3, 'a webhook');
   const { state, caller } = call;
   assert(caller !== undefined, 'a route that needs sudo has a caller');
-  // Reject tokens issued by the Vault server being migrated from. Their entities do not exist here, so templated deny
-  // rules would not apply to the webhook.
+  // Reject tokens issued by the source Vault of a migration. This cluster lacks their identity entities, so it could
+  // not enforce deny rules that use identity templates.
   if (caller.tokenId.startsWith(sourceVaultTokenIdPrefix))
     throw new LockstepError('invalid-input', "a token of the old Vault can't write a webhook: log in to this cluster");
   const { name } = values;
@@ -65,8 +65,8 @@ export function writeWebhook(host: Host, call: Call, values: Values): Decision<W
   const before = readWebhook(state, name);
   if (before === undefined && readWebhookNames(state).length >= limits.webhooksMax)
     throw new LockstepError('failed-precondition', `a cluster may have at most ${limits.webhooksMax} webhooks`);
-  // Always take the policies from the latest writer. Otherwise a client could point a more privileged webhook at its
-  // own receiver.
+  // The webhook takes the policies of the client that edited it last. Otherwise a client could redirect a more
+  // privileged webhook to its own server.
   const webhook = { name, ...mergeSettings(values, before), policies: caller.policies, entityId: caller.entityId };
   if (resolveWebhookAcl(host, webhook) === undefined)
     throw new LockstepError('denied', 'permission denied', {

@@ -50,7 +50,10 @@ export function replicateRestoreFile(options: RestoreReplicationOptions): Promis
   });
 }
 
-/** Returns true if the holders are a majority of the voters, and of both halves in a joint configuration. */
+/**
+ * Returns true if a majority of the voters have the file. Joint consensus requires a majority of both the old and the
+ * new voters.
+ */
 function hasQuorum({ voters, votersOutgoing }: Membership, holders: ReadonlySet<NodeId>): boolean {
   const isMajority = (nodes: readonly NodeId[]): boolean =>
     nodes.filter((node) => holders.has(node)).length > nodes.length / 2;

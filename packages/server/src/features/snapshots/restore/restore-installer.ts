@@ -123,8 +123,8 @@ export class RestoreInstaller {
   async #run(): Promise<void> {
     try {
       for (let pending = this.#pending; pending !== undefined && !this.#isClosed; pending = this.#pending)
-        // Check again that the node is still sealed before exiting, because an unseal during the attempt does not start
-        // another loop.
+        // Exit the loop only if the node is still sealed. If it was unsealed during the attempt, nothing else would
+        // restart the installation.
         if (!(await this.#tryInstall(pending)) && this.#options.sealer() === undefined) return;
     } finally {
       this.#isRunning = false;
@@ -245,8 +245,8 @@ export function formatRestoreFileResourceName(id: string): string {
 }
 
 /**
- * Returns the resource name to request from a peer so that it downloads a snapshot file. The peer responds with a
- * one-byte acknowledgment once the file is stored.
+ * Returns the resource name that means "store this restore file". A peer that receives a request for this name
+ * downloads the file, then responds with a one-byte acknowledgment.
  */
 export function formatRestoreAckResourceName(id: string): string {
   return `${receiptPrefix}${id}`;

@@ -34,7 +34,7 @@ export interface SnapshotRestorerDependencies {
   readonly setTimer: (ms: number, run: () => void) => () => void;
   /** Returns the leader's API address, or undefined if there is no leader. */
   readonly leaderAddress: () => string | undefined;
-  /** Returns the leader's log time, confirmed by a quorum. */
+  /** Returns the current cluster time from the leader, after a quorum has confirmed its leadership. */
   readonly logTimeMs: () => Promise<number>;
 }
 
@@ -149,14 +149,16 @@ export class SnapshotRestorer {
     const { clusterId, sealController, consensus } = this.#deps;
     const fileSeal = decodeSealConfiguration(saved.seal);
     const version = Math.max(fileSeal.version, sealController.configuration?.version ?? 0) + 1;
-    // Count uses of the snapshot's encryption key from this log index, for automatic key rotation.
+    // Restart the encryption count at the current log index. Automatic key rotation uses this count.
     const keyFromIndex = consensus.status().raft.lastIndex;
     return { ...fileSeal, version, restoredInto: clusterId, keyFromIndex };
   }
 
   /**
-   * Decrypts the file with its own keys. A forced restore discards the cluster's keys, so a file that doesn't decrypt
-   * would leave nothing to serve. Returns false if only key shares can unwrap the file's root key.
+   * Verifies that the snapshot can be decrypted with the keyring that it contains. A forced restore discards the
+   * cluster's keys, so an undecryptable snapshot would make the cluster unusable.
+   *
+   * @returns False if the check is impossible without key shares.
    */
   async #verifyWithSeal(id: string, seal: SealConfiguration): Promise<boolean> {
     const { clusterId, sealController } = this.#deps;
@@ -185,8 +187,8 @@ export class SnapshotRestorer {
   }
 
   /**
-   * Requires that the cluster's current keyring decrypts the file. The exception is Vault's disaster recovery
-   * procedure: a new cluster, which has no mounts to lose, accepts another cluster's file and is unsealed afterwards.
+   * Throws unless the cluster's current keyring can decrypt the snapshot. Skips the check if this cluster has no mounts
+   * and the snapshot comes from another cluster. Vault's disaster recovery procedure relies on this exception.
    */
   async #verifyWithoutShares(id: string, saved: SavedSnapshot): Promise<void> {
     const { state, sealController, clusterId } = this.#deps;
@@ -284,7 +286,10 @@ export class SnapshotRestorer {
   }
 }
 
-/** Rejects a file whose header has an unsupported fact version or, unless forced, another cluster's id. */
+/**
+ * Rejects a snapshot whose data format is too new for this build. Also rejects another cluster's snapshot, unless the
+ * restore is forced.
+ */
 function validateHeader(saved: SavedSnapshot, to: { readonly clusterId: string; readonly force: boolean }): void {
   if (saved.factVersion > newestFactVersion)
     throw new LockstepError(

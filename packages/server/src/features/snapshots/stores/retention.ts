@@ -35,8 +35,8 @@ export function selectBackupsToPrune(backups: readonly StoredBackup[], retainCou
 }
 
 /**
- * Deletes old snapshots and returns their names. Names later than `newest` come from a wrong clock, and are neither
- * counted nor deleted.
+ * Deletes old snapshots and returns their names. Ignores snapshots dated after `newest`, because their timestamps come
+ * from an incorrect clock.
  */
 export async function pruneBackups(
   store: BackupStore,

@@ -116,8 +116,8 @@ async function list(store: Bucket): Promise<readonly BackupFile[]> {
 
 /** Uploads an object. S3 makes it visible only when the upload completes. */
 async function add(store: Bucket, name: string, fill: (sink: ChunkSink) => Promise<void>): Promise<void> {
-  // Check for an existing object with HEAD, because some S3 servers reject the atomic If-None-Match. Any error counts
-  // as absent, since a missing object returns 403 without s3:ListBucket.
+  // Use HEAD to check whether the object exists, because some S3 servers reject If-None-Match. Treat any error as "not
+  // found": without the s3:ListBucket permission, S3 returns 403 for a missing object.
   const head = new store.s3.HeadObjectCommand({ Bucket: store.bucket, Key: store.keyPrefix + name });
   if ((await store.client.send(head).catch(() => undefined)) !== undefined)
     throw new LockstepError('failed-precondition', `${store.location}/${name} already exists`);
