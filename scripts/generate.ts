@@ -1,4 +1,4 @@
 import { runTask } from './run-task.ts';
-import { generators } from './tasks.ts';
+import { generatorTasks } from './tasks.ts';
 
-runTask('generate', generators);
+runTask('generate', generatorTasks);

@@ -3,7 +3,7 @@
 import { mkdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { buildProgram } from './package/build-program.ts';
+import { buildReleaseDirectory } from './package/build-program.ts';
 import { buildReleasePackages } from './package/pack.ts';
 import { repositoryRoot } from './source-tree.ts';
 
@@ -17,7 +17,7 @@ const { values } = parseArgs({
 const out = resolve(repositoryRoot, values.out);
 if (values.unpacked) {
   mkdirSync(out, { recursive: true });
-  buildProgram(join(out, 'lockstep'), values.minimal);
+  buildReleaseDirectory(join(out, 'lockstep'), values.minimal);
 } else {
   for (const file of Object.values(buildReleasePackages(out, values.minimal)))
     console.log(`${file}: ${Math.round(statSync(file).size / 2 ** 20)} MiB`);

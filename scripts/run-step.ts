@@ -25,7 +25,7 @@ export type StepResult =
 const running = new Set<ChildProcess>();
 
 /** Sends a signal to every running step and its child processes. */
-export function stopSteps(signal: NodeJS.Signals): void {
+export function signalRunningSteps(signal: NodeJS.Signals): void {
   for (const child of running) signalGroup(child, signal);
 }
 

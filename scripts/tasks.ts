@@ -52,7 +52,7 @@ export const systemTests: Tasks = {
 };
 
 /** The names that `npm run generate` accepts. */
-export const generators: Tasks = {
+export const generatorTasks: Tasks = {
   engine: { file: 'scripts/new.ts', args: ['engine'], summary: 'Create and register a new engine package' },
   protos: { file: 'scripts/generate-protos.ts', summary: 'Update the types and codecs of facts and records' },
   'api-docs': {

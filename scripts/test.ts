@@ -3,7 +3,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { runStep, type CommandStep, type StepResult, stopSteps } from './run-step.ts';
+import { runStep, type CommandStep, type StepResult, signalRunningSteps } from './run-step.ts';
 import { allowedSkipCountsByFile, suitePaths, listSuiteTestFiles } from './test-suites.ts';
 import type { UnitTestCounts } from './unit-tests.ts';
 
@@ -80,7 +80,7 @@ function stopOnSignal(temporary: string): void {
     ['SIGHUP', 129],
   ] as const) {
     process.on(signal, () => {
-      stopSteps('SIGKILL');
+      signalRunningSteps('SIGKILL');
       rmSync(temporary, { recursive: true, force: true });
       process.exit(code);
     });

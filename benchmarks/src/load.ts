@@ -13,11 +13,11 @@ export interface LoadResult {
   readonly elapsedMs: number;
   /** The longest time between two acknowledged requests, from the start of the load to its end. */
   readonly longestGapMs: number;
-  readonly slices: readonly TimeSlice[];
+  readonly slices: readonly LoadIntervalResult[];
 }
 
 /** Results for one interval of the run. */
-export interface TimeSlice {
+export interface LoadIntervalResult {
   readonly fromMs: number;
   readonly latencies: Histogram;
   readonly failed: number;

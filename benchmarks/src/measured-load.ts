@@ -3,10 +3,10 @@ import { readCpuSeconds, readThreadCpuSeconds } from '@lockstep/test/support/cpu
 import type { LoadResult } from './load.ts';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import { sumCpuTimeByCategory } from './profile/sum-by-category.ts';
-import { startProfiles, type CpuProfiles } from './profile/take-profiles.ts';
+import { startCpuProfiles, type CpuProfiles } from './profile/take-profiles.ts';
 import { computeCpuBreakdown } from './profile/cpu-breakdown.ts';
 
-export interface MeasuredLoad {
+export interface LoadMeasurement {
   readonly result: LoadResult;
   /** Resource usage, keyed by the field names of the result file. */
   readonly costs: { readonly [name: string]: object };
@@ -17,12 +17,12 @@ export async function measureLoad(
   cluster: DevCluster,
   load: () => Promise<LoadResult>,
   options: { readonly profileInto: string | undefined },
-): Promise<MeasuredLoad> {
+): Promise<LoadMeasurement> {
   const pids = [...cluster.nodes.map((node) => node.process.pid ?? 0), process.pid];
   const names = [...cluster.nodes.map((node) => node.name), 'client'];
   const countersBefore = await readCounters(cluster);
   const stopProfiles =
-    options.profileInto === undefined ? undefined : await startProfiles(options.profileInto, pids.slice(0, -1));
+    options.profileInto === undefined ? undefined : await startCpuProfiles(options.profileInto, pids.slice(0, -1));
   const before = pids.map(readProcessorTime);
   const result = await load();
   const spent = pids.map((pid, at) => difference(readProcessorTime(pid), before[at]));

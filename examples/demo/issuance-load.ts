@@ -15,7 +15,7 @@ const pauseAfterRefusalMs = 20;
  * Requests certificates over HTTP and gRPC until stopped. Like real services, the clients fail over between nodes and
  * wait for leader elections.
  */
-export class IssuanceLoad {
+export class CertificateLoadGenerator {
   readonly #ledger: CertificateLedger;
   readonly #latencies: Histogram;
   readonly #clients: readonly Client[];

@@ -5,7 +5,7 @@ import { setUpPki } from '@lockstep/test/support/pki-cluster';
 import { createSeededRandom } from '@lockstep/test/support/random';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { startDatabaseUserWorkload } from './database-users.ts';
-import { IssuanceLoad } from './issuance-load.ts';
+import { CertificateLoadGenerator } from './issuance-load.ts';
 import { type LeaderKillResult, killLeader, failoverTimeoutMs } from './kill-round.ts';
 import { CertificateLedger } from '@lockstep/test/faults/chaos/ledger';
 import { findLostCertificates } from '@lockstep/test/faults/chaos/read-back';
@@ -49,7 +49,7 @@ export async function runDemo(options: DemoOptions, report: (line: string) => vo
     const ledger = new CertificateLedger();
     const latencies = new Histogram();
     const started = performance.now();
-    const load = new IssuanceLoad(cluster, { ledger, latencies });
+    const load = new CertificateLoadGenerator(cluster, { ledger, latencies });
     const { rounds, afterKill, steadyRate } = await runKillRounds(options, { cluster, ledger, started }, report);
     await users.stop();
     while (ledger.certificates.size < acknowledgedMin && ledger.msSinceAcknowledged < failoverTimeoutMs)

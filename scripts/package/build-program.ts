@@ -18,7 +18,7 @@ const withTypes = ['packages/contract', 'packages/database-plugin'];
  *
  * `folder` must not exist yet. The dependencies' install scripts are not run.
  */
-export function buildProgram(folder: string, isMinimal: boolean): void {
+export function buildReleaseDirectory(folder: string, isMinimal: boolean): void {
   mkdirSync(folder);
   const workspace = join(folder, 'workspace');
   installDependencies(workspace, isMinimal);

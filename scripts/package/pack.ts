@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { repositoryRoot } from '../source-tree.ts';
-import { buildProgram } from './build-program.ts';
+import { buildReleaseDirectory } from './build-program.ts';
 import { readManifest, writeManifest } from './manifests.ts';
 
 /** Writes the npm package and the archive to `out`, each with its checksum, and returns their paths. */
@@ -22,7 +22,7 @@ export function buildReleasePackages(
 ): { readonly npm: string; readonly archive: string } {
   using work = mkdtempDisposableSync(join(tmpdir(), 'lockstep-package-'));
   const built = join(work.path, 'lockstep');
-  buildProgram(built, isMinimal);
+  buildReleaseDirectory(built, isMinimal);
   const pages = execFileSync('git', ['ls-files', 'docs', 'deploy', 'examples/python', ':(glob)*.md'], {
     cwd: repositoryRoot,
     encoding: 'utf8',

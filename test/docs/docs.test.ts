@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { allowedImports } from '../repository/layers.ts';
 import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
-import { generators, systemTests } from '../../scripts/tasks.ts';
+import { generatorTasks, systemTests } from '../../scripts/tasks.ts';
 
 const rootPages = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md'];
 const pages = [
@@ -39,7 +39,7 @@ describe.each(pages)('%s', (page) => {
     expect([...run, ...verbs].filter((name) => !(name in manifest.scripts))).toEqual([]);
     expect(verbs.every((verb) => npmVerbs.has(verb))).toBe(true);
     for (const [, script, name] of text.matchAll(/\bnpm run (test:system|generate) -- ([a-z][\w-]*)/g))
-      expect(Object.keys(script === 'generate' ? generators : systemTests)).toContain(name);
+      expect(Object.keys(script === 'generate' ? generatorTasks : systemTests)).toContain(name);
   });
 
   it('names only paths that exist', () => {
@@ -56,7 +56,7 @@ describe.each(pages)('%s', (page) => {
 describe('package.json', () => {
   it('starts only files that exist', () => {
     const files = Object.values(manifest.scripts).flatMap((command) => command.match(/\S+\.(?:ts|mjs)/g) ?? []);
-    files.push(...[systemTests, generators].flatMap((tasks) => Object.values(tasks).map(({ file }) => file)));
+    files.push(...[systemTests, generatorTasks].flatMap((tasks) => Object.values(tasks).map(({ file }) => file)));
     expect(files.filter((file) => !existsSync(join(repositoryRoot, file)))).toEqual([]);
   });
 });

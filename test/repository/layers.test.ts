@@ -6,7 +6,7 @@ import {
   bundledPackages,
   folderRules,
   allowedImports,
-  serverImportersInCli,
+  cliFilesAllowedToImportServer,
   serverLayers,
   testPackages,
 } from './layers.ts';
@@ -146,9 +146,9 @@ describe('imports', () => {
         getWorkspaceMember(edge.from) === 'cli' &&
         ['server', 'storage', 'dev-cluster'].includes(getWorkspaceMember(edge.to)),
     );
-    expect(formatEdges(cli.filter((edge) => !serverImportersInCli.some((allowed) => allowed.test(edge.from))))).toEqual(
-      [],
-    );
+    expect(
+      formatEdges(cli.filter((edge) => !cliFilesAllowedToImportServer.some((allowed) => allowed.test(edge.from)))),
+    ).toEqual([]);
   });
 
   it('form no cycle between files', () => {

@@ -150,7 +150,7 @@ export const folderRules: readonly FolderRule[] = [
 ];
 
 /** CLI files that may import server code, because they start a node or access its data directory or snapshots. */
-export const serverImportersInCli: readonly RegExp[] = [
+export const cliFilesAllowedToImportServer: readonly RegExp[] = [
   /^packages\/cli\/src\/(.*\/)?(server|dev)(-command)?\.ts$/,
   /^packages\/cli\/src\/commands\/(snapshot|cluster-bootstrap|cluster-recover)\.ts$/,
   /^packages\/cli\/src\/(snapshots|bootstrap)\//,

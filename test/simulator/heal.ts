@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import { formatVotingConfig } from './check/membership-model.ts';
-import { convergenceTimeoutSeconds, livenessOperationCount, electionTimeoutsUntilLeaderMax } from './limits.ts';
+import { convergenceTimeoutSeconds, operationsPerLivenessCheck, electionRoundsAfterFaultsMax } from './limits.ts';
 import type { SimulatedCluster } from './simulate.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import { withoutFaults } from './swarm.ts';
@@ -14,7 +14,7 @@ const rule = '28 a healed cluster works';
  * Removes all faults and checks liveness: a leader is elected, reads and writes succeed, and all members converge on
  * the committed state.
  */
-export function healAndConverge(cluster: SimulatedCluster): void {
+export function clearFaultsAndAssertRecovery(cluster: SimulatedCluster): void {
   const { nodes, random, links, scheduler, trace } = cluster;
   trace.record(scheduler.nowMs, 'heal');
   // Crash all nodes in half of the runs, to verify that acknowledged writes are durable.
@@ -33,14 +33,14 @@ export function healAndConverge(cluster: SimulatedCluster): void {
   }
   const lost = new Set(nodes.filter((node) => isStranded(node, members)).map(({ id }) => id));
   const { electionTicks, tickMs } = cluster.swarm;
-  const leaderMs = electionTimeoutsUntilLeaderMax * 2 * electionTicks * tickMs;
+  const leaderMs = electionRoundsAfterFaultsMax * 2 * electionTicks * tickMs;
   assertInvariant(
     rule,
     cluster.advance(leaderMs, () => findLeader(cluster) !== undefined),
     () => `no leader within ${leaderMs} ms`,
   );
   const { keys } = cluster.swarm;
-  for (let count = 0; count < livenessOperationCount; count++) {
+  for (let count = 0; count < operationsPerLivenessCheck; count++) {
     retryUntilSuccess(cluster, { what: 'write', count, lost }, (node, done) => cluster.clients.write(node, keys, done));
     retryUntilSuccess(cluster, { what: 'read', count, lost }, (node, done) => cluster.clients.read(node, keys, done));
   }

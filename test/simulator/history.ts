@@ -26,10 +26,10 @@ export interface SequentialObjectModel<Input, Output, State> {
    */
   readonly isPast?: (state: State, input: Input, output: Output | undefined) => boolean;
   /** Speeds up the search if every write to a key has a unique value. */
-  readonly unique?: UniqueWriteHints<Input, Output>;
+  readonly unique?: LinearizabilitySearchHints<Input, Output>;
 }
 
-export interface UniqueWriteHints<Input, Output> {
+export interface LinearizabilitySearchHints<Input, Output> {
   /** Returns the unique value that the operation writes, or undefined if it is not a write. */
   readonly getToken: (input: Input) => string | undefined;
   /** Identifies the write whose value a read returned. Returns that write's unique value and its inferred result. */
@@ -91,7 +91,7 @@ export function checkHistoryLinearizability<Input, Output, State>(
  */
 function resolveObservedWrites<Input, Output>(
   operations: readonly ClientOperation<Input, Output>[],
-  unique: UniqueWriteHints<Input, Output>,
+  unique: LinearizabilitySearchHints<Input, Output>,
 ): readonly ClientOperation<Input, Output>[] {
   const seen = new Map<string, { readonly returnedAt: number; readonly output: Output }>();
   for (const { input, output, returnedAt } of operations) {

@@ -5,7 +5,7 @@ import type { StateMachine } from '@lockstep/core/port';
 import type { Role } from '@lockstep/core/raft/types';
 import type { InvariantChecker } from './check/checker.ts';
 import { describeMessage } from './describe.ts';
-import type { FrameKind } from './network-links.ts';
+import type { NetworkFrameKind } from './network-links.ts';
 
 /** Hooks for observing a node's I/O and injecting crashes. */
 export interface InstrumentationHooks {
@@ -17,7 +17,7 @@ export interface InstrumentationHooks {
   readonly effect: (name: string) => void;
   /** Adds a line to the text trace. */
   readonly annotate: (format: () => string) => void;
-  readonly withFrameKind: (kind: FrameKind, send: () => void) => void;
+  readonly withFrameKind: (kind: NetworkFrameKind, send: () => void) => void;
 }
 
 /**

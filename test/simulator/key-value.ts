@@ -1,5 +1,5 @@
 import { hashBytes, hashNumbers, hashText } from './hashing.ts';
-import { decodeMachineEntry, decodeRestore, type Transaction } from './machine-entry.ts';
+import { decodeStateMachineEntry, decodeBackupRestoreEntry, type Transaction } from './machine-entry.ts';
 
 /** A key's latest value and its version, which counts the writes. */
 export interface VersionedValue {
@@ -53,9 +53,10 @@ export function applyEntry(state: KeyValueState, entry: LogEntryInput): readonly
   state.index = entry.index;
   state.hash = hashNumbers(state.hash, entry.index, entry.term, hashBytes(entry.data));
   // Apply a backup restore as ordinary writes. This preserves the client sessions that deduplicate retries.
-  if (entry.type === 'control') return decodeRestore(entry.data).map((write) => applyTransaction(state, write));
+  if (entry.type === 'control')
+    return decodeBackupRestoreEntry(entry.data).map((write) => applyTransaction(state, write));
   if (entry.type !== 'transactions') return [];
-  const { index, term, timeMs, transactions } = decodeMachineEntry(entry.data);
+  const { index, term, timeMs, transactions } = decodeStateMachineEntry(entry.data);
   if (index !== entry.index || term !== entry.term) {
     throw new Error(`entry ${entry.term}/${entry.index} was sealed for ${term}/${index}`);
   }

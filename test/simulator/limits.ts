@@ -11,10 +11,10 @@ export const eventsPerSimulationMax = 20_000_000;
 export const convergenceTimeoutSeconds = 120;
 
 /** Time allowed for electing a leader after faults stop, as a number of election timeouts. */
-export const electionTimeoutsUntilLeaderMax = 20;
+export const electionRoundsAfterFaultsMax = 20;
 
 /** Number of writes, and of reads, that must succeed after faults stop. */
-export const livenessOperationCount = 10;
+export const operationsPerLivenessCheck = 10;
 
 /** Time after which a client stops waiting and treats the outcome as unknown. */
 export const clientTimeoutMs = 1_000;

@@ -26,7 +26,7 @@ export function encodeTransaction({ id, client, request, key, expected, value }:
   return Buffer.from(`${id} ${client} ${request} ${key} ${expected ?? '-'} ${value}`);
 }
 
-export function encodeMachineEntry(
+export function encodeStateMachineEntry(
   position: { readonly index: number; readonly term: number },
   timeMs: number,
   transactions: readonly Uint8Array[],
@@ -39,16 +39,16 @@ export function encodeMachineEntry(
 }
 
 /** Encodes a control entry that restores a backup, with one write per key. */
-export function encodeRestore(writes: readonly Transaction[]): Uint8Array {
+export function encodeBackupRestoreEntry(writes: readonly Transaction[]): Uint8Array {
   return Buffer.from(writes.map((write) => Buffer.from(encodeTransaction(write)).toString()).join('\n'));
 }
 
-export function decodeRestore(data: Uint8Array): readonly Transaction[] {
+export function decodeBackupRestoreEntry(data: Uint8Array): readonly Transaction[] {
   const lines = Buffer.from(data.buffer, data.byteOffset, data.length).toString();
   return lines.split('\n').map(decodeTransaction);
 }
 
-export function decodeMachineEntry(data: Uint8Array): StateMachineEntry {
+export function decodeStateMachineEntry(data: Uint8Array): StateMachineEntry {
   const [head = '', ...lines] = Buffer.from(data.buffer, data.byteOffset, data.length).toString().split('\n');
   const [index, term, timeMs] = head.split(' ').map(Number);
   if (index === undefined || term === undefined || timeMs === undefined)

@@ -11,7 +11,7 @@ import {
   type KeyValueState,
 } from './key-value.ts';
 import { snapshotChunkBytes, retainedSnapshotsMax } from './limits.ts';
-import { encodeMachineEntry } from './machine-entry.ts';
+import { encodeStateMachineEntry } from './machine-entry.ts';
 import type { SeededRandom } from './random.ts';
 import { assertInvariant } from './violation.ts';
 
@@ -85,7 +85,7 @@ export class SimulatedStateMachine implements StateMachine {
   }
 
   encoder(): EntryEncoder | undefined {
-    return this.isSealed ? undefined : { encode: encodeMachineEntry };
+    return this.isSealed ? undefined : { encode: encodeStateMachineEntry };
   }
 
   memberSealer(): PeerMessageCipher | undefined {

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { failureMinimizationRunsMax } from './limits.ts';
-import { minimiseFailure, type ShrinkableRun } from './minimise.ts';
+import { minimiseFailure, type MinimizableSimulationOptions } from './minimise.ts';
 import { listEnabledFaults } from './simplify.ts';
 import { simulate, type SimulationOptions, type SimulationResult, getFaultAndLoadConfig } from './simulate.ts';
 
 const passed = simulate({ seed: 1, seconds: 1 });
 const seed = 3;
-const run: ShrinkableRun = { seed, seconds: 40, simplified: {} };
+const run: MinimizableSimulationOptions = { seed, seconds: 40, simplified: {} };
 
 /** Returns a fake `simulate` that fails whenever `isBroken` returns a rule. */
 function fakeSimulate(
@@ -18,7 +18,9 @@ function fakeSimulate(
   };
 }
 
-const shrink = (isBroken: (options: SimulationOptions) => string | undefined): ShrinkableRun | undefined =>
+const shrink = (
+  isBroken: (options: SimulationOptions) => string | undefined,
+): MinimizableSimulationOptions | undefined =>
   minimiseFailure(run, {
     simulate: fakeSimulate(isBroken),
     getSwarmConfig: getFaultAndLoadConfig,

@@ -1,11 +1,11 @@
 import { failureMinimizationRunsMax } from './limits.ts';
-import { listEnabledFaults, type RunSimplifications } from './simplify.ts';
+import { listEnabledFaults, type FaultAndLoadOverrides } from './simplify.ts';
 import type { SimulationOptions, SimulationResult } from './simulate.ts';
 import type { FaultAndLoadConfig } from './swarm.ts';
 
 /** The simulation options that minimization can reduce. */
-export type ShrinkableRun = Pick<SimulationOptions, 'seed' | 'seconds' | 'nodes'> & {
-  readonly simplified: RunSimplifications;
+export type MinimizableSimulationOptions = Pick<SimulationOptions, 'seed' | 'seconds' | 'nodes'> & {
+  readonly simplified: FaultAndLoadOverrides;
 };
 
 /**
@@ -13,15 +13,15 @@ export type ShrinkableRun = Pick<SimulationOptions, 'seed' | 'seconds' | 'nodes'
  * invariant still fails. Returns undefined if the original simulation passes.
  */
 export function minimiseFailure(
-  run: ShrinkableRun,
+  run: MinimizableSimulationOptions,
   params: {
     readonly simulate: (options: SimulationOptions) => SimulationResult;
-    readonly getSwarmConfig: (run: ShrinkableRun) => FaultAndLoadConfig;
+    readonly getSwarmConfig: (run: MinimizableSimulationOptions) => FaultAndLoadConfig;
     readonly print: (line: string) => void;
   },
-): ShrinkableRun | undefined {
+): MinimizableSimulationOptions | undefined {
   let runs = 0;
-  const findFailure = (candidate: ShrinkableRun): SimulationResult['failure'] => {
+  const findFailure = (candidate: MinimizableSimulationOptions): SimulationResult['failure'] => {
     runs++;
     return params.simulate(candidate).failure;
   };
@@ -30,7 +30,7 @@ export function minimiseFailure(
   params.print(`breaks: ${first.rule}, after ${(first.atMs / 1000).toFixed(3)} s`);
   let minimal = run;
   let atMs = first.atMs;
-  const attempt = (label: string, candidate: ShrinkableRun): boolean => {
+  const attempt = (label: string, candidate: MinimizableSimulationOptions): boolean => {
     if (runs >= failureMinimizationRunsMax) return false;
     const failure = findFailure(candidate);
     if (failure?.rule !== first.rule) return false;
@@ -52,7 +52,11 @@ export function minimiseFailure(
 interface Reduction {
   readonly label: string;
   /** Returns the reduced run, or undefined if the reduction does not apply. */
-  readonly reduce: (run: ShrinkableRun, swarm: FaultAndLoadConfig, atMs: number) => ShrinkableRun | undefined;
+  readonly reduce: (
+    run: MinimizableSimulationOptions,
+    swarm: FaultAndLoadConfig,
+    atMs: number,
+  ) => MinimizableSimulationOptions | undefined;
 }
 
 /**
@@ -86,16 +90,22 @@ function listReductions(swarm: FaultAndLoadConfig): readonly Reduction[] {
   ];
 }
 
-function withSeconds(run: ShrinkableRun, seconds: number): ShrinkableRun | undefined {
+function withSeconds(run: MinimizableSimulationOptions, seconds: number): MinimizableSimulationOptions | undefined {
   return seconds > 0 && seconds < (run.seconds ?? 60) ? { ...run, seconds } : undefined;
 }
 
-function without(run: ShrinkableRun, names: readonly string[]): ShrinkableRun | undefined {
+function without(
+  run: MinimizableSimulationOptions,
+  names: readonly string[],
+): MinimizableSimulationOptions | undefined {
   return names.length === 0
     ? undefined
     : withSimplifications(run, { without: [...(run.simplified.without ?? []), ...names] });
 }
 
-function withSimplifications(run: ShrinkableRun, simplified: RunSimplifications): ShrinkableRun {
+function withSimplifications(
+  run: MinimizableSimulationOptions,
+  simplified: FaultAndLoadOverrides,
+): MinimizableSimulationOptions {
   return { ...run, simplified: { ...run.simplified, ...simplified } };
 }

@@ -12,7 +12,7 @@ const lateMsMax = 2_000;
  * Kind of simulated network frame. `raft` frames may be duplicated or reordered. `driver` frames, such as forwarded
  * proposals, are delivered in order.
  */
-export type FrameKind = 'raft' | 'driver';
+export type NetworkFrameKind = 'raft' | 'driver';
 
 /**
  * Simulates partitions, latency and loss between nodes. A frame is dropped if its link is cut when it is sent or due to
@@ -50,14 +50,14 @@ export class NetworkLinks {
     this.#cut.clear();
   }
 
-  transmit(delivery: MemoryDelivery, kind: FrameKind): void {
+  transmit(delivery: MemoryDelivery, kind: NetworkFrameKind): void {
     const { from, to } = delivery;
     if (this.#isCut(from, to) || this.#random.chance(this.swarm.lossProbability)) return;
     this.#send(delivery, kind);
     if (kind === 'raft' && this.#random.chance(this.swarm.duplicateProbability)) this.#send(delivery, kind);
   }
 
-  #send(delivery: MemoryDelivery, kind: FrameKind): void {
+  #send(delivery: MemoryDelivery, kind: NetworkFrameKind): void {
     const { from, to } = delivery;
     const isOrdered = kind === 'driver' || !this.swarm.isReordering;
     // If reordering is enabled, track the last arrival time separately for Raft and non-Raft messages. Only Raft

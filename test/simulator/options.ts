@@ -7,7 +7,7 @@ import { getMutant } from './load-mutant.ts';
 import { type SimulationRunCheckpoint, readCheckpoint } from './long-run.ts';
 import { mutants } from './mutants/mutants.ts';
 import { SeededRandom } from './random.ts';
-import { type RunSimplifications, simplifyFaultAndLoadConfig } from './simplify.ts';
+import { type FaultAndLoadOverrides, simplifyFaultAndLoadConfig } from './simplify.ts';
 import { generateFaultAndLoadConfig } from './swarm.ts';
 
 export const usage: string = `usage: npm run simulate -- [--seed N] [--seeds K] [--seconds S] [--nodes 3|5] [--threads T] [--resume FILE] [--json]
@@ -43,7 +43,7 @@ export interface SimulatorCliOptions {
   readonly mode: 'trace' | 'minimise' | 'state-trace' | undefined;
   readonly lines: number;
   readonly stateTrace: string | undefined;
-  readonly simplified: RunSimplifications;
+  readonly simplified: FaultAndLoadOverrides;
   readonly mutant: string | undefined;
 }
 
@@ -125,9 +125,9 @@ function parseSimplifications(values: {
   readonly without?: string | undefined;
   readonly clients?: string | undefined;
   readonly keys?: string | undefined;
-}): RunSimplifications {
+}): FaultAndLoadOverrides {
   const { without, clients, keys } = values;
-  const simplified: RunSimplifications = {
+  const simplified: FaultAndLoadOverrides = {
     ...(without === undefined ? {} : { without: without.split(',').filter((name) => name !== '') }),
     ...(clients === undefined ? {} : { clients: parseIntegerOption('clients', clients, { min: 0, max: 100 }) }),
     ...(keys === undefined ? {} : { keys: parseIntegerOption('keys', keys, { min: 1, max: 1_000 }) }),

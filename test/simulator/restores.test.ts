@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest';
 import { applyEntry, createKeyValueState } from './key-value.ts';
-import { encodeMachineEntry, encodeRestore, encodeTransaction, type Transaction } from './machine-entry.ts';
+import {
+  encodeStateMachineEntry,
+  encodeBackupRestoreEntry,
+  encodeTransaction,
+  type Transaction,
+} from './machine-entry.ts';
 import { simulate, getFaultAndLoadConfig } from './simulate.ts';
 
 const write = (id: string, key: string, value: string, overrides: Partial<Transaction> = {}): Transaction => ({
@@ -16,9 +21,9 @@ const write = (id: string, key: string, value: string, overrides: Partial<Transa
 test('a restore writes every key in one entry and preserves client sessions', () => {
   const state = createKeyValueState();
   const transactions = [write('t1', 'k0', 'first', { request: 1 }), write('t2', 'k1', 'other')];
-  const data = encodeMachineEntry({ index: 1, term: 1 }, 5, transactions.map(encodeTransaction));
+  const data = encodeStateMachineEntry({ index: 1, term: 1 }, 5, transactions.map(encodeTransaction));
   applyEntry(state, { index: 1, term: 1, type: 'transactions', data });
-  const restore = encodeRestore([write('r1.k0', 'k0', 'r1=old'), write('r1.k1', 'k1', 'r1=')]);
+  const restore = encodeBackupRestoreEntry([write('r1.k0', 'k0', 'r1=old'), write('r1.k1', 'k1', 'r1=')]);
   expect(applyEntry(state, { index: 2, term: 1, type: 'control', data: restore })).toMatchObject([
     { transaction: { id: 'r1.k0' }, outcome: { kind: 'written', version: 2 } },
     { transaction: { id: 'r1.k1' }, outcome: { kind: 'written', version: 2 } },
@@ -27,7 +32,7 @@ test('a restore writes every key in one entry and preserves client sessions', ()
     ['k0', { version: 2, value: 'r1=old' }],
     ['k1', { version: 2, value: 'r1=' }],
   ]);
-  const again = encodeMachineEntry({ index: 3, term: 1 }, 6, [
+  const again = encodeStateMachineEntry({ index: 3, term: 1 }, 6, [
     encodeTransaction(write('t3', 'k0', 'first', { request: 1 })),
   ]);
   expect(applyEntry(state, { index: 3, term: 1, type: 'transactions', data: again })).toMatchObject([

@@ -1,14 +1,14 @@
 import { Worker } from 'node:worker_threads';
-import type { RunSimplifications } from './simplify.ts';
+import type { FaultAndLoadOverrides } from './simplify.ts';
 import type { SimulationOptions, SimulationResult } from './simulate.ts';
-import type { WorkerInput } from './worker.ts';
+import type { SimulationWorkerInput } from './worker.ts';
 
 export interface SimulateSeedsOptions {
   /** Seeds to simulate, in order. */
   readonly remainingSeeds: Iterator<number>;
   readonly seconds: number;
   readonly nodes: number | undefined;
-  readonly simplified?: RunSimplifications;
+  readonly simplified?: FaultAndLoadOverrides;
   readonly mutant: string | undefined;
   /** Number of worker threads. Does not affect the results. */
   readonly threads: number;
@@ -37,7 +37,7 @@ function simulateOnThread(
   stop: () => void,
 ): Promise<void> {
   const { seconds, nodes, simplified, mutant, onResult } = options;
-  const workerData: WorkerInput = { mutant, scenario: undefined };
+  const workerData: SimulationWorkerInput = { mutant, scenario: undefined };
   const first = nextSeed();
   if (first === undefined) return Promise.resolve();
   const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData });
@@ -69,7 +69,7 @@ function simulateOnThread(
 
 /** Runs a scenario with a mutant in a worker thread. Resolves to the violated rule, if any. */
 export function runScenario(scenario: string, mutant: string): Promise<string | undefined> {
-  const workerData: WorkerInput = { mutant, scenario };
+  const workerData: SimulationWorkerInput = { mutant, scenario };
   const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData });
   const { promise, resolve, reject } = Promise.withResolvers<string | undefined>();
   worker.on('message', resolve);

@@ -1,7 +1,7 @@
 import type { CommittedEntry, ProposeOutcome, ReadOutcome } from '@lockstep/core/port';
 import type { CommittedHistory } from './check/committed-history.ts';
 import type { AppliedTransaction, WriteOutcome, VersionedValue } from './key-value.ts';
-import { encodeRestore, encodeTransaction, type Transaction } from './machine-entry.ts';
+import { encodeBackupRestoreEntry, encodeTransaction, type Transaction } from './machine-entry.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import { assertInvariant } from './violation.ts';
 
@@ -60,7 +60,7 @@ export class SimulatedServers {
     node: SimulatedNode,
     writes: readonly { readonly transaction: Transaction; readonly done: WriteDone }[],
   ): void {
-    node.proposeControl(encodeRestore(writes.map(({ transaction }) => transaction)), (outcome) => {
+    node.proposeControl(encodeBackupRestoreEntry(writes.map(({ transaction }) => transaction)), (outcome) => {
       for (const [ordinal, write] of writes.entries())
         this.#onProposed(node, outcome.kind === 'appended' ? { ...outcome, ordinal } : outcome, write);
     });

@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { withoutFaults, type FaultAndLoadConfig } from './swarm.ts';
 
 /** Overrides that reduce a run, to make its trace easier to read. */
-export interface RunSimplifications {
+export interface FaultAndLoadOverrides {
   /** Faults to disable, from `listFaultNames`. */
   readonly without?: readonly string[];
   readonly clients?: number;
@@ -37,7 +37,7 @@ export function listEnabledFaults(swarm: FaultAndLoadConfig): readonly string[] 
 /** Returns the configuration with the overrides applied. Throws `invalid-input` for an unknown fault name. */
 export function simplifyFaultAndLoadConfig(
   swarm: FaultAndLoadConfig,
-  { without = [], clients, keys }: RunSimplifications,
+  { without = [], clients, keys }: FaultAndLoadOverrides,
 ): FaultAndLoadConfig {
   const names = listFaultNames(swarm);
   const unknownName = without.find((name) => name !== 'all' && !names.includes(name));

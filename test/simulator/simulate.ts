@@ -6,21 +6,21 @@ import { type RaftObserver, observeRaftInstances } from './check/observe-core.ts
 import { SimulatedClients } from './clients.ts';
 import { describeReady } from './describe.ts';
 import { FaultInjector } from './faults.ts';
-import { healAndConverge } from './heal.ts';
+import { clearFaultsAndAssertRecovery } from './heal.ts';
 import { checkHistoryLinearizability } from './history.ts';
 import { eventsPerSimulationMax } from './limits.ts';
 import { SimulatedOperators } from './operators.ts';
 import { SeededRandom } from './random.ts';
 import { RestoreWorkload } from './restores.ts';
 import { SimulatedServers } from './servers.ts';
-import { type RunSimplifications, simplifyFaultAndLoadConfig } from './simplify.ts';
+import { type FaultAndLoadOverrides, simplifyFaultAndLoadConfig } from './simplify.ts';
 import { SimulatedNode } from './simulated-node.ts';
 import { createTracedRaftFactory } from './state-trace/traced-cores.ts';
 import { generateFaultAndLoadConfig, getRaftLimits, type FaultAndLoadConfig } from './swarm.ts';
 import { SimulationTrace } from './trace.ts';
 import { uniqueValueRegisterModel } from './versioned-register.ts';
 import { assertInvariant, InvariantViolation } from './violation.ts';
-import { type FrameKind, NetworkLinks } from './network-links.ts';
+import { type NetworkFrameKind, NetworkLinks } from './network-links.ts';
 import type { SimulatedNodeOptions, SimulationContext } from './simulation-context.ts';
 
 export interface SimulationOptions {
@@ -30,7 +30,7 @@ export interface SimulationOptions {
   /** Initial cluster size. Derived from the seed by default. */
   readonly nodes?: number;
   /** Faults to disable and load to reduce. None by default. */
-  readonly simplified?: RunSimplifications;
+  readonly simplified?: FaultAndLoadOverrides;
   /** Overrides the configuration derived from the seed. */
   readonly swarm?: FaultAndLoadConfig;
   /** Called with each trace line. */
@@ -89,7 +89,7 @@ export class SimulatedCluster {
   readonly #restores: RestoreWorkload | undefined;
   readonly #context: SimulationContext;
   #activeNode: NodeId | undefined;
-  #frameKind: FrameKind = 'driver';
+  #frameKind: NetworkFrameKind = 'driver';
   #events = 0;
   #crashes = 0;
   #installs = 0;
@@ -189,7 +189,7 @@ export class SimulatedCluster {
 
   /** Removes all faults, then checks convergence and linearizability. */
   finish(): void {
-    healAndConverge(this);
+    clearFaultsAndAssertRecovery(this);
     this.#checkHistory();
   }
 

@@ -11,7 +11,7 @@ import type { SeededRandom } from './random.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { FaultAndLoadConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
-import type { FrameKind } from './network-links.ts';
+import type { NetworkFrameKind } from './network-links.ts';
 
 /** Kinds of events that are queued while a process is paused. */
 export type ProcessEventKind = 'turn' | 'timer' | 'network' | 'disk';
@@ -27,7 +27,7 @@ export interface SimulationContext {
   readonly newRaft: ((options: RaftOptions) => Raft) | undefined;
   /** Runs one turn of a node's event loop and reports its core's output to the checker. */
   readonly runTurn: (id: NodeId, turn: () => void) => void;
-  readonly withFrameKind: (kind: FrameKind, send: () => void) => void;
+  readonly withFrameKind: (kind: NetworkFrameKind, send: () => void) => void;
   readonly onApply: (node: SimulatedNode, entry: CommittedEntry, applied: readonly AppliedTransaction[]) => void;
   readonly onInstall: (node: SimulatedNode, index: number) => void;
   readonly onCrash: (node: SimulatedNode) => void;

@@ -4,12 +4,12 @@ import type { SimulationOptions } from './simulate.ts';
 import { InvariantViolation } from './violation.ts';
 
 /** Input of a worker thread, which runs one scenario or simulates the seeds sent to it, optionally with a mutant. */
-export interface WorkerInput {
+export interface SimulationWorkerInput {
   readonly mutant: string | undefined;
   readonly scenario: string | undefined;
 }
 
-const { mutant, scenario } = workerData as WorkerInput;
+const { mutant, scenario } = workerData as SimulationWorkerInput;
 if (mutant !== undefined) loadMutant(getMutant(mutant));
 // Import after `loadMutant`, so that the mutant's edits apply.
 if (scenario === undefined) {

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import type { Entry, Membership, SnapshotMeta } from '@lockstep/core/raft/types';
-import { openRecordedNode, type RecordedNode, recordedNodeId, until } from './recorded-node.fixture.ts';
+import { openRecordedNode, type RecordedNode, recordedNodeId, waitForCondition } from './recorded-node.fixture.ts';
 import { readRecordedLogEntries, readRecording, listSavedSnapshots } from './recording.fixture.ts';
 
-export type ReplayStart = 'the first entry' | 'the snapshot';
+export type LogReplayStartPoint = 'the first entry' | 'the snapshot';
 
 /**
  * Starts a node on a recorded log and waits until all entries are applied. `directory` must be empty or contain the
@@ -16,7 +16,7 @@ export async function playRecording(
   folder: string,
   options: {
     readonly directory: string;
-    readonly from: ReplayStart;
+    readonly from: LogReplayStartPoint;
     /** Overrides the recorded membership. */
     readonly membership?: Membership;
     readonly freeBytes?: (directory: string) => Promise<number>;
@@ -39,7 +39,7 @@ export async function playRecording(
     startMs: endMs,
     ...(options.freeBytes === undefined ? {} : { freeBytes: options.freeBytes }),
   });
-  await until('the log is applied', () => node.state.appliedIndex >= last.index);
+  await waitForCondition('the log is applied', () => node.state.appliedIndex >= last.index);
   return node;
 }
 

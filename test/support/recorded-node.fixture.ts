@@ -120,7 +120,7 @@ export async function openRecordedNode(options: RecordedNodeOptions): Promise<Re
     logFault: rethrow,
   });
   consensus.campaign();
-  await until('the node is the leader', () => consensus.status().raft.role === 'leader');
+  await waitForCondition('the node is the leader', () => consensus.status().raft.role === 'leader');
   return {
     ...components,
     clusterId: options.clusterId,
@@ -276,7 +276,7 @@ function rethrow(error: unknown): never {
 }
 
 /** Waits for a condition; fails after `recordingOperationTimeoutMs`. */
-export function until(description: string, predicate: () => boolean): Promise<void> {
+export function waitForCondition(description: string, predicate: () => boolean): Promise<void> {
   return new DeadlineTracker().until<void>(
     performance.now() + recordingOperationTimeoutMs,
     (resolve) => {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { isIgnoredFrame } from './parts.ts';
-import { buildProfilerArguments, startProfiles } from './take-profiles.ts';
+import { buildProfilerArguments, startCpuProfiles } from './take-profiles.ts';
 
 const busy = `
   function burn() { for (const until = performance.now() + 20; performance.now() < until;); setImmediate(burn); }
@@ -23,7 +23,7 @@ test('profiles another process into a directory whose name needs escaping', asyn
     rmSync(folder, { recursive: true });
   });
   await once(child.stdout, 'data');
-  const stop = await startProfiles(folder, [child.pid ?? 0]);
+  const stop = await startCpuProfiles(folder, [child.pid ?? 0]);
   const { nodes, own } = await stop();
   const [profile] = nodes;
   expect(profile?.nodes.some((node) => node.callFrame.functionName === 'burn')).toBe(true);

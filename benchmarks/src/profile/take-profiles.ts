@@ -24,7 +24,7 @@ export interface CpuProfiles {
  * Profiles this process and `pids` until the returned function is called. The other processes must have been started
  * with `buildProfilerArguments(folder)`.
  */
-export async function startProfiles(folder: string, pids: readonly number[]): Promise<() => Promise<CpuProfiles>> {
+export async function startCpuProfiles(folder: string, pids: readonly number[]): Promise<() => Promise<CpuProfiles>> {
   for (const pid of pids) process.kill(pid, 'SIGUSR2');
   // Wait for confirmation, because signals sent in quick succession may be coalesced.
   await Promise.all(pids.map((pid) => waitForFile(join(folder, `${pid}.started`))));

@@ -10,7 +10,7 @@ import { type LoadSeries, buildLoadSeries } from './page.ts';
 import { startTokenReviewServer } from './review-server.ts';
 import { basePorts, type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
 import { type RequestFactory, type Scenario, setUpScenarios, tearDownScenarios } from './scenarios.ts';
-import { RecoveryTracker } from './recovery-tracker.ts';
+import { FailoverRecoveryTracker } from './recovery-tracker.ts';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { summarizeLoadResult } from './summary.ts';
 import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
@@ -127,7 +127,7 @@ async function loadWithKill(
   target: RunningBenchmarkCluster,
   { connections, seconds, report }: ScenarioOptions & { readonly report: Report },
 ): Promise<{ readonly result: LoadResult; readonly costs: { readonly [name: string]: object } }> {
-  const recovery = new RecoveryTracker(connections);
+  const recovery = new FailoverRecoveryTracker(connections);
   const startedMs = performance.now();
   const killing = new Promise<void>((resolve, reject) => {
     setTimeout(

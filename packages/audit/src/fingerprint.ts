@@ -1,5 +1,5 @@
 import { createHmac, type KeyObject } from 'node:crypto';
-import { fingerprintCacheSize, fingerprintCandidateCacheSize, fingerprintCacheValueCharsMax } from './limits.ts';
+import { fingerprintCacheSize, recentFingerprintsCacheSize, cachedValueLengthMax } from './limits.ts';
 import { GenerationalCache } from './generational-cache.ts';
 
 /**
@@ -10,7 +10,7 @@ import { GenerationalCache } from './generational-cache.ts';
 export class AuditHasher {
   readonly #key: KeyObject;
   readonly #cache = new GenerationalCache<string>(fingerprintCacheSize);
-  readonly #seenOnce = new GenerationalCache<true>(fingerprintCandidateCacheSize);
+  readonly #seenOnce = new GenerationalCache<true>(recentFingerprintsCacheSize);
 
   constructor(key: KeyObject) {
     this.#key = key;
@@ -24,7 +24,7 @@ export class AuditHasher {
     const cached = this.#cache.get(value);
     if (cached !== undefined) return cached;
     const fingerprint = `hmac-sha256:${createHmac('sha256', this.#key).update(value, 'utf8').digest('hex')}`;
-    if (value.length <= fingerprintCacheValueCharsMax) this.#cacheIfRepeated(value, fingerprint);
+    if (value.length <= cachedValueLengthMax) this.#cacheIfRepeated(value, fingerprint);
     return fingerprint;
   }
 

@@ -23,13 +23,13 @@ export const auditLineCharsMax: number = 12 * MiB;
 export const fingerprintCacheSize = 512;
 
 /** Maximum length of a value whose HMAC is cached. Large enough for a chain of two certificates. */
-export const fingerprintCacheValueCharsMax: number = 8 * KiB;
+export const cachedValueLengthMax: number = 8 * KiB;
 
 /**
  * Size of the set of recently computed HMACs, which is used to detect repeated values. The set can grow to twice this
  * size.
  */
-export const fingerprintCandidateCacheSize = 4096;
+export const recentFingerprintsCacheSize = 4096;
 
 /**
  * Maximum audit lines waiting to be written to one device. Requests are rejected beyond this limit. Each request
@@ -47,7 +47,7 @@ export const sinkWriteDeadlineMs = 5_000;
 export const fileWriteBatchCharsMax: number = 4 * MiB;
 
 /** Maximum problems listed in a verification report. The rest are only counted. */
-export const verificationProblemsListedMax = 100;
+export const reportedProblemsMax = 100;
 
 /** Interval between checks for a deleted audit file. Lines written between deletion and detection are lost. */
 export const deletedFileCheckIntervalMs = 1_000;
@@ -59,13 +59,13 @@ export const unauthenticatedLinesPerSecond = 10;
 /** Interval between summary lines for unauthenticated requests that were not logged individually. */
 export const unauthenticatedSummaryIntervalMs = 1_000;
 /** Maximum client addresses listed in a summary line. Further addresses share one counter. */
-export const summaryClientAddressesMax = 20;
+export const addressesPerSummaryLineMax = 20;
 
 /**
  * Maximum request lines that an audit log query keeps in memory while looking for their response lines. Equals a node's
  * limit on concurrent requests.
  */
-export const queryUnansweredRequestsMax = 20_000;
+export const unmatchedRequestsPerQueryMax = 20_000;
 
 /** Size of the blocks in which an audit file is searched, newest first. One block holds about 10,000 lines. */
 export const auditSearchBlockBytes: number = 8 * MiB;

@@ -4,11 +4,11 @@ import {
   responseLookaheadLines,
   auditSearchBlockBytes,
   searchBytesPerPageMax,
-  queryUnansweredRequestsMax,
+  unmatchedRequestsPerQueryMax,
 } from './limits.ts';
 import { resolveAuditFile, readLinesFrom } from './read-lines-from.ts';
 import { parseAuditedAction, type AuditedAction, createAuditedActionFilter, type AuditQuery } from './query-trail.ts';
-import { readFirstChainLink, stripLinePrefix } from './read-trail.ts';
+import { readFirstHashChainLink, stripLinePrefix } from './read-trail.ts';
 
 export interface AuditPageQuery extends AuditQuery {
   readonly limit: number;
@@ -127,7 +127,7 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
     else answered.push({ offset, action });
     // Discard older matches that cannot fit on the page.
     if (answered.length > 2 * limit) answered = answered.slice(-limit);
-    if (unanswered.size > limit + queryUnansweredRequestsMax) unanswered.delete(unanswered.keys().next().value ?? '');
+    if (unanswered.size > limit + unmatchedRequestsPerQueryMax) unanswered.delete(unanswered.keys().next().value ?? '');
   }
   const found = [...answered, ...unanswered.values()].toSorted((a, b) => b.offset - a.offset);
   return { found, beganMs, readBytes };
@@ -135,7 +135,7 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
 
 /** Encodes a position as a page cursor. The file is identified by its first line, because rotation renames it. */
 async function encodeCursor(files: readonly string[], { file, end }: Position): Promise<string> {
-  const { run, sequence } = await readFirstChainLink((await resolveAuditFile(files[file] ?? '')).name);
+  const { run, sequence } = await readFirstHashChainLink((await resolveAuditFile(files[file] ?? '')).name);
   return [run, sequence, end === Infinity ? '' : end].join('.');
 }
 
@@ -143,7 +143,7 @@ async function decodeCursor(files: readonly string[], after: string): Promise<Po
   const [, beginning, end = ''] = /^([\w-]{1,64}\.\d{1,16})\.(\d{0,16})$/.exec(after) ?? [];
   if (beginning === undefined) throw fieldError('after', 'must be the value of next from an earlier page');
   for (const [file, name] of files.entries()) {
-    const { run, sequence } = await readFirstChainLink((await resolveAuditFile(name)).name);
+    const { run, sequence } = await readFirstHashChainLink((await resolveAuditFile(name)).name);
     if (`${run}.${sequence}` === beginning) return { file, end: end === '' ? Infinity : Number(end) };
   }
   throw fieldError('after', 'refers to an audit file that no longer exists');

@@ -23,7 +23,7 @@ export function parseAuditLine(text: string): { readonly [member: string]: unkno
   return line !== undefined && extractChainLink(line) !== undefined ? line : undefined;
 }
 
-export function parseChainLink(text: string): HashChainLink | undefined {
+export function parseHashChainLink(text: string): HashChainLink | undefined {
   const line = parseObject(text);
   return line === undefined ? undefined : extractChainLink(line);
 }
@@ -127,7 +127,7 @@ async function isGzip(file: string): Promise<boolean> {
  * sequence number, because the clock can go backwards.
  */
 export async function sortFilesOldestFirst(files: readonly string[]): Promise<readonly string[]> {
-  const firstLinks = await Promise.all(files.map(async (file) => ({ file, ...(await readFirstChainLink(file)) })));
+  const firstLinks = await Promise.all(files.map(async (file) => ({ file, ...(await readFirstHashChainLink(file)) })));
   const runTimes = new Map<string, string>();
   for (const { run, time } of firstLinks) {
     const known = runTimes.get(run);
@@ -146,9 +146,9 @@ export async function sortFilesOldestFirst(files: readonly string[]): Promise<re
  * Returns the hash chain fields of the file's first valid line. If there is none, returns a placeholder that sorts
  * last.
  */
-export async function readFirstChainLink(file: string): Promise<Pick<HashChainLink, 'run' | 'sequence' | 'time'>> {
+export async function readFirstHashChainLink(file: string): Promise<Pick<HashChainLink, 'run' | 'sequence' | 'time'>> {
   for await (const { text, fault } of readAuditLines(file)) {
-    const link = fault === undefined ? parseChainLink(text) : undefined;
+    const link = fault === undefined ? parseHashChainLink(text) : undefined;
     if (link === undefined) continue;
     return link;
   }

@@ -21,25 +21,25 @@ export interface SinkContext {
 }
 
 /** An audit device type that can be enabled through `sys/audit`. */
-export interface SinkKind {
+export interface AuditDeviceType {
   readonly kind: string;
   /** Validates the type-specific options. Throws `invalid-input`, naming the option, if one is invalid or unknown. */
-  readonly prepare: (options: { readonly [name: string]: string }) => PreparedSink;
+  readonly prepare: (options: { readonly [name: string]: string }) => ValidatedSinkConfig;
 }
 
-export interface PreparedSink {
+export interface ValidatedSinkConfig {
   readonly target: SinkTarget;
   /** Opens the sink. Rejects if the destination cannot be opened. */
   readonly open: (context: SinkContext) => Promise<AuditSink>;
 }
 
 /** Defines an audit device type. Options are declared like route fields. */
-export function defineSink<S extends Fields>(spec: {
+export function defineAuditDeviceType<S extends Fields>(spec: {
   readonly kind: string;
   readonly options: S;
   readonly target: (options: FieldValues<S>) => SinkTarget;
   readonly open: (options: FieldValues<S>, context: SinkContext) => Promise<AuditSink>;
-}): SinkKind {
+}): AuditDeviceType {
   return {
     kind: spec.kind,
     prepare: (rawOptions) => {

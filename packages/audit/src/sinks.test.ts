@@ -10,7 +10,7 @@ import type { AuditSink } from '@lockstep/contract/audit-sink';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { createStdoutSink } from './file/standard-output.ts';
 import { sinkQueueCharsMax } from './limits.ts';
-import type { SinkKind } from './sink-kind.ts';
+import type { AuditDeviceType } from './sink-kind.ts';
 import { fileDevice, httpDevice, socketDevice, syslogDevice } from './sinks.ts';
 import { createLocalSyslogSender } from './syslog/local-syslog.ts';
 
@@ -24,7 +24,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-async function open(kind: SinkKind, options: { readonly [name: string]: string }): Promise<AuditSink> {
+async function open(kind: AuditDeviceType, options: { readonly [name: string]: string }): Promise<AuditSink> {
   const world = { wallMs: () => 0, rotation: undefined, onFailure: () => undefined };
   const sink = await kind.prepare(options).open(world);
   cleanups.push(() => sink.close());

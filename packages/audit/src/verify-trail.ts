@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
-import { verificationProblemsListedMax } from './limits.ts';
-import { type RawAuditLine, readAuditLines, parseChainLink } from './read-trail.ts';
+import { reportedProblemsMax } from './limits.ts';
+import { type RawAuditLine, readAuditLines, parseHashChainLink } from './read-trail.ts';
 import { initialChainHash } from './trail.ts';
 
 export interface AuditTrailProblem {
@@ -93,7 +93,7 @@ class Verifier {
     this.#lines++;
     this.#last = at;
     if (line.fault !== undefined) return this.#addProblem(at, line.fault);
-    const link = parseChainLink(line.text);
+    const link = parseHashChainLink(line.text);
     if (link === undefined) return this.#addProblem(at, 'is not an audit line');
     const state = this.#runs.get(link.run);
     const lastHash = hash('sha256', `${line.text}\n`, 'base64url');
@@ -206,7 +206,7 @@ class Verifier {
 
   #addProblem(at: LineLocation, problem: string): void {
     this.#problemCount++;
-    if (this.#problems.length < verificationProblemsListedMax) this.#problems.push({ ...at, problem });
+    if (this.#problems.length < reportedProblemsMax) this.#problems.push({ ...at, problem });
   }
 }
 

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { AppliedOutcome, ClientOptions, Operation, Outcome, RefusedOutcome, RequestOptions } from './client.ts';
 import {
   attemptTimeoutMsMin,
-  requestAttemptsMaxDefault,
+  defaultRequestAttemptsMax,
   requestDeadlineMsDefault,
   requestBackoffMsInitial,
   requestBackoffMsMax,
@@ -56,7 +56,7 @@ export class RequestRetrier {
     const isRead = operation === 'read' || operation === 'list' || operation === 'scan';
     const idempotencyKey = isRead ? undefined : this.#getIdempotencyKey(requestOptions);
     const isRepeatable = isRead || idempotencyKey !== undefined;
-    const attemptsMax = this.#options.attemptsMax ?? requestAttemptsMaxDefault;
+    const attemptsMax = this.#options.attemptsMax ?? defaultRequestAttemptsMax;
     const deadline =
       performance.now() + (requestOptions.deadlineMs ?? this.#options.deadlineMs ?? requestDeadlineMsDefault);
     let last: RequestAttemptResult<Data> = {

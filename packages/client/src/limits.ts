@@ -1,7 +1,7 @@
 /** Default request deadline: longer than a leader election, but short enough not to stall the calling service. */
 export const requestDeadlineMsDefault = 10_000;
 /** Default attempt limit per request: about five attempts per node in a three-node cluster, to ride out an election. */
-export const requestAttemptsMaxDefault = 16;
+export const defaultRequestAttemptsMax = 16;
 /** Delay before retrying a request once every address has failed. Doubles each round, up to `requestBackoffMsMax`. */
 export const requestBackoffMsInitial = 50;
 export const requestBackoffMsMax = 1_000;

@@ -10,7 +10,7 @@ import { ClusterPage } from './pages/cluster.tsx';
 import { CredentialsPage } from './pages/credentials.tsx';
 import { SearchPage } from './pages/search.tsx';
 import { SecretsPage } from './pages/secrets.tsx';
-import { ClusterLogo, type MemberIndicator } from './components/cluster-logo.tsx';
+import { ClusterLogo, type ClusterLogoMember } from './components/cluster-logo.tsx';
 import { ExpiryBar, useNow } from './components/time.tsx';
 import { navigate, buildLink, type HashRoute, useHashRoute } from './router.ts';
 
@@ -84,7 +84,7 @@ function HeaderLogo(): JSX.Element {
   );
   const members =
     state.kind === 'loaded' && Array.isArray(state.value['members']) ? state.value['members'].map(asObject) : [];
-  const indicators: readonly MemberIndicator[] = members.map((member) => ({
+  const indicators: readonly ClusterLogoMember[] = members.map((member) => ({
     name: asString(member['name']),
     state: member['is_reachable'] !== true ? 'unreachable' : member['is_leader'] === true ? 'leader' : 'follower',
   }));

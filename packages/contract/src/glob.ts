@@ -1,5 +1,5 @@
 import { fieldError } from './errors.ts';
-import { chargeWork } from './work-budget.ts';
+import { chargeWorkBudget } from './work-budget.ts';
 
 /**
  * Maximum total number of characters examined when matching a list of strings against a list of glob patterns. Keeps
@@ -17,13 +17,13 @@ const activity = 'matching glob patterns';
  */
 export function matchesGlob(pattern: string, text: string): boolean {
   const [first = '', ...rest] = pattern.split('*');
-  chargeWork(activity, 150 + 40 * rest.length + pattern.length);
+  chargeWorkBudget(activity, 150 + 40 * rest.length + pattern.length);
   const last = rest.pop();
   if (last === undefined) return pattern === text;
   if (text.length < first.length + last.length || !text.startsWith(first) || !text.endsWith(last)) return false;
   const end = text.length - last.length;
   let at = first.length;
-  if (rest.length > 0) chargeWork(activity, 150 * rest.length + 6 * (pattern.length + text.length));
+  if (rest.length > 0) chargeWorkBudget(activity, 150 * rest.length + 6 * (pattern.length + text.length));
   // Take the earliest match of each piece, which leaves the most text for the remaining pieces.
   for (const piece of rest) {
     at = findMatchEnd(piece, text, at);

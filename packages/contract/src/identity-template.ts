@@ -1,4 +1,4 @@
-import { chargeWork } from './work-budget.ts';
+import { chargeWorkBudget } from './work-budget.ts';
 
 /**
  * The caller's identity, used to expand templates in policies and roles. Metadata is stored in Maps so that keys such
@@ -55,7 +55,7 @@ export type IdentityLookup = (identity: TemplateIdentity) => string | undefined;
  * @param fail - Called for unbalanced braces or an unknown placeholder, which could never resolve. Must throw.
  * @returns The template, or undefined if `text` has no placeholders.
  */
-export function parseTemplate(text: string, fail: (rule: string) => never): IdentityTemplate | undefined {
+export function parseIdentityTemplate(text: string, fail: (rule: string) => never): IdentityTemplate | undefined {
   if (!text.includes('{{') && !text.includes('}}')) return undefined;
   const parts: (string | IdentityLookup)[] = [];
   for (const [at, piece] of text.split('{{').entries()) {
@@ -80,7 +80,7 @@ export function parseTemplate(text: string, fail: (rule: string) => never): Iden
 function withWorkCharge(lookup: IdentityLookup): IdentityLookup {
   return (identity) => {
     const value = lookup(identity);
-    chargeWork('expanding identity templates', 2_000 + 20 * (value?.length ?? 0));
+    chargeWorkBudget('expanding identity templates', 2_000 + 20 * (value?.length ?? 0));
     return value;
   };
 }

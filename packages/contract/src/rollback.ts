@@ -23,7 +23,7 @@ export const noRollback: StateRollback = { index: 0, timeMs: 0, version: 0 };
  * Returns whether the value at `key` exists and was written before the last snapshot restore or recovery. Use this to
  * reject single-use credentials, because the restore may have erased the record of their use.
  */
-export function predatesRollback(
+export function wasWrittenBeforeRollback(
   call: { readonly state: ReadableState; readonly cluster: { readonly rollback: () => StateRollback } },
   key: string,
 ): boolean {

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import {
-  chargeWork,
+  chargeWorkBudget,
   mapYielding,
   cpuNanosecondsBetweenYieldsMax,
   cpuNanosecondsPerRequestMax,
@@ -10,8 +10,8 @@ import {
   withWorkBudgetSync,
 } from './work-budget.ts';
 
-const step = (): void => chargeWork('testing', cpuNanosecondsBetweenYieldsMax);
-const overrun = (): void => chargeWork('testing', cpuNanosecondsBetweenYieldsMax + 1);
+const step = (): void => chargeWorkBudget('testing', cpuNanosecondsBetweenYieldsMax);
+const overrun = (): void => chargeWorkBudget('testing', cpuNanosecondsBetweenYieldsMax + 1);
 const exceeded = 'exceeds its work budget while testing';
 
 test('limits the work of one step', () => {

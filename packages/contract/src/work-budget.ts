@@ -65,7 +65,7 @@ export function withoutWorkBudget<T>(work: () => T): T {
  * @param nanoseconds - Estimated CPU time.
  * @throws {LockstepError} `invalid-input` if the budget is exceeded.
  */
-export function chargeWork(activity: string, nanoseconds: number): void {
+export function chargeWorkBudget(activity: string, nanoseconds: number): void {
   const budget = current.getStore();
   if (budget === undefined || budget.isClosed) return;
   budget.step += nanoseconds;

@@ -14,13 +14,13 @@ export const entryPlaintextBytesMax: number = 2 * MiB;
 export const transactionsPerEntryMax = 1024;
 
 /** Maximum number of queued transactions. This is a few seconds of writes at the highest measured throughput. */
-export const proposalsWaitingMax = 16_384;
+export const queuedProposalsMax = 16_384;
 
 /** Maximum total size of queued transactions. It is small because they are held in memory as plaintext. */
-export const proposalBytesWaitingMax: number = 32 * MiB;
+export const queuedProposalBytesMax: number = 32 * MiB;
 
 /** Maximum forwarded transactions awaiting the leader's response. Matches the leader's queue limit. */
-export const proposalsForwardedMax = 16_384;
+export const pendingForwardedProposalsMax = 16_384;
 
 /** Maximum number of reads waiting for a Raft read index. Set higher than the API's limit on concurrent requests. */
 export const readsWaitingMax = 65_536;
@@ -29,13 +29,13 @@ export const readsWaitingMax = 65_536;
 export const readIndexRoundsInFlightMax = 4;
 
 /** Maximum number of followers' read requests that a new leader queues until it commits its first entry. */
-export const peerReadsWaitingMax = 1024;
+export const queuedFollowerReadsMax = 1024;
 
 /** Maximum incoming messages per loop iteration. The excess is dropped, and Raft retransmits as needed. */
 export const inboxMessagesMax = 65_536;
 
 /** Maximum `Ready` batches per loop iteration, so that timers and sockets are not starved. */
-export const readyBatchesPerIterationMax = 16;
+export const raftReadyBatchesPerLoopMax = 16;
 
 /**
  * Maximum size of one batched log write. Small enough that even a slow disk syncs it well within an election timeout.
@@ -61,25 +61,25 @@ export const logBytesRetainedAfterCompaction: number = 32 * MiB;
  * Number of Raft log entries between two samples of the log's total size. The samples are used for size-based
  * compaction.
  */
-export const logSizeSampleIntervalEntries = 64;
+export const entriesBetweenLogSizeSamples = 64;
 
 /**
  * Number of election timeouts that a node waits before campaigning if it is sealed or its disk is unhealthy. The delay
  * lets a healthier node win the election.
  */
-export const electionTimeoutsBeforeCampaign = 3;
+export const campaignDelayInElectionTimeouts = 3;
 
 /**
  * Maximum number of redundant heartbeats that the leader skips in a row. With default timings, a follower still
  * receives at least two heartbeats per election timeout.
  */
-export const suppressedHeartbeatsMax = 4;
+export const consecutiveSkippedHeartbeatsMax = 4;
 
 /**
  * If the tick timer takes longer than this many ticks to fire, the node assumes that its process was paused. The node
  * then reads pending messages before running the next Raft tick.
  */
-export const timerDelayTicksMax = 4;
+export const processPauseThresholdTicks = 4;
 
 /**
  * Maximum number of attempts to send the same snapshot to a follower. After that, the leader takes a new snapshot, in
@@ -93,7 +93,7 @@ export const snapshotSendAttemptsMax = 6;
 export const clockPollIntervalMs = 1_000;
 
 /** Maximum round-trip time when polling a peer's clock. Slower responses are discarded as too imprecise. */
-export const clockRoundTripMsMax = 2_000;
+export const clockPollRoundTripMsMax = 2_000;
 
 /** Age after which a voter's clock reading is excluded from the median. */
 export const clockReadingTtlMs = 60_000;
@@ -114,7 +114,7 @@ export const freeSpaceHysteresisFactor = 1.1;
  * Below this level, the node stores only essential data such as votes. The remaining space is reserved for LevelDB's
  * compactions.
  */
-export const diskExhaustedRatio = 0.25;
+export const criticalFreeSpaceRatio = 0.25;
 
 /** Interval between a node's status reports to its peers. */
 export const statusReportIntervalMs = 1_000;
@@ -126,16 +126,16 @@ export const statusReportAgeMsMax = 5_000;
 export const leaderTransferRetryMs = 2_000;
 
 /** How long a disk counts as unhealthy after a stall, as a number of election timeouts. */
-export const electionTimeoutsAfterDiskStall = 5;
+export const diskStallCooldownElectionTimeouts = 5;
 
 /**
  * Maximum number of administrative requests waiting for the leader's response. Both the sending node and the leader
  * enforce this limit.
  */
-export const pendingLeaderRequestsMax = 64;
+export const pendingAdminRequestsMax = 64;
 
 /** Maximum number of log entries by which a learner may trail the leader and still be promoted to voter. */
-export const promotionLagEntriesMax = 1_000;
+export const learnerLagForPromotionMax = 1_000;
 
 /** Interval between snapshot requests by a node with a corrupt state. Taking a snapshot needs several seconds. */
 export const snapshotRequestIntervalMs = 3_000;
@@ -150,7 +150,7 @@ export const stateDigestsPerPeerMax = 16;
  * How long a node waits for a peer to confirm that the node was removed from the cluster. Used when the leader's
  * response to the removal request is lost.
  */
-export const removalConfirmationTimeoutMs = 5_000;
+export const nodeRemovalConfirmationTimeoutMs = 5_000;
 
 /**
  * Interval between autopilot evaluations. Matches the status report interval (hashicorp/raft-autopilot: two seconds).

@@ -93,12 +93,12 @@ export interface ConsensusNode extends Consensus {
   readonly transferLeader: (to?: NodeId) => void;
   /** Returns the term of a committed entry, or undefined if it was compacted. */
   readonly termAt: (index: LogIndex) => Term | undefined;
-  readonly status: () => DriverStatus;
+  readonly status: () => NodeStatusWithMetrics;
   readonly load: () => RaftNodeLoad;
 }
 
 /** Node status with driver metrics. Counters start at zero with each process. */
-export interface DriverStatus extends NodeStatus {
+export interface NodeStatusWithMetrics extends NodeStatus {
   readonly turns: number;
   readonly lateTicks: number;
   readonly messagesDropped: number;

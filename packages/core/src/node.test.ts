@@ -1,6 +1,6 @@
 import { LogIndex } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { proposalsWaitingMax, transactionBytesMax } from './limits.ts';
+import { queuedProposalsMax, transactionBytesMax } from './limits.ts';
 import type { ProposeOutcome, ReadOutcome } from './port.ts';
 import { type TestNode, TestNodes } from './test-nodes.fixture.ts';
 import { defaultRaftTimings } from './clocks/timings.ts';
@@ -55,9 +55,9 @@ test('enforces transactionBytesMax', () => {
   expect(tooLarge.outcome).toEqual({ kind: 'refused', reason: 'too-large' });
 });
 
-test('enforces proposalsWaitingMax', () => {
+test('enforces queuedProposalsMax', () => {
   const nodes = new TestNodes(3);
-  const results = Array.from({ length: proposalsWaitingMax + 1 }, () => propose(nodes.get(1), 'x'));
+  const results = Array.from({ length: queuedProposalsMax + 1 }, () => propose(nodes.get(1), 'x'));
   expect(results.at(-2)?.outcome).toBeUndefined();
   expect(results.at(-1)?.outcome).toEqual({ kind: 'refused', reason: 'busy' });
 });

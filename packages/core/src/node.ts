@@ -2,7 +2,7 @@ import { Driver } from './driver/driver.ts';
 import { getRaftNodeLoad } from './driver/node-load.ts';
 import type { ConsensusNode, NodeOptions } from './node-options.ts';
 
-export type { ConsensusNode, DriverStatus, NodeOptions } from './node-options.ts';
+export type { ConsensusNode, NodeStatusWithMetrics, NodeOptions } from './node-options.ts';
 
 /**
  * Starts a consensus node: the driver loop around the pure Raft core. Messages, write completions, timers and requests

@@ -7,7 +7,7 @@ import type { RequestedMembershipChange } from './members/plan-change.ts';
 import type { MembershipStatus } from './members/membership-status.ts';
 import type { LeaderRefusalReason } from './peers/leader-messages.ts';
 import type { StateDigestAtIndex } from './peers/node-report.ts';
-import type { RefusedReason } from './peers/peers.ts';
+import type { RequestRefusalReason } from './peers/peers.ts';
 import type { EntryType, Member, Membership, RaftStatus, SnapshotMeta } from './raft/types.ts';
 
 /**
@@ -82,12 +82,12 @@ export interface Consensus {
 
 export type ProposeOutcome =
   | { readonly kind: 'appended'; readonly index: LogIndex; readonly term: Term; readonly ordinal: number }
-  | { readonly kind: 'refused'; readonly reason: RefusedReason }
+  | { readonly kind: 'refused'; readonly reason: RequestRefusalReason }
   | { readonly kind: 'unknown' };
 
 export type ReadOutcome =
   | { readonly kind: 'confirmed'; readonly index: LogIndex; readonly timeMs: number }
-  | { readonly kind: 'refused'; readonly reason: RefusedReason };
+  | { readonly kind: 'refused'; readonly reason: RequestRefusalReason };
 
 /**
  * A request to change the membership. A change with several steps uses joint consensus. A learner must catch up before

@@ -10,24 +10,24 @@ import {
 } from './facts.generated.ts';
 import { resolveUsername } from './credentials/resolve-username.ts';
 import {
-  connectionKey,
-  extraSweepKey,
-  usernameHmacSecretKey,
-  roleKey,
-  staticRoleKey,
-  orphanSweepKeyPrefix,
-  userKey,
+  connectionStorageKey,
+  oneTimeOrphanScanJobKey,
+  hmacSecretStorageKey,
+  roleStorageKey,
+  staticRoleStorageKey,
+  orphanScanJobPrefix,
+  leasedUserStorageKey,
 } from './keys.ts';
 import { orphanSweepIntervalMs, rotationRetryDelayMs } from './limits.ts';
 
 export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyContext): undefined {
   switch (fact.type) {
     case 'connectionWritten':
-      state.wake(orphanSweepKeyPrefix + fact.name, at.timeMs + orphanSweepIntervalMs);
+      state.wake(orphanScanJobPrefix + fact.name, at.timeMs + orphanSweepIntervalMs);
       return putConnection(state, fact, at);
     case 'connectionDeleted':
-      state.wake(orphanSweepKeyPrefix + fact.name, undefined);
-      return deleteRecord(state, connectionKey(fact.name));
+      state.wake(orphanScanJobPrefix + fact.name, undefined);
+      return deleteRecord(state, connectionStorageKey(fact.name));
     case 'connectionReset':
       return updateConnection(state, at, fact.name, (before) => ({ ...before, resets: before.resets + 1 }));
     case 'rootPasswordGenerated':
@@ -37,14 +37,14 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
     case 'rootRotationPostponed':
       return updateConnection(state, at, fact.connection, (before) => ({ ...before, rotateAtMs: fact.rotateAtMs }));
     case 'roleWritten':
-      state.put(roleKey(fact.name), roleCodec.encode(fact));
+      state.put(roleStorageKey(fact.name), roleCodec.encode(fact));
       return undefined;
     case 'roleDeleted':
-      return deleteRecord(state, roleKey(fact.name));
+      return deleteRecord(state, roleStorageKey(fact.name));
     case 'staticRoleWritten':
       return putStaticRole(state, fact, at);
     case 'staticRoleDeleted':
-      return deleteRecord(state, staticRoleKey(fact.name));
+      return deleteRecord(state, staticRoleStorageKey(fact.name));
     case 'staticCredentialGenerated':
       return updateStaticRole(state, at, fact.role, (before) => ({ ...before, next: fact.credential }));
     case 'staticCredentialChanged':
@@ -54,25 +54,25 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
     case 'markerKeyGenerated':
       // Never replace the HMAC key that tags generated usernames, or existing accounts would no longer be recognized as
       // this mount's.
-      if (state.get(usernameHmacSecretKey) === undefined) state.put(usernameHmacSecretKey, fact.key);
+      if (state.get(hmacSecretStorageKey) === undefined) state.put(hmacSecretStorageKey, fact.key);
       return undefined;
     case 'userLeased':
-      state.put(userKey(fact.username), emptyValue);
+      state.put(leasedUserStorageKey(fact.username), emptyValue);
       return undefined;
     case 'userRenamed':
-      if (state.get(userKey(fact.username)) === undefined) return undefined;
-      state.put(userKey(fact.username), Buffer.from(fact.actualUsername));
+      if (state.get(leasedUserStorageKey(fact.username)) === undefined) return undefined;
+      state.put(leasedUserStorageKey(fact.username), Buffer.from(fact.actualUsername));
       // Record the plugin-assigned name as leased too, so that the cleanup of orphaned accounts does not drop it.
-      state.put(userKey(fact.actualUsername), emptyValue);
+      state.put(leasedUserStorageKey(fact.actualUsername), emptyValue);
       return undefined;
     case 'userDropped':
-      state.delete(userKey(resolveUsername(state, fact.username)));
-      state.delete(userKey(fact.username));
-      if (fact.sweepAtMs > 0) state.wake(extraSweepKey(fact.connection, fact.sweepAtMs), fact.sweepAtMs);
+      state.delete(leasedUserStorageKey(resolveUsername(state, fact.username)));
+      state.delete(leasedUserStorageKey(fact.username));
+      if (fact.sweepAtMs > 0) state.wake(oneTimeOrphanScanJobKey(fact.connection, fact.sweepAtMs), fact.sweepAtMs);
       return undefined;
     case 'sweepStarted':
-      if (state.get(connectionKey(fact.connection)) !== undefined)
-        state.wake(orphanSweepKeyPrefix + fact.connection, at.timeMs + orphanSweepIntervalMs);
+      if (state.get(connectionStorageKey(fact.connection)) !== undefined)
+        state.wake(orphanScanJobPrefix + fact.connection, at.timeMs + orphanSweepIntervalMs);
       return undefined;
     case 'orphansFound':
       // This fact changes no state. The orphaned accounts are dropped after it commits.
@@ -88,7 +88,7 @@ function deleteRecord(state: WritableState, key: string): undefined {
 }
 
 function putConnection(state: WritableState, changed: Connection, at: FactApplyContext): undefined {
-  const key = connectionKey(changed.name);
+  const key = connectionStorageKey(changed.name);
   state.put(key, connectionCodec.encode(changed));
   const { nextPassword, isRotationDisabled, rotateAtMs } = changed;
   scheduleRotation(state, key, {
@@ -99,7 +99,7 @@ function putConnection(state: WritableState, changed: Connection, at: FactApplyC
 }
 
 function putStaticRole(state: WritableState, changed: StaticRole, at: FactApplyContext): undefined {
-  const key = staticRoleKey(changed.name);
+  const key = staticRoleStorageKey(changed.name);
   state.put(key, staticRoleCodec.encode(changed));
   scheduleRotation(state, key, { isUnfinished: changed.next !== undefined, rotateAtMs: changed.rotateAtMs, at });
 }
@@ -125,7 +125,7 @@ function updateConnection(
   name: string,
   change: (before: Connection) => Connection,
 ): undefined {
-  const stored = state.get(connectionKey(name));
+  const stored = state.get(connectionStorageKey(name));
   if (stored !== undefined) putConnection(state, change(connectionCodec.decode(stored)), at);
 }
 
@@ -135,7 +135,7 @@ function updateStaticRole(
   name: string,
   change: (before: StaticRole) => StaticRole,
 ): undefined {
-  const stored = state.get(staticRoleKey(name));
+  const stored = state.get(staticRoleStorageKey(name));
   if (stored !== undefined) putStaticRole(state, change(staticRoleCodec.decode(stored)), at);
 }
 

@@ -18,7 +18,12 @@ import { dropLeasedUser, renewLeasedUser } from './credentials/leased-users.ts';
 import { sweepOrphanedAccounts } from './credentials/sweep-orphans.ts';
 import { testDatabaseRole } from './credentials/try-role.ts';
 import { type DatabaseFact, databaseFacts, leasedUserCodec } from './facts.generated.ts';
-import { parseSweepConnectionName, connectionKeyPrefix, staticRolePrefix, orphanSweepKeyPrefix } from './keys.ts';
+import {
+  getConnectionNameFromJobKey,
+  connectionStoragePrefix,
+  staticRoleStoragePrefix,
+  orphanScanJobPrefix,
+} from './keys.ts';
 import { nameField } from './names.ts';
 import { roleRoutes } from './roles/role-routes.ts';
 import { findStaticRole } from './roles/find-role.ts';
@@ -46,17 +51,20 @@ const tryRoute: Route<DatabaseFact> = route({
 
 /** Runs a scheduled job: a credential rotation, or a scan for accounts that have no lease. */
 async function runScheduledJob(call: Call, key: string): Promise<Decision<DatabaseFact>> {
-  if (key.startsWith(staticRolePrefix)) return rotateStaticRoleIfDue(call, key.slice(staticRolePrefix.length));
-  if (key.startsWith(orphanSweepKeyPrefix)) return sweepOrphanedAccounts(call, parseSweepConnectionName(key));
-  return rotateRootPasswordIfDue(call, key.slice(connectionKeyPrefix.length));
+  if (key.startsWith(staticRoleStoragePrefix))
+    return rotateStaticRoleIfDue(call, key.slice(staticRoleStoragePrefix.length));
+  if (key.startsWith(orphanScanJobPrefix)) return sweepOrphanedAccounts(call, getConnectionNameFromJobKey(key));
+  return rotateRootPasswordIfDue(call, key.slice(connectionStoragePrefix.length));
 }
 
 function findConnectionName(job: ScheduledJob, state: ReadableState): string | undefined {
   if (job.kind === 'revoke') return leasedUserCodec.decode(job.payload).connection;
   const { key } = job;
-  if (key.startsWith(staticRolePrefix))
-    return findStaticRole(state, key.slice(staticRolePrefix.length))?.role.connection;
-  return key.startsWith(orphanSweepKeyPrefix) ? parseSweepConnectionName(key) : key.slice(connectionKeyPrefix.length);
+  if (key.startsWith(staticRoleStoragePrefix))
+    return findStaticRole(state, key.slice(staticRoleStoragePrefix.length))?.role.connection;
+  return key.startsWith(orphanScanJobPrefix)
+    ? getConnectionNameFromJobKey(key)
+    : key.slice(connectionStoragePrefix.length);
 }
 
 export const database: Engine = defineEngine<DatabaseFact>({

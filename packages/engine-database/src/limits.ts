@@ -53,7 +53,7 @@ export const orphanSweepIntervalMs: number = 10 * 60_000;
  * If the lease is revoked during this time, the account may still be created afterwards. An extra scan for orphaned
  * accounts then removes it.
  */
-export const accountCreationMsMax: number = 30_000 + statementTimeoutMs;
+export const accountCreationDurationMsMax: number = 30_000 + statementTimeoutMs;
 /**
  * Minimum interval between extra scans for orphaned accounts. Revoking a lease just after its creation triggers an
  * extra scan.
@@ -82,6 +82,6 @@ export const redisReplyDepthMax = 8;
  * The scan for orphaned accounts skips usernames longer than this. Lockstep never generates such names, and a malicious
  * database could send them to waste CPU.
  */
-export const ownershipCheckUsernameLengthMax = 255;
+export const scannedUsernameLengthMax = 255;
 /** Number of usernames to check before the scan for orphaned accounts yields to the event loop. */
 export const usernamesCheckedPerBatchMax = 50;

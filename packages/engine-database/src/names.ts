@@ -25,7 +25,7 @@ export const nameField: FieldSpec<string> = {
 };
 
 /** Lists the names under `prefix` in byte order. Throws `not-found` if there are none, as Vault does. */
-export async function listNames(call: Call, prefix: string, page: PageRequest): Promise<readonly string[]> {
+export async function listNamesUnderPrefix(call: Call, prefix: string, page: PageRequest): Promise<readonly string[]> {
   const names = await listPage(call.state, prefix, page, namesPerListResponseMax);
   if (names.length === 0) throw new LockstepError('not-found', '');
   return names;

@@ -8,7 +8,7 @@ import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fix
 import { buildFakePluginSource, writePluginExecutable } from '@lockstep/database-plugin/vault/fake-plugin.fixture';
 import { expect, test } from 'vitest';
 import { database } from './engine.ts';
-import { keyAuthPluginMethods, startKeyAuthServer } from './test-servers/key-auth-server.fixture.ts';
+import { keyAuthPluginSource, startKeyAuthServer } from './test-servers/key-auth-server.fixture.ts';
 import { createTestCa } from './test-servers/test-ca.fixture.ts';
 
 const path = createRequire(import.meta.url).resolve('@lockstep/database-plugin/example/ledger');
@@ -49,7 +49,7 @@ test('issues RSA key and client certificate credentials through a Vault plugin',
   const ca = await createTestCa();
   const system = await startKeyAuthServer(ca);
   const plugin = {
-    ...writePluginExecutable(join(folder, 'keyed'), await buildFakePluginSource(keyAuthPluginMethods)),
+    ...writePluginExecutable(join(folder, 'keyed'), await buildFakePluginSource(keyAuthPluginSource)),
     name: 'keyed',
   };
   const engine = tryEngine(database, { random: randomBytes, startMs: Date.now(), databasePlugins: [plugin] });

@@ -1,7 +1,7 @@
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import { configKey, metadataKey, settingsKey, versionKey } from './keys.ts';
+import { configKey, metadataKey, settingsKey, secretVersionStorageKey } from './keys.ts';
 import { retainedVersionsDefault } from './limits.ts';
 import { isDeletedOrDestroyed, readKvConfig, readMetadata, readSecretSettings } from './records.ts';
 import {
@@ -29,7 +29,7 @@ export function applyKvFact(state: WritableState, fact: KvFact, at: FactApplyCon
       return updateVersions(state, fact, (version) => (version.isDestroyed ? version : { ...version, deletionMs: 0 }));
     case 'versionsDestroyed':
       return updateVersions(state, fact, (version) => {
-        state.delete(versionKey(fact.path, version.version));
+        state.delete(secretVersionStorageKey(fact.path, version.version));
         return { ...version, isDestroyed: true };
       });
     case 'metadataWritten':
@@ -70,8 +70,8 @@ function writeSecret(
   const retainCount = Math.max(config.maxVersions, settings.maxVersions) || retainedVersionsDefault;
   const versions = [...before.versions, version];
   const pruned = versions.splice(0, Math.max(0, versions.length - retainCount));
-  for (const old of pruned) state.delete(versionKey(path, old.version));
-  state.put(versionKey(path, version.version), data);
+  for (const old of pruned) state.delete(secretVersionStorageKey(path, old.version));
+  state.put(secretVersionStorageKey(path, version.version), data);
   putMetadata(state, path, {
     ...before,
     updatedMs: timeMs,
@@ -90,7 +90,7 @@ function writeOnlyVersion(
   timeMs: number,
 ): undefined {
   const version: SecretVersion = { version: 1, createdMs: timeMs, deletionMs: 0, isDestroyed: false };
-  state.put(versionKey(written.path, version.version), written.data);
+  state.put(secretVersionStorageKey(written.path, version.version), written.data);
   putMetadata(state, written.path, {
     createdMs: timeMs,
     updatedMs: timeMs,
@@ -104,7 +104,8 @@ function writeOnlyVersion(
 function importVersions(state: WritableState, fact: Extract<KvFact, { type: 'versionsImported' }>): undefined {
   const { path, createdMs, updatedMs, versions, oldestVersion } = fact;
   const before = readOrInitMetadata(state, path, createdMs);
-  for (const { version, isDestroyed, data } of versions) if (!isDestroyed) state.put(versionKey(path, version), data);
+  for (const { version, isDestroyed, data } of versions)
+    if (!isDestroyed) state.put(secretVersionStorageKey(path, version), data);
   putMetadata(state, path, {
     createdMs,
     updatedMs,
@@ -139,7 +140,8 @@ function writeSettings(state: WritableState, update: MetadataWritten, timeMs: nu
 }
 
 function remove(state: WritableState, path: string): undefined {
-  for (const { version } of readMetadata(state, path)?.versions ?? []) state.delete(versionKey(path, version));
+  for (const { version } of readMetadata(state, path)?.versions ?? [])
+    state.delete(secretVersionStorageKey(path, version));
   state.delete(metadataKey(path));
   state.delete(settingsKey(path));
 }

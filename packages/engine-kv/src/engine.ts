@@ -11,7 +11,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, objectField } from '@lockstep/contract/fields';
 import { withEvent } from '@lockstep/contract/engine-event';
 import { applyKvFact } from './apply.ts';
-import { createSecretEventBuilder, createVersionsEventBuilder, createWriteEventBuilder } from './events.ts';
+import { createSecretEventBuilder, createVersionChangeEventBuilder, createWriteEventBuilder } from './events.ts';
 import { changeVersions, deleteLatestVersion, versionsField } from './change-versions.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
 import { importFields, importVersions } from './import-versions.ts';
@@ -107,7 +107,7 @@ const versionRoutes: readonly Route<KvFact>[] = (
     summary,
     fields: { path: pathField, versions: versionsField },
     exists,
-    handle: withEvent(createVersionsEventBuilder(name), (call, fields) => changeVersions(call, fields, type)),
+    handle: withEvent(createVersionChangeEventBuilder(name), (call, fields) => changeVersions(call, fields, type)),
   }),
 );
 

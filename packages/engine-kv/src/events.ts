@@ -27,7 +27,7 @@ export function createWriteEventBuilder(operation: string): (fields: PathFields)
   });
 }
 
-export function createVersionsEventBuilder(
+export function createVersionChangeEventBuilder(
   operation: 'delete' | 'undelete' | 'destroy',
 ): (fields: PathFields & { readonly versions: readonly string[] }) => EngineEvent {
   return ({ path, versions }) => ({

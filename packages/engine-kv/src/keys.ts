@@ -20,6 +20,6 @@ export function settingsKey(path: string): string {
 }
 
 /** Returns the storage key of one secret version's data. */
-export function versionKey(path: string, version: number): string {
+export function secretVersionStorageKey(path: string, version: number): string {
   return `data/${version}/${path}`;
 }

@@ -29,7 +29,7 @@ export const listKeysMax = 20_000;
 /** Maximum total size of the names in a scan response, so that it fits in one gRPC message. */
 export const scanResponseBytesMax: number = 3 * MiB;
 /** Number of storage keys fetched per range read while listing secrets. */
-export const listKeysPerRangeRead = 256;
+export const listReadBatchSize = 256;
 
 /** Maximum keys in a detailed list response. Each has up to several kilobytes of metadata. */
 export const detailedListKeysMax = 2_000;

@@ -10,7 +10,7 @@ import { metadataKey } from './keys.ts';
 import {
   detailedListKeysMax,
   listKeysMax,
-  listKeysPerRangeRead,
+  listReadBatchSize,
   secretPathLengthMax,
   scanResponseBytesMax,
 } from './limits.ts';
@@ -114,7 +114,7 @@ it('returns every name exactly once across pages', async () => {
 });
 
 it('skips the contents of a large folder', async () => {
-  const big = Array.from({ length: listKeysPerRangeRead * 3 }, (_, i) => `big/${i}`);
+  const big = Array.from({ length: listReadBatchSize * 3 }, (_, i) => `big/${i}`);
   const { readable } = mountWith([...big, 'last']).state;
   let reads = 0;
   const reply = await listWithStubState((range) => {

@@ -3,12 +3,12 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { createPageLimitField } from '@lockstep/contract/list-page';
-import { chargeWork } from '@lockstep/contract/work-budget';
+import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 import { metadataPrefix } from './keys.ts';
 import {
   detailedListKeysMax,
   listKeysMax,
-  listKeysPerRangeRead,
+  listReadBatchSize,
   secretPathLengthMax,
   scanResponseBytesMax,
 } from './limits.ts';
@@ -49,12 +49,12 @@ export async function listSecrets(
   const names: string[] = [];
   let from = request.after === '' ? prefix : getKeyAfter(prefix, request.after);
   while (names.length < wanted) {
-    const page = await call.state.keys({ prefix, from, limit: listKeysPerRangeRead });
+    const page = await call.state.keys({ prefix, from, limit: listReadBatchSize });
     for (const key of page) {
       const name = getChildName(key.slice(prefix.length));
       if (names.at(-1) !== name) names.push(name);
     }
-    if (page.length < listKeysPerRangeRead) break;
+    if (page.length < listReadBatchSize) break;
     from = getKeyAfter(prefix, names.at(-1) ?? '');
   }
   if (request.limit === 0 && names.length > max) {
@@ -82,7 +82,7 @@ export async function scanSecrets(
   let bytes = 0;
   let from = request.after === '' ? prefix : `${prefix}${request.after}\0`;
   while (names.length < wanted) {
-    const page = await call.state.keys({ prefix, from, limit: Math.min(listKeysPerRangeRead, wanted - names.length) });
+    const page = await call.state.keys({ prefix, from, limit: Math.min(listReadBatchSize, wanted - names.length) });
     for (const key of page) {
       const name = key.slice(prefix.length);
       bytes += Buffer.byteLength(name);
@@ -118,7 +118,7 @@ export async function listWithMetadata(
     const metadata = readMetadata(call.state, `${folder}${name}`);
     const reply =
       metadata === undefined ? {} : formatSecretMetadata(metadata, readSecretSettings(call.state, `${folder}${name}`));
-    chargeWork('listing metadata (set a lower limit)', 25 * JSON.stringify(reply).length);
+    chargeWorkBudget('listing metadata (set a lower limit)', 25 * JSON.stringify(reply).length);
     return reply;
   };
   return { keys: names, key_info: Object.fromEntries(names.map((name) => [name, describeSecret(name)])) };

@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact } from './facts.generated.ts';
-import { versionKey } from './keys.ts';
+import { secretVersionStorageKey } from './keys.ts';
 import { isDeletedOrDestroyed, readMetadata, readSecretSettings } from './records.ts';
 import { createNotFoundError, createDeletedVersionError, formatVersionMetadata } from './replies.ts';
 import { decodeSecret, extractSubkeys } from './secret-json.ts';
@@ -34,7 +34,7 @@ export function requireSecretVersion(
     throw createDeletedVersionError(
       request.replyName === undefined ? metadata : { [request.replyName]: null, metadata },
     );
-  const stored = call.state.get(versionKey(path, version.version));
+  const stored = call.state.get(secretVersionStorageKey(path, version.version));
   assert(stored !== undefined, 'a version that is not destroyed must have data');
   return { version: version.version, data: decodeSecret(stored), metadata };
 }

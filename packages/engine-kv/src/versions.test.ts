@@ -8,7 +8,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { MemoryState } from '@lockstep/contract/memory-state';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { kv } from './engine.ts';
-import { metadataKey, versionKey } from './keys.ts';
+import { metadataKey, secretVersionStorageKey } from './keys.ts';
 import { type KvFact, kvFacts, secretMetadataCodec } from './facts.generated.ts';
 
 const engine = (): EngineHarness => tryEngine(kv, { random: randomBytes, mountPath: 'secret/' });
@@ -76,7 +76,7 @@ describe('Vault-compatible responses', () => {
       data: null,
       metadata: { destroyed: true },
     });
-    expect(tried.state.readable.get(versionKey('web', 1))).toBeUndefined();
+    expect(tried.state.readable.get(secretVersionStorageKey('web', 1))).toBeUndefined();
     expect((await tried.request('read', 'data/web')).data).toMatchObject({ data: { a: 2 } });
   });
 
@@ -158,7 +158,7 @@ describe('version retention', () => {
     const tried = engine();
     for (let n = 1; n <= 12; n++) await writeOnce(tried);
     expect(await listVersions(tried)).toEqual(['3', '4', '5', '6', '7', '8', '9', '10', '11', '12']);
-    expect(tried.state.readable.get(versionKey('web', 2))).toBeUndefined();
+    expect(tried.state.readable.get(secretVersionStorageKey('web', 2))).toBeUndefined();
     expect((await tried.request('read', 'metadata/web')).data?.['oldest_version']).toBe(3);
     await tried.request('write', 'config', { max_versions: 2 });
     await tried.request('write', 'metadata/web', { max_versions: 3 });
@@ -284,7 +284,7 @@ describe('apply', () => {
         const liveKeys = paths.flatMap((each) => {
           const stored = state.readable.get(metadataKey(each));
           const all = stored === undefined ? [] : secretMetadataCodec.decode(stored).versions;
-          return all.filter((one) => !one.isDestroyed).map((one) => versionKey(each, one.version));
+          return all.filter((one) => !one.isDestroyed).map((one) => secretVersionStorageKey(each, one.version));
         });
         expect(listKeys(state).filter((key) => key.startsWith('data/'))).toEqual(liveKeys.toSorted());
       }),

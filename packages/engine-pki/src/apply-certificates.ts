@@ -2,7 +2,7 @@ import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
-import { certificateOwnerKey } from './acme/keys.ts';
+import { certificateOwnerStorageKey } from './acme/keys.ts';
 import type { CertificateIssued, CertificateRevoked } from './facts.ts';
 import { formatIsoTime } from './iso-time.ts';
 import * as key from './keys.ts';
@@ -14,28 +14,28 @@ export function applyCertificateIssued(state: WritableState, fact: CertificateIs
   // Return the serial number, so that a retry with the same idempotency key can revoke this certificate.
   const result = { issued: serial };
   if (role === '') return result;
-  state.put(key.inventoryKey(issuerId, role, { notAfterSeconds, serial }), emptyValue);
+  state.put(key.certificateIndexKey(issuerId, role, { notAfterSeconds, serial }), emptyValue);
   for (const name of names) state.put(key.nameIndexKey(name, serial), emptyValue);
-  adjustCounter(state, key.expiryCounterKey(notAfterSeconds), 1);
+  adjustCounter(state, key.expiringCountStorageKey(notAfterSeconds), 1);
   return result;
 }
 
 /** Stores a certificate. If the certificate has no role, also adds it to the legacy expiry index. */
 export function putCertificate(state: WritableState, serial: string, certificate: Certificate): void {
-  state.put(key.certificateKey(serial), certificateCodec.encode(certificate));
-  if (certificate.role === '') state.put(key.legacyExpiryKey(certificate.notAfterSeconds, serial), emptyValue);
+  state.put(key.certificateStorageKey(serial), certificateCodec.encode(certificate));
+  if (certificate.role === '') state.put(key.legacyExpiryIndexKey(certificate.notAfterSeconds, serial), emptyValue);
 }
 
 /** Marks a certificate as revoked. If it already is, changes nothing and returns the original revocation time. */
 export function applyRevocation(state: WritableState, fact: CertificateRevoked, at: FactApplyContext): JsonObject {
   const { serial, issuerId, notAfterSeconds } = fact;
-  const before = state.get(key.certificateKey(serial));
+  const before = state.get(key.certificateStorageKey(serial));
   const existing = before === undefined ? undefined : certificateCodec.decode(before);
   if (existing?.revokedAtMs !== undefined) return buildRevocationResult(existing.revokedAtMs);
   const ordinal = readCounter(state.get(key.revocationCountKey(issuerId))) + 1;
   state.put(key.revocationCountKey(issuerId), encodeCounter(ordinal));
   const revokedAtSeconds = Math.floor(at.timeMs / 1000);
-  state.put(key.revokedKey({ issuerId, ordinal, serial, revokedAtSeconds, notAfterSeconds }), emptyValue);
+  state.put(key.revocationIndexKey({ issuerId, ordinal, serial, revokedAtSeconds, notAfterSeconds }), emptyValue);
   putCertificate(state, serial, {
     certificate: existing?.certificate ?? fact.certificate ?? emptyValue,
     issuerId,
@@ -55,23 +55,23 @@ function buildRevocationResult(ms: number): JsonObject {
 
 /** Deletes a certificate and its index entries. Returns the deleted record, or undefined if there was none. */
 export function removeCertificate(state: WritableState, serial: string): Certificate | undefined {
-  const stored = state.get(key.certificateKey(serial));
+  const stored = state.get(key.certificateStorageKey(serial));
   if (stored === undefined) return undefined;
   const certificate = certificateCodec.decode(stored);
   const { issuerId, notAfterSeconds, role, names, revokedAtMs, revocation: ordinal } = certificate;
-  state.delete(key.certificateKey(serial));
-  state.delete(certificateOwnerKey(serial));
+  state.delete(key.certificateStorageKey(serial));
+  state.delete(certificateOwnerStorageKey(serial));
   if (revokedAtMs !== undefined) {
     const revokedAtSeconds = Math.floor(revokedAtMs / 1000);
-    state.delete(key.revokedKey({ issuerId, ordinal, serial, revokedAtSeconds, notAfterSeconds }));
+    state.delete(key.revocationIndexKey({ issuerId, ordinal, serial, revokedAtSeconds, notAfterSeconds }));
   }
   if (role === '') {
-    state.delete(key.legacyExpiryKey(notAfterSeconds, serial));
+    state.delete(key.legacyExpiryIndexKey(notAfterSeconds, serial));
     return certificate;
   }
-  state.delete(key.inventoryKey(issuerId, role, { notAfterSeconds, serial }));
+  state.delete(key.certificateIndexKey(issuerId, role, { notAfterSeconds, serial }));
   for (const name of names) state.delete(key.nameIndexKey(name, serial));
-  adjustCounter(state, key.expiryCounterKey(notAfterSeconds), -1);
+  adjustCounter(state, key.expiringCountStorageKey(notAfterSeconds), -1);
   return certificate;
 }
 

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { applyPkiFact } from './apply.ts';
 import { pki } from './engine.ts';
-import { type Revocation, parseRevocationKey, revokedKey } from './keys.ts';
+import { type Revocation, parseRevocationKey, revocationIndexKey } from './keys.ts';
 import { type Issuer, type PkiFact, pkiFacts, roleCodec, tidyRunCodec } from './facts.generated.ts';
 import type { RawFields } from './pki-mount.fixture.ts';
 
@@ -179,8 +179,8 @@ describe('keys', () => {
       fc.property(revocation, revocation, (a, b) => {
         const [one, two]: readonly Revocation[] = [a, b].map((some) => ({ ...some, issuerId: 'i', serial: 'aa' }));
         if (one === undefined || two === undefined) return;
-        expect(parseRevocationKey(revokedKey(one))).toEqual(one);
-        if (one.ordinal < two.ordinal) expect(revokedKey(one) < revokedKey(two)).toBe(true);
+        expect(parseRevocationKey(revocationIndexKey(one))).toEqual(one);
+        if (one.ordinal < two.ordinal) expect(revocationIndexKey(one) < revocationIndexKey(two)).toBe(true);
       }),
     );
   });

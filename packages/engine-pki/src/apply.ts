@@ -3,7 +3,7 @@ import type { FactApplyContext } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
-import { applyAcme } from './acme/apply.ts';
+import { applyAcmeFact } from './acme/apply.ts';
 import { applyCertificateIssued, applyRevocation, putCertificate } from './apply-certificates.ts';
 import { applyTidy, scheduleTidy } from './apply-tidy.ts';
 import type { CaFact, RootGenerated, SettingFact } from './facts.ts';
@@ -53,8 +53,8 @@ export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyC
     case 'tidyAdvanced':
       return applyTidy(state, fact, at);
     case 'expiryScanChanged':
-      state.put(key.expiryScanKey, expiryScanCodec.encode(fact));
-      state.wake(key.expiryScanKey, fact.dueMs === 0 ? undefined : fact.dueMs);
+      state.put(key.expiryScanStorageKey, expiryScanCodec.encode(fact));
+      state.wake(key.expiryScanStorageKey, fact.dueMs === 0 ? undefined : fact.dueMs);
       return undefined;
     case 'issuersConfigured':
     case 'urlsConfigured':
@@ -72,7 +72,7 @@ export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyC
     case 'acmeNoncesDeleted':
     case 'acmeOrderDeleted':
     case 'acmeAccountsDeleted':
-      return applyAcme(state, fact, at);
+      return applyAcmeFact(state, fact, at);
     default:
       return applyCaFact(state, fact);
   }
@@ -102,13 +102,13 @@ function applyCaFact(state: WritableState, fact: CaFact): undefined {
     }
     case 'keyDeleted':
       state.delete(key.caKeyStorageKey(fact.keyId));
-      clearDefault(state, key.defaultKeyIdKey, fact.keyId);
+      clearDefault(state, key.defaultKeyIdStorageKey, fact.keyId);
       return incrementCaVersion(state);
     case 'defaultIssuerSet':
-      state.put(key.defaultIssuerKey, textEncoder.encode(fact.issuerId));
+      state.put(key.defaultIssuerStorageKey, textEncoder.encode(fact.issuerId));
       return undefined;
     case 'defaultKeySet':
-      state.put(key.defaultKeyIdKey, textEncoder.encode(fact.keyId));
+      state.put(key.defaultKeyIdStorageKey, textEncoder.encode(fact.keyId));
       return undefined;
     default:
       fact satisfies never;
@@ -117,17 +117,18 @@ function applyCaFact(state: WritableState, fact: CaFact): undefined {
 }
 
 function incrementCaVersion(state: WritableState): undefined {
-  state.put(key.caChangeCounterKey, encodeCounter(readCounter(state.get(key.caChangeCounterKey)) + 1));
+  state.put(key.caChangeCounterStorageKey, encodeCounter(readCounter(state.get(key.caChangeCounterStorageKey)) + 1));
   return undefined;
 }
 
 function applyRoot(state: WritableState, fact: RootGenerated): undefined {
   const { issuerId, issuer, serial, notAfterSeconds } = fact;
   assert(issuer !== undefined && fact.key !== undefined, 'a generated root must have an issuer and a key');
-  state.put(key.issuerKey(issuerId), issuerCodec.encode(issuer));
+  state.put(key.issuerStorageKey(issuerId), issuerCodec.encode(issuer));
   state.put(key.caKeyStorageKey(issuer.keyId), caKeyCodec.encode(fact.key));
-  if (issuer.name !== '') state.put(key.issuerNameKey(issuer.name), textEncoder.encode(issuerId));
-  if (state.get(key.defaultIssuerKey) === undefined) state.put(key.defaultIssuerKey, textEncoder.encode(issuerId));
+  if (issuer.name !== '') state.put(key.issuerNameIndexKey(issuer.name), textEncoder.encode(issuerId));
+  if (state.get(key.defaultIssuerStorageKey) === undefined)
+    state.put(key.defaultIssuerStorageKey, textEncoder.encode(issuerId));
   putCertificate(state, serial, {
     certificate: issuer.certificate,
     issuerId,
@@ -142,20 +143,20 @@ function applyRoot(state: WritableState, fact: RootGenerated): undefined {
 
 function putIssuer(state: WritableState, issuerId: string, issuer: Issuer | undefined): undefined {
   assert(issuer !== undefined, 'the issuer must be present');
-  const before = state.get(key.issuerKey(issuerId));
+  const before = state.get(key.issuerStorageKey(issuerId));
   const oldName = before === undefined ? '' : issuerCodec.decode(before).name;
-  if (oldName !== '' && oldName !== issuer.name) state.delete(key.issuerNameKey(oldName));
-  if (issuer.name !== '') state.put(key.issuerNameKey(issuer.name), textEncoder.encode(issuerId));
-  state.put(key.issuerKey(issuerId), issuerCodec.encode(issuer));
+  if (oldName !== '' && oldName !== issuer.name) state.delete(key.issuerNameIndexKey(oldName));
+  if (issuer.name !== '') state.put(key.issuerNameIndexKey(issuer.name), textEncoder.encode(issuerId));
+  state.put(key.issuerStorageKey(issuerId), issuerCodec.encode(issuer));
   return undefined;
 }
 
 function deleteIssuer(state: WritableState, issuerId: string): undefined {
-  const before = state.get(key.issuerKey(issuerId));
+  const before = state.get(key.issuerStorageKey(issuerId));
   const name = before === undefined ? '' : issuerCodec.decode(before).name;
-  if (name !== '') state.delete(key.issuerNameKey(name));
-  state.delete(key.issuerKey(issuerId));
-  clearDefault(state, key.defaultIssuerKey, issuerId);
+  if (name !== '') state.delete(key.issuerNameIndexKey(name));
+  state.delete(key.issuerStorageKey(issuerId));
+  clearDefault(state, key.defaultIssuerStorageKey, issuerId);
   return incrementCaVersion(state);
 }
 
@@ -168,8 +169,8 @@ function clearDefault(state: WritableState, defaultKey: string, id: string): voi
 function applySetting(state: WritableState, fact: SettingFact, at: FactApplyContext): undefined {
   switch (fact.type) {
     case 'issuersConfigured':
-      if (fact.followsLatest) state.put(key.followsLatestIssuerKey, emptyValue);
-      else state.delete(key.followsLatestIssuerKey);
+      if (fact.followsLatest) state.put(key.followLatestIssuerStorageKey, emptyValue);
+      else state.delete(key.followLatestIssuerStorageKey);
       return undefined;
     case 'urlsConfigured':
       assert(fact.urls !== undefined, 'the URLs must be present');

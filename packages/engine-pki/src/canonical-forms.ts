@@ -1,11 +1,11 @@
 // Normalizes request values so that ACL parameter rules match every equivalent spelling. The handlers reject invalid
 // input later.
 import { parseIpAddress, formatIpAddress } from '@lockstep/x509/general-names';
-import { parseName } from '@lockstep/x509/hostnames';
+import { parseHostOrEmail } from '@lockstep/x509/hostnames';
 
 /** Converts the host in a hostname, wildcard or email address to lower-case ASCII. */
 export function canonicalizeName(text: string): string {
-  return parseName(text)?.name ?? text;
+  return parseHostOrEmail(text)?.name ?? text;
 }
 
 export function canonicalizeIp(text: string): string {

@@ -34,7 +34,7 @@ import * as certificates from './certificates/read-certificates.ts';
 import { signCsr } from './certificates/sign-csr.ts';
 import { signVerbatim, signVerbatimFields } from './certificates/sign-verbatim.ts';
 import { type PkiFact, pkiFacts } from './facts.generated.ts';
-import { expiryScanKey, tidyStatusKey } from './keys.ts';
+import { expiryScanStorageKey, tidyStatusKey } from './keys.ts';
 import { resourceNameLengthMax } from './limits.ts';
 import { handleOcspPost, handleOcspGet, ocspPathFields } from './revocation/ocsp-responder.ts';
 import {
@@ -234,7 +234,7 @@ export const pki: Engine = defineEngine<PkiFact>({
   isSelfContained: true,
   externalSystem: (job) => (job.kind === 'due' && job.key.startsWith(authorizationPrefix) ? 'acme' : undefined),
   due: async (call, key) => {
-    if (key === expiryScanKey) return await scanExpiringCertificates(call);
-    return await (key === tidyStatusKey ? tidy.advanceTidy(call) : runScheduledAcmeJob(call, key));
+    if (key === expiryScanStorageKey) return await scanExpiringCertificates(call);
+    return await (key === tidyStatusKey ? tidy.runTidyStep(call) : runScheduledAcmeJob(call, key));
   },
 });

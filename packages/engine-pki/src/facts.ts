@@ -34,4 +34,4 @@ export type CertificateIssued = Extract<PkiFact, { type: 'certificateIssued' }>;
 export type CertificateRevoked = Extract<PkiFact, { type: 'certificateRevoked' }>;
 
 /** Records the progress of a tidy operation and the certificates deleted in this step. */
-export type TidyAdvanced = Extract<PkiFact, { type: 'tidyAdvanced' }>;
+export type TidyProgressFact = Extract<PkiFact, { type: 'tidyAdvanced' }>;

@@ -1,14 +1,14 @@
 // Verifies each kind of certificate and CRL that a mount produces with OpenSSL, GnuTLS and Node.js.
 import { X509Certificate } from 'node:crypto';
-import { hasCerttool, hasOpenssl, runOpenssl, runWithFiles } from '@lockstep/x509/csr.fixture';
+import { hasCerttool, hasOpenssl, runOpenssl, runCommandWithTempFiles } from '@lockstep/x509/csr.fixture';
 import { beforeEach, describe, expect, test } from 'vitest';
 import {
   issue,
   type RawFields,
-  getString,
+  getStringField,
   type TestPkiMount,
   createTestPkiMount,
-  buildWebRole,
+  buildTestRoleFields,
 } from './pki-mount.fixture.ts';
 
 const issuers: readonly (readonly [string, RawFields, RawFields])[] = [
@@ -30,7 +30,7 @@ const fullRequest = {
   user_ids: 'me',
   serial_number: '7',
 };
-const fullRole = buildWebRole({
+const fullRole = buildTestRoleFields({
   allowed_uri_sans: '*',
   allowed_other_sans: '*',
   allowed_user_ids: '*',
@@ -55,13 +55,13 @@ describe('other implementations accept certificates and CRLs, by issuer key type
     // Start at the real time, because the GnuTLS tools always use the system clock.
     const mount = await createTestPkiMount({ root: { ttl: '700h', ...root }, startMs: Date.now() });
     await mount.request('write', 'roles/full', { ...fullRole, ...role });
-    const issuer = getString(mount.root, 'certificate');
+    const issuer = getStringField(mount.root, 'certificate');
     for (const key_type of ['ec', 'ed25519']) {
-      const leaf = getString(await issue(mount, { ...fullRequest, key_type }, 'issue/full'), 'certificate');
+      const leaf = getStringField(await issue(mount, { ...fullRequest, key_type }, 'issue/full'), 'certificate');
       const files = { 'r.pem': issuer, 'l.pem': leaf };
       const verified = runOpenssl(['verify', '-x509_strict', '-CAfile', 'r.pem', 'l.pem'], files);
       expect(verified.output.trim()).toBe('l.pem: OK');
-      const gnutlsResult = runWithFiles(
+      const gnutlsResult = runCommandWithTempFiles(
         'certtool',
         ['--verify', '--load-ca-certificate', 'r.pem', '--infile', 'l.pem'],
         files,
@@ -80,7 +80,7 @@ describe('other implementations accept certificates and CRLs, by issuer key type
       const read = runOpenssl(['crl', '-in', 'c.pem', '-CAfile', 'r.pem', '-noout', '-text'], files);
       expect(read.output).toContain('verify OK');
       const args = ['--verify-crl', '--load-ca-certificate', 'r.pem', '--infile', 'c.pem'];
-      expect(runWithFiles('certtool', args, files).output).toContain('Verified');
+      expect(runCommandWithTempFiles('certtool', args, files).output).toContain('Verified');
     }
   });
 });

@@ -5,10 +5,10 @@ export const rolePrefix = 'role/';
 export const celRoleKey = (name: string): string => `${celRolePrefix}${name}`;
 export const celRolePrefix = 'cel-role/';
 
-export const issuerKey = (id: string): string => `issuer/${id}`;
+export const issuerStorageKey = (id: string): string => `issuer/${id}`;
 export const issuerPrefix = 'issuer/';
 /** Returns the storage key that maps an issuer's name to its ID. */
-export const issuerNameKey = (name: string): string => `issuer-name/${name}`;
+export const issuerNameIndexKey = (name: string): string => `issuer-name/${name}`;
 export const caKeyStorageKey = (id: string): string => `${caKeyPrefix}${id}`;
 export const caKeyPrefix = 'key/';
 
@@ -16,14 +16,14 @@ export const caKeyPrefix = 'key/';
  * Storage key of a counter that is incremented whenever an issuer or CA key is added or deleted. Writes use it to
  * detect concurrent changes to either set.
  */
-export const caChangeCounterKey = 'authorities';
+export const caChangeCounterStorageKey = 'authorities';
 
 /** Storage key of the default issuer's ID. */
-export const defaultIssuerKey = 'config/default-issuer';
+export const defaultIssuerStorageKey = 'config/default-issuer';
 /** Storage key of the default CA key's ID. */
-export const defaultKeyIdKey = 'config/default-key';
+export const defaultKeyIdStorageKey = 'config/default-key';
 /** Storage key that exists only while `default_follows_latest_issuer` is enabled. */
-export const followsLatestIssuerKey = 'config/follows-latest';
+export const followLatestIssuerStorageKey = 'config/follows-latest';
 export const clusterConfigKey = 'config/cluster';
 export const autoTidyKey = 'config/auto-tidy';
 /** Storage key of the latest tidy operation's status. It also identifies the scheduled tidy job. */
@@ -32,33 +32,33 @@ export const tidyStatusKey = 'tidy';
  * Storage key under which the certificate expiry scan saves its progress. Also used as the key of the scan's scheduled
  * job.
  */
-export const expiryScanKey = 'expiry-scan';
+export const expiryScanStorageKey = 'expiry-scan';
 export const urlsConfigKey = 'config/urls';
 export const crlConfigKey = 'config/crl';
 
-export const certificateKey = (serial: string): string => `cert/${serial}`;
+export const certificateStorageKey = (serial: string): string => `cert/${serial}`;
 export const certificatePrefix = 'cert/';
 
 /** Returns a certificate's key in the legacy expiry index. That index lists certificates stored without a role name. */
-export const legacyExpiryKey = (notAfterSeconds: number, serial: string): string =>
+export const legacyExpiryIndexKey = (notAfterSeconds: number, serial: string): string =>
   `${legacyExpiryPrefix}${padNumber(notAfterSeconds)}/${serial}`;
 export const legacyExpiryPrefix = 'due/';
 
 /** Storage prefix of the index of certificates by issuer, role and expiry time. */
-export const inventoryPrefix = 'by/';
+export const certificateIndexPrefix = 'by/';
 export const issuerRoleIndexPrefix = (issuerId: string, role: string): string =>
-  `${inventoryPrefix}${issuerId}/${role}/`;
-export const inventoryKey = (issuerId: string, role: string, tail: InventoryKeySuffix): string =>
-  `${issuerRoleIndexPrefix(issuerId, role)}${encodeExpiry(tail.notAfterSeconds)}/${tail.serial}`;
-export const encodeExpiry = (seconds: number): string => padNumber(seconds);
+  `${certificateIndexPrefix}${issuerId}/${role}/`;
+export const certificateIndexKey = (issuerId: string, role: string, tail: CertificateIndexKeySuffix): string =>
+  `${issuerRoleIndexPrefix(issuerId, role)}${encodeSortableExpiry(tail.notAfterSeconds)}/${tail.serial}`;
+export const encodeSortableExpiry = (seconds: number): string => padNumber(seconds);
 
-export interface InventoryKeySuffix {
+export interface CertificateIndexKeySuffix {
   readonly notAfterSeconds: number;
   readonly serial: string;
 }
 
 /** Parses the expiry time and serial number at the end of a certificate index key. */
-export function parseInventoryKeySuffix(key: string): InventoryKeySuffix {
+export function parseCertificateIndexKey(key: string): CertificateIndexKeySuffix {
   const [notAfter = '', serial = ''] = key.split('/').slice(-2);
   return { notAfterSeconds: Number(notAfter), serial };
 }
@@ -66,13 +66,13 @@ export function parseInventoryKeySuffix(key: string): InventoryKeySuffix {
 /** Prefix of the index of certificates by common name and SAN. */
 export const nameIndexPrefix = 'name/';
 export const nameIndexKey = (name: string, serial: string): string =>
-  `${nameIndexPrefix}${encodeIndexName(name)}/${serial}`;
+  `${nameIndexPrefix}${encodeNameForIndex(name)}/${serial}`;
 
 /**
  * Encodes a name for the name index. Hostname labels are reversed, so that subdomains sort together. Long names are
  * truncated, so a search must also compare the full name.
  */
-export function encodeIndexName(name: string): string {
+export function encodeNameForIndex(name: string): string {
   // Lower-case only ASCII. Unicode case mappings change between versions, and state keys must be stable.
   const lower = name.replace(/[A-Z]+/g, (upper) => upper.toLowerCase());
   const isHost = /^[a-z0-9*_-]+(\.[a-z0-9_-]+)*$/.test(lower) && !/^[\d.]+$/.test(lower);
@@ -82,7 +82,7 @@ export function encodeIndexName(name: string): string {
 const indexNameLengthMax = 256;
 
 /** Returns the storage key that counts the certificates expiring in a given hour, for the expiry metric. */
-export const expiryCounterKey = (notAfterSeconds: number): string =>
+export const expiringCountStorageKey = (notAfterSeconds: number): string =>
   `${expiryCounterPrefix}${padNumber(Math.floor(notAfterSeconds / 3600))}`;
 export const expiryCounterPrefix = 'expiring/';
 
@@ -104,10 +104,16 @@ export interface Revocation {
  * Builds a revocation's index key, which contains all fields of its CRL entry. Keys sort in order of revocation, so a
  * reader can fetch only the new ones.
  */
-export function revokedKey({ issuerId, ordinal, serial, revokedAtSeconds, notAfterSeconds }: Revocation): string {
-  return `${revocationStartKey(issuerId, ordinal)}/${serial}/${revokedAtSeconds}/${notAfterSeconds}`;
+export function revocationIndexKey({
+  issuerId,
+  ordinal,
+  serial,
+  revokedAtSeconds,
+  notAfterSeconds,
+}: Revocation): string {
+  return `${revocationScanStartKey(issuerId, ordinal)}/${serial}/${revokedAtSeconds}/${notAfterSeconds}`;
 }
-export const revocationStartKey = (issuerId: string, ordinal: number): string =>
+export const revocationScanStartKey = (issuerId: string, ordinal: number): string =>
   `${issuerRevocationsPrefix(issuerId)}${padNumber(ordinal)}`;
 
 export function parseRevocationKey(key: string): Revocation {

@@ -112,6 +112,6 @@ export const expiryScanBatchIntervalMs = 500;
  * Maximum number of roles in the filter for certificate expiry events. Each scan step writes the filter to the Raft
  * log.
  */
-export const expiryEventFilterRolesMax = 64;
+export const rolesPerExpiryFilterMax = 64;
 /** Interval between repeated warning events for an issuer that is about to expire. */
 export const issuerExpiryReminderIntervalMs: number = 24 * 3600_000;

@@ -38,11 +38,11 @@ export async function createTestPkiMount({
     ttl: '720h',
     ...root,
   });
-  await engine.request('write', 'roles/web', buildWebRole(role));
+  await engine.request('write', 'roles/web', buildTestRoleFields(role));
   return { ...engine, root: getReplyData(created) };
 }
 
-export function buildWebRole(changes: RawFields): RawFields {
+export function buildTestRoleFields(changes: RawFields): RawFields {
   return { allowed_domains: 'example.com', allow_subdomains: true, key_type: 'any', ttl: '24h', ...changes };
 }
 
@@ -51,7 +51,7 @@ export function getReplyData(reply: Reply): RawFields {
   return reply.data;
 }
 
-export function getString(values: RawFields, name: string): string {
+export function getStringField(values: RawFields, name: string): string {
   const value = values[name];
   if (typeof value !== 'string') throw new Error(`${name} is not a string`);
   return value;
@@ -62,5 +62,5 @@ export async function issue(engine: EngineHarness, fields: RawFields, path = 'is
 }
 
 export function parseIssuedCertificate(values: RawFields): X509Certificate {
-  return new X509Certificate(getString(values, 'certificate'));
+  return new X509Certificate(getStringField(values, 'certificate'));
 }

@@ -7,7 +7,7 @@ import {
   storedIssuersCodec,
   zeroAddressRolesSetCodec,
 } from './facts.generated.ts';
-import { issuersKey, otpStorageKey, roleKey, zeroAddressRolesKey } from './keys.ts';
+import { issuersStorageKey, otpStorageKey, roleKey, zeroAddressRolesKey } from './keys.ts';
 import { type Issuers, readIssuers } from './records.ts';
 
 export function applySshFact(state: WritableState, fact: SshFact): JsonObject | undefined {
@@ -51,5 +51,5 @@ export function applySshFact(state: WritableState, fact: SshFact): JsonObject | 
 }
 
 function updateIssuers(state: WritableState, update: (before: Issuers) => Issuers): undefined {
-  state.put(issuersKey, storedIssuersCodec.encode(update(readIssuers(state))));
+  state.put(issuersStorageKey, storedIssuersCodec.encode(update(readIssuers(state))));
 }

@@ -68,8 +68,8 @@ interface SigningJob extends CaSigner {
 }
 
 async function signBody(call: Pick<Call, 'offload'>, work: SigningJob): Promise<Uint8Array> {
-  if ((work.key.asymmetricKeyDetails?.modulusLength ?? 0) <= mainThreadRsaBitsMax) return signatureBlob(work);
-  return await call.offload({ module: new URL(import.meta.url), exportName: 'signatureBlob', argument: work });
+  if ((work.key.asymmetricKeyDetails?.modulusLength ?? 0) <= mainThreadRsaBitsMax) return createSshSignature(work);
+  return await call.offload({ module: new URL(import.meta.url), exportName: 'createSshSignature', argument: work });
 }
 
 const hashes: { readonly [algorithm: string]: string | undefined } = {
@@ -82,7 +82,7 @@ const hashes: { readonly [algorithm: string]: string | undefined } = {
 };
 
 /** Signs `body` and returns the signature in SSH wire format. Exported so that it can run in a worker thread. */
-export function signatureBlob({ key, algorithm, body }: SigningJob): Uint8Array {
+export function createSshSignature({ key, algorithm, body }: SigningJob): Uint8Array {
   const bytes = sign(hashes[algorithm], body, { key, dsaEncoding: 'ieee-p1363' });
   if (!algorithm.startsWith('ecdsa')) return Buffer.concat([encodeSshString(algorithm), encodeSshString(bytes)]);
   const half = bytes.length / 2;

@@ -9,7 +9,7 @@ import { generateKey } from '@lockstep/x509/generate-key';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { Issuer, SshFact } from './facts.generated.ts';
-import { issuersKey } from './keys.ts';
+import { issuersStorageKey } from './keys.ts';
 import {
   issuersPerMountMax,
   roleOrIssuerNameLengthMax,
@@ -58,7 +58,7 @@ export async function addIssuer(
   { isDefault }: { readonly isDefault: boolean },
 ): Promise<Decision<SshFact>> {
   const before = readIssuers(call.state);
-  const expects = [expectUnchanged(call.state, issuersKey)];
+  const expects = [expectUnchanged(call.state, issuersStorageKey)];
   if (before.issuers.length >= issuersPerMountMax)
     throw new LockstepError(
       'failed-precondition',
@@ -201,7 +201,7 @@ export function renameIssuer(
   if (name !== issuer.name) requireIssuerName(readIssuers(call.state), name);
   return {
     facts: [{ type: 'issuerRenamed', id: issuer.id, name }],
-    expects: [expectUnchanged(call.state, issuersKey)],
+    expects: [expectUnchanged(call.state, issuersStorageKey)],
     reply: { data: formatIssuer({ ...issuer, name }) },
   };
 }
@@ -210,7 +210,7 @@ export function setDefaultIssuer(call: Call, request: { readonly default: string
   const { id } = requireIssuer(call, request.default);
   return {
     facts: [{ type: 'defaultIssuerSet', id }],
-    expects: [expectUnchanged(call.state, issuersKey)],
+    expects: [expectUnchanged(call.state, issuersStorageKey)],
     reply: { data: { default: id } },
   };
 }
@@ -233,7 +233,7 @@ export function removeAllIssuers(call: Call): Decision<SshFact> {
   if (issuers.length === 0) return { reply: {} };
   return {
     facts: [{ type: 'issuersRemoved', ids: issuers.map(({ id }) => id) }],
-    expects: [expectUnchanged(call.state, issuersKey)],
+    expects: [expectUnchanged(call.state, issuersStorageKey)],
     reply: { warnings: [`Deleted ${issuers.length} issuers, including default issuer if configured.`] },
   };
 }

@@ -1,7 +1,7 @@
 // Storage keys of an SSH mount. Names come last in each key, so their characters cannot make a key ambiguous.
 
 /** Storage key of the record that holds all issuers and the default issuer's ID. */
-export const issuersKey = 'issuers';
+export const issuersStorageKey = 'issuers';
 export const zeroAddressRolesKey = 'zero-address';
 
 export const rolePrefix = 'role/';

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { Call, Decision, IssuedCredential } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
-import { predatesRollback } from '@lockstep/contract/rollback';
+import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { containsAddress, parseCidrList } from './addresses.ts';
 import type { Role, SshFact } from './facts.generated.ts';
@@ -68,7 +68,7 @@ export function verifyOtp(call: Call, request: { readonly otp: string }): Decisi
   if (request.otp === 'verify-echo-request') return { reply: { data: { message: 'verify-echo-response' } } };
   const otpHash = hashOtp(request.otp);
   const record = readOtpRecord(call.state, otpHash);
-  if (record === undefined || predatesRollback(call, otpStorageKey(otpHash)))
+  if (record === undefined || wasWrittenBeforeRollback(call, otpStorageKey(otpHash)))
     throw new LockstepError('invalid-input', 'OTP not found');
   return {
     facts: [{ type: 'otpConsumed', hash: otpHash }],

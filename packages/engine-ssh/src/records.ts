@@ -8,7 +8,7 @@ import {
   storedIssuersCodec,
   zeroAddressRolesSetCodec,
 } from './facts.generated.ts';
-import { issuersKey, otpStorageKey, roleKey, zeroAddressRolesKey } from './keys.ts';
+import { issuersStorageKey, otpStorageKey, roleKey, zeroAddressRolesKey } from './keys.ts';
 
 type PointState = Pick<ReadableState, 'get'>;
 
@@ -22,7 +22,7 @@ const parseIssuers = memoizeParser((bytes) => storedIssuersCodec.decode(bytes));
 const parseRole = memoizeParser((bytes) => roleCodec.decode(bytes));
 
 export function readIssuers(state: PointState): Issuers {
-  const stored = state.get(issuersKey);
+  const stored = state.get(issuersStorageKey);
   return stored === undefined ? storedIssuersCodec.initial : parseIssuers(stored);
 }
 

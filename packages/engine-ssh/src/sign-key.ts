@@ -7,7 +7,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { commaSeparatedField } from '@lockstep/contract/canonical';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
-import { chargeWork } from '@lockstep/contract/work-budget';
+import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 import { type SshCertificateFields, signCertificate, type CaSigner } from './certificate.ts';
 import type { Issuer, Role, SshFact } from './facts.generated.ts';
 import { generateSshKeyPair, requireIssuer } from './issuers.ts';
@@ -154,7 +154,7 @@ function resolvePrincipals(role: Role, type: 'user' | 'host', request: string | 
   const allowed = splitCommaList(list);
   if (allowed.length === 0) refuse('role is not configured to allow any principals');
   if (list.trim() === '*') return principals;
-  chargeWork('matching valid_principals', 60 * principals.length * allowed.length);
+  chargeWorkBudget('matching valid_principals', 60 * principals.length * allowed.length);
   const isAllowed = (name: string): boolean =>
     type === 'user'
       ? allowed.includes(name)

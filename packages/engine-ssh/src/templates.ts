@@ -1,7 +1,7 @@
 // Expands identity templates in roles, such as `allowed_users={{identity.entity.name}}`.
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { emptyIdentity, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
+import { emptyIdentity, parseIdentityTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
 import type { Role } from './facts.generated.ts';
 import { splitCommaList } from './comma-list.ts';
 
@@ -50,7 +50,7 @@ function expandTemplate(
   identity: TemplateIdentity,
   isSafe: (value: string) => boolean,
 ): string | undefined {
-  const template = parseTemplate(text, (rule) => {
+  const template = parseIdentityTemplate(text, (rule) => {
     throw new LockstepError('invalid-input', `template "${text}" ${rule}`);
   });
   const parts = (template ?? [text]).map((part) => {

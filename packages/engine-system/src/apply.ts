@@ -3,18 +3,18 @@ import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { tokenMountRecord } from './built-in-mounts.ts';
 import { encodeFactVersion, readFactVersion } from './fact-version.ts';
 import {
-  clusterCaKey,
-  autopilotKey,
+  clusterCaStorageKey,
+  autopilotConfigStorageKey,
   disabledMountKey,
-  factVersionKey,
-  memberIntentKey,
-  inviteKey,
+  factVersionStorageKey,
+  desiredMemberRoleStorageKey,
+  inviteStorageKey,
   detachedMountKey,
   mountsKey,
   pluginsKey,
   quotaSettingsKey,
   quotasKey,
-  keyShareBackupKey,
+  keyShareBackupStorageKey,
   tokenSettingsKey,
 } from './keys.ts';
 import { readMountTable } from './mount-table.ts';
@@ -39,7 +39,9 @@ import {
 } from './facts.generated.ts';
 import { appendVersionHistory } from './version-history.ts';
 
-export function apply(state: WritableState, fact: SystemFact, at: Pick<FactApplyContext, 'timeMs'>): undefined {
+type ApplyTime = Pick<FactApplyContext, 'timeMs'>;
+
+export function applySystemFact(state: WritableState, fact: SystemFact, at: ApplyTime): undefined {
   const { all: mounts } = readMountTable(state);
   switch (fact.type) {
     case 'mountEnabled':
@@ -57,27 +59,27 @@ export function apply(state: WritableState, fact: SystemFact, at: Pick<FactApply
     case 'remountCompleted':
       return updateMount(state, fact.id, (mount) => ({ ...mount, isMoving: false }));
     case 'factVersionRaised':
-      if (fact.version > readFactVersion(state)) state.put(factVersionKey, encodeFactVersion(fact.version));
+      if (fact.version > readFactVersion(state)) state.put(factVersionStorageKey, encodeFactVersion(fact.version));
       return undefined;
     case 'leaderVersionRecorded':
       return appendVersionHistory(state, { version: fact.version, sinceMs: at.timeMs });
     case 'clusterCaCreated':
-      state.put(clusterCaKey, clusterCaCodec.encode(fact));
+      state.put(clusterCaStorageKey, clusterCaCodec.encode(fact));
       return undefined;
     case 'inviteCreated':
-      state.put(inviteKey(fact.id), storedInviteCodec.encode({ ...fact, use: undefined }));
+      state.put(inviteStorageKey(fact.id), storedInviteCodec.encode({ ...fact, use: undefined }));
       return undefined;
     case 'inviteUsed':
       return useInvite(state, fact);
     case 'invitesDeleted':
-      for (const id of fact.ids) state.delete(inviteKey(id));
+      for (const id of fact.ids) state.delete(inviteStorageKey(id));
       return undefined;
     case 'memberIntentSet':
-      if (fact.isRemoved) state.delete(memberIntentKey(fact.node));
-      else state.put(memberIntentKey(fact.node), memberIntentCodec.encode(fact));
+      if (fact.isRemoved) state.delete(desiredMemberRoleStorageKey(fact.node));
+      else state.put(desiredMemberRoleStorageKey(fact.node), memberIntentCodec.encode(fact));
       return undefined;
     case 'autopilotConfigured':
-      state.put(autopilotKey, autopilotSettingsCodec.encode(fact));
+      state.put(autopilotConfigStorageKey, autopilotSettingsCodec.encode(fact));
       return undefined;
     case 'pluginRegistered':
     case 'pluginDeregistered':
@@ -89,10 +91,10 @@ export function apply(state: WritableState, fact: SystemFact, at: Pick<FactApply
     case 'quotasConfigured':
       return applyQuota(state, fact);
     case 'sharesBackedUp':
-      state.put(keyShareBackupKey, shareBackupCodec.encode(fact));
+      state.put(keyShareBackupStorageKey, shareBackupCodec.encode(fact));
       return undefined;
     case 'shareBackupDeleted':
-      state.delete(keyShareBackupKey);
+      state.delete(keyShareBackupStorageKey);
       return undefined;
     default:
       return fact satisfies never;
@@ -120,12 +122,15 @@ function useInvite(
   state: WritableState,
   { id, node, pin }: { readonly id: string; readonly node: number; readonly pin: string },
 ): undefined {
-  const stored = state.get(inviteKey(id));
+  const stored = state.get(inviteStorageKey(id));
   if (stored === undefined) return;
   const invite = storedInviteCodec.decode(stored);
   if (invite.use !== undefined) return;
-  state.put(inviteKey(id), storedInviteCodec.encode({ ...invite, use: { node, pin } }));
-  state.put(memberIntentKey(node), memberIntentCodec.encode({ node, isVoter: invite.isVoter, isRemoved: false }));
+  state.put(inviteStorageKey(id), storedInviteCodec.encode({ ...invite, use: { node, pin } }));
+  state.put(
+    desiredMemberRoleStorageKey(node),
+    memberIntentCodec.encode({ node, isVoter: invite.isVoter, isRemoved: false }),
+  );
 }
 
 function tune(state: WritableState, update: MountTuned): undefined {
@@ -144,7 +149,7 @@ function disable(state: WritableState, id: string): undefined {
   );
 }
 
-function detachMount(state: WritableState, id: string, { timeMs }: Pick<FactApplyContext, 'timeMs'>): undefined {
+function detachMount(state: WritableState, id: string, { timeMs }: ApplyTime): undefined {
   const { all, byId } = readMountTable(state);
   const mount = byId.get(id);
   if (mount === undefined) return undefined;

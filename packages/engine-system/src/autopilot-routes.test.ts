@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { describe, expect, it } from 'vitest';
 import { systemEngine } from './system-engine.fixture.ts';
-import { autopilotQuorumMax } from './limits.ts';
+import { autopilotMinQuorumUpperBound } from './limits.ts';
 
 const path = 'storage/raft/autopilot/configuration';
 const system = (): EngineHarness => tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/' });
@@ -23,7 +23,7 @@ describe('invalid settings', () => {
     [{ cleanup_dead_servers: true }, 'min_quorum must be at least 3 when cleanup_dead_servers is set, not 0'],
     [{ cleanup_dead_servers: true, min_quorum: 2 }, 'min_quorum must be at least 3'],
     [{ min_quorum: -1 }, 'min_quorum must be from 0 to 256'],
-    [{ min_quorum: autopilotQuorumMax + 1 }, 'min_quorum must be from 0 to 256'],
+    [{ min_quorum: autopilotMinQuorumUpperBound + 1 }, 'min_quorum must be from 0 to 256'],
     [{ max_trailing_logs: 0 }, 'max_trailing_logs must be at least 1'],
     [{ dead_server_last_contact_threshold: '59s' }, 'dead_server_last_contact_threshold must be at least 1m0s'],
     [
@@ -50,7 +50,7 @@ describe('invalid settings', () => {
 
 describe('valid settings', () => {
   it.each<[Settings, Settings]>([
-    [{ min_quorum: autopilotQuorumMax }, { min_quorum: autopilotQuorumMax }],
+    [{ min_quorum: autopilotMinQuorumUpperBound }, { min_quorum: autopilotMinQuorumUpperBound }],
     [{ max_trailing_logs: 1 }, { max_trailing_logs: 1 }],
     [{ dead_server_last_contact_threshold: '60' }, { dead_server_last_contact_threshold: '1m0s' }],
     [{ last_contact_threshold: 1 }, { last_contact_threshold: '1s' }],

@@ -5,12 +5,12 @@ import { formatGoDuration } from '@lockstep/contract/duration';
 import type { JsonObject } from '@lockstep/contract/json';
 import { readAutopilotSettings } from './cluster-state.ts';
 import type { AutopilotSettings, SystemFact } from './facts.generated.ts';
-import { autopilotKey } from './keys.ts';
+import { autopilotConfigStorageKey } from './keys.ts';
 import {
   lastContactThresholdSecondsMin,
   deadServerThresholdSecondsMin,
-  autopilotQuorumMax,
-  deadServerCleanupQuorumMin,
+  autopilotMinQuorumUpperBound,
+  autopilotMinQuorumLowerBound,
 } from './limits.ts';
 
 const route = createRouteFactory<SystemFact>();
@@ -51,7 +51,7 @@ export const autopilotRoutes: readonly Route<SystemFact>[] = [
         description: 'Maximum number of log entries that a healthy member may lag behind',
         min: 1,
       }),
-      min_quorum: integerField({ description: 'Minimum number of voters to keep', max: autopilotQuorumMax }),
+      min_quorum: integerField({ description: 'Minimum number of voters to keep', max: autopilotMinQuorumUpperBound }),
       server_stabilization_time: durationField({
         description: 'Time that a learner must stay healthy before it is promoted',
       }),
@@ -78,7 +78,7 @@ function configure(call: Call, given: SettingsRequest): Decision<SystemFact> {
   return {
     facts: [{ type: 'autopilotConfigured', ...after }],
     // Prevents lost updates when different settings are changed concurrently.
-    expects: [expectUnchanged(call.state, autopilotKey)],
+    expects: [expectUnchanged(call.state, autopilotConfigStorageKey)],
     reply: {},
   };
 }
@@ -97,10 +97,10 @@ function validateSettings(settings: AutopilotSettings): void {
       'dead_server_last_contact_threshold',
       `must be at least last_contact_threshold, which is ${formatGoDuration(lastContactSeconds)}`,
     );
-  if (cleansUpDeadServers && minQuorum < deadServerCleanupQuorumMin)
+  if (cleansUpDeadServers && minQuorum < autopilotMinQuorumLowerBound)
     throw fieldError(
       'min_quorum',
-      `must be at least ${deadServerCleanupQuorumMin} when cleanup_dead_servers is set, not ${minQuorum}`,
+      `must be at least ${autopilotMinQuorumLowerBound} when cleanup_dead_servers is set, not ${minQuorum}`,
     );
 }
 

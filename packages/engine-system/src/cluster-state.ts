@@ -1,5 +1,10 @@
 import type { ReadableState } from '@lockstep/contract/state';
-import { clusterCaKey, autopilotKey, memberIntentKey, inviteKey } from './keys.ts';
+import {
+  clusterCaStorageKey,
+  autopilotConfigStorageKey,
+  desiredMemberRoleStorageKey,
+  inviteStorageKey,
+} from './keys.ts';
 import {
   type AutopilotSettings,
   autopilotSettingsCodec,
@@ -12,12 +17,12 @@ import {
 
 /** Returns the cluster's CA, or undefined if none exists yet. It is created when the first node is invited to join. */
 export function readClusterCa(state: Pick<ReadableState, 'get'>): ClusterCa | undefined {
-  const stored = state.get(clusterCaKey);
+  const stored = state.get(clusterCaStorageKey);
   return stored === undefined ? undefined : clusterCaCodec.decode(stored);
 }
 
 export function readInvite(state: Pick<ReadableState, 'get'>, id: string): StoredInvite | undefined {
-  const stored = state.get(inviteKey(id));
+  const stored = state.get(inviteStorageKey(id));
   return stored === undefined ? undefined : storedInviteCodec.decode(stored);
 }
 
@@ -26,7 +31,7 @@ export function readDesiredMemberRole(
   state: Pick<ReadableState, 'get'>,
   node: number,
 ): { readonly isVoter: boolean } | undefined {
-  const stored = state.get(memberIntentKey(node));
+  const stored = state.get(desiredMemberRoleStorageKey(node));
   return stored === undefined ? undefined : memberIntentCodec.decode(stored);
 }
 
@@ -41,6 +46,6 @@ export const autopilotDefaults: AutopilotSettings = {
 };
 
 export function readAutopilotSettings(state: Pick<ReadableState, 'get'>): AutopilotSettings {
-  const stored = state.get(autopilotKey);
+  const stored = state.get(autopilotConfigStorageKey);
   return stored === undefined ? autopilotDefaults : autopilotSettingsCodec.decode(stored);
 }

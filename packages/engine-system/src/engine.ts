@@ -10,7 +10,7 @@ import {
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { filterYielding } from '@lockstep/contract/work-budget';
-import { apply } from './apply.ts';
+import { applySystemFact } from './apply.ts';
 import { autopilotRoutes } from './autopilot-routes.ts';
 import { listBuiltInMounts } from './built-in-mounts.ts';
 import type { UnmountWaiter, AvailableEngine } from './change-mounts.ts';
@@ -93,6 +93,6 @@ export function createSystemEngine(
       ...shareBackupRoutes,
       ...versionRoutes,
     ],
-    apply,
+    apply: applySystemFact,
   });
 }

@@ -1,7 +1,7 @@
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
 import { systemFacts } from './facts.generated.ts';
-import { factVersionKey } from './keys.ts';
+import { factVersionStorageKey } from './keys.ts';
 
 /** Log format version to assume if the cluster has not stored one. */
 const firstFactVersion = 1;
@@ -11,7 +11,7 @@ const firstFactVersion = 1;
  * every member supports the new format.
  */
 export function readFactVersion(state: Pick<ReadableState, 'get'>): number {
-  const stored = state.get(factVersionKey);
+  const stored = state.get(factVersionStorageKey);
   return stored === undefined ? firstFactVersion : readCounter(stored);
 }
 
@@ -19,7 +19,7 @@ export function readFactVersion(state: Pick<ReadableState, 'get'>): number {
  * Encodes the log record that activates a new fact version (log format). It has no effect unless the version is higher
  * than the current one.
  */
-export function encodeFactVersionRaised(version: number): Buffer {
+export function encodeFactVersionUpgrade(version: number): Buffer {
   return systemFacts.encode({ type: 'factVersionRaised', version });
 }
 

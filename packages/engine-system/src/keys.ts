@@ -3,18 +3,18 @@ export const mountsKey = 'mounts';
 /** Storage key of the `auth/token` settings. Absent until that mount is tuned. */
 export const tokenSettingsKey = 'token-settings';
 /** Storage key of the active fact version, which is the newest format that may be written to the log. */
-export const factVersionKey = 'fact-version';
+export const factVersionStorageKey = 'fact-version';
 /** Storage key of the history of Lockstep versions that the cluster's leaders have run. */
 export const versionHistoryKey = 'versions';
 /** Storage key of the history of forced recoveries from quorum loss. */
-export const forcedRecoveriesKey = 'recoveries';
+export const recoveryHistoryStorageKey = 'recoveries';
 /** Storage key of the list of quotas. */
 export const quotasKey = 'quotas';
 /** Storage key of the plugin catalog. */
 export const pluginsKey = 'plugins';
 export const quotaSettingsKey = 'quota-settings';
 /** Storage key of the encrypted key shares. Present only if a rekey requested a backup. */
-export const keyShareBackupKey = 'share-backup';
+export const keyShareBackupStorageKey = 'share-backup';
 export const disabledMountPrefix = 'disabled/';
 /**
  * Storage key prefix of recently disabled mounts. They are kept in order to revoke credentials that were still being
@@ -23,19 +23,19 @@ export const disabledMountPrefix = 'disabled/';
 export const detachedMountPrefix = 'left/';
 
 /** Storage key of the cluster's CA. */
-export const clusterCaKey = 'cluster/authority';
+export const clusterCaStorageKey = 'cluster/authority';
 /** Storage key of the autopilot settings. The defaults apply if it is absent. */
-export const autopilotKey = 'cluster/autopilot';
+export const autopilotConfigStorageKey = 'cluster/autopilot';
 export const invitePrefix = 'cluster/invite/';
 export const desiredMemberRolePrefix = 'cluster/intent/';
 
 /** Returns the storage key of an invitation to join the cluster. */
-export function inviteKey(id: string): string {
+export function inviteStorageKey(id: string): string {
   return `${invitePrefix}${id}`;
 }
 
 /** Returns the storage key of a member's desired role (voter or non-voter). */
-export function memberIntentKey(node: number): string {
+export function desiredMemberRoleStorageKey(node: number): string {
   return `${desiredMemberRolePrefix}${node}`;
 }
 

@@ -27,13 +27,13 @@ export const deadServerThresholdSecondsMin = 60;
 /**
  * Lowest `min_quorum` allowed when dead server cleanup is enabled, as in Vault. Three voters can tolerate one failure.
  */
-export const deadServerCleanupQuorumMin = 3;
+export const autopilotMinQuorumLowerBound = 3;
 /** Upper bound of autopilot's `min_quorum` setting, equal to the maximum number of cluster members. */
-export const autopilotQuorumMax = 256;
+export const autopilotMinQuorumUpperBound = 256;
 /** Maximum audit log hash chains tracked per node. Each audit device starts a new chain when the node restarts. */
 export const auditChainsPerNodeMax = 128;
 /** Maximum number of nodes in a `sys/audit-heads` response. Far more than any real cluster has had. */
-export const auditHeadsResponseNodesMax = 1_000;
+export const nodesPerAuditResponseMax = 1_000;
 /** Maximum number of audited headers. Every request is checked for them. */
 export const auditedHeadersMax = 100;
 /** Maximum number of audit devices. Every audit line is written to each. */
@@ -41,9 +41,9 @@ export const auditDevicesMax = 16;
 /** Maximum plugin catalog entries, counting each version separately. The catalog is stored as one value. */
 export const pluginsMax = 200;
 /** Maximum number of arguments, and of environment variables, per plugin. */
-export const pluginSettingsMax = 64;
+export const pluginArgsOrEnvVarsMax = 64;
 /** Maximum length of a plugin argument or environment variable. */
-export const pluginSettingLengthMax = 4_096;
+export const pluginArgOrEnvVarLengthMax = 4_096;
 /** Maximum entries in `sys/version-history`. The oldest are dropped. */
 export const versionHistoryEntriesMax = 200;
 /** Maximum number of request or response headers configured on a mount. Keeps the mount table small. */

@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { StoredLockoutSettings, MountCompatibilitySettings } from './facts.ts';
 import type { MountRecord } from './facts.generated.ts';
 import { systemLeaseTtlSeconds, mountHeaderLengthMax, mountHeadersMax } from './limits.ts';
-import { lockoutAuthMethods, parseLockoutConfig } from './mount-lockout.ts';
+import { authMethodsWithLockout, parseLockoutConfig } from './mount-lockout.ts';
 
 export interface MountConfig {
   readonly defaultLeaseTtlSeconds: number | undefined;
@@ -90,7 +90,7 @@ export function validateSettingsForMountType(mount: Pick<MountRecord, 'kind' | '
     throw new LockstepError('invalid-input', "'token_type' can only be modified on auth mounts");
   if (mount.kind === 'token' && (config.tokenKind ?? 'default-service') !== 'default-service')
     throw new LockstepError('invalid-input', "'token_type' cannot be set for the token auth mount");
-  if (Object.keys(config.lockout).length > 0 && (!isAuth || !lockoutAuthMethods.includes(mount.kind)))
+  if (Object.keys(config.lockout).length > 0 && (!isAuth || !authMethodsWithLockout.includes(mount.kind)))
     throw new LockstepError(
       'invalid-input',
       `tuning of user lockout configuration for auth type "${mount.kind}" not allowed`,

@@ -5,7 +5,7 @@ import { type LockoutSettings, defaultLockout } from '@lockstep/contract/lockout
 import type { StoredLockoutSettings } from './facts.ts';
 
 /** Auth methods that support user lockout. */
-export const lockoutAuthMethods: readonly string[] = ['ldap', 'userpass'];
+export const authMethodsWithLockout: readonly string[] = ['ldap', 'userpass'];
 
 const fields = {
   lockout_threshold: integerField({

@@ -6,7 +6,7 @@ import { LogIndex, TimeMs } from '@lockstep/contract/ids';
 import { MemoryState } from '@lockstep/contract/memory-state';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { systemEngine } from './system-engine.fixture.ts';
-import { encodeFactVersionRaised, readFactVersion } from './fact-version.ts';
+import { encodeFactVersionUpgrade, readFactVersion } from './fact-version.ts';
 import { mountDefaults } from './facts.ts';
 import { type MountRecord, type SystemFact, systemFacts } from './facts.generated.ts';
 import { mountDescriptionLengthMax, mountPathLengthMax } from './limits.ts';
@@ -206,7 +206,7 @@ describe('the fact version', () => {
     const state = new MemoryState();
     const versions = [3, 2, 3, 4].map((version, at) => {
       state.transact(at + 1, (writable) =>
-        systemEngine.apply(writable, encodeFactVersionRaised(version), {
+        systemEngine.apply(writable, encodeFactVersionUpgrade(version), {
           index: LogIndex(at + 1),
           timeMs: TimeMs(0),
           factVersion: 1,

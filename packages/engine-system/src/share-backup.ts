@@ -1,7 +1,7 @@
 import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { shareBackupCodec, type SystemFact } from './facts.generated.ts';
-import { keyShareBackupKey } from './keys.ts';
+import { keyShareBackupStorageKey } from './keys.ts';
 
 const route = createRouteFactory<SystemFact>();
 
@@ -16,7 +16,7 @@ export const shareBackupRoutes: readonly Route<SystemFact>[] = backupPaths.flatM
     needsSudo: true,
     fields: {},
     handle: ({ state }) => {
-      const stored = state.get(keyShareBackupKey);
+      const stored = state.get(keyShareBackupStorageKey);
       if (stored === undefined) throw new LockstepError('invalid-input', 'no backed-up keys found');
       const { nonce, shares } = shareBackupCodec.decode(stored);
       return {
@@ -33,7 +33,7 @@ export const shareBackupRoutes: readonly Route<SystemFact>[] = backupPaths.flatM
     needsSudo: true,
     fields: {},
     handle: ({ state }) => ({
-      facts: state.get(keyShareBackupKey) === undefined ? [] : [{ type: 'shareBackupDeleted' }],
+      facts: state.get(keyShareBackupStorageKey) === undefined ? [] : [{ type: 'shareBackupDeleted' }],
       reply: {},
     }),
   }),

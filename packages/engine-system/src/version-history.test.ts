@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, it } from 'vitest';
-import { apply } from './apply.ts';
+import { applySystemFact } from './apply.ts';
 import { versionHistoryEntriesMax } from './limits.ts';
 import { systemEngine } from './system-engine.fixture.ts';
 import { buildVersionHistoryFact } from './version-history.ts';
@@ -11,7 +11,7 @@ it('records when each version first became leader, and its predecessor', async (
   expect((await tried.request('list', 'version-history')).data).toEqual({ keys: [], key_info: {} });
   const lead = (version: string, seconds: number): void =>
     tried.state.transact(1, (state) =>
-      apply(state, { type: 'leaderVersionRecorded', version }, { timeMs: (seconds * 1000) as never }),
+      applySystemFact(state, { type: 'leaderVersionRecorded', version }, { timeMs: (seconds * 1000) as never }),
     );
   lead('1.2.0', 0);
   lead('1.10.0', 60);

@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { failuresCodec, type TotpFact, totpKeyCodec, usedCodesCodec } from './facts.generated.ts';
-import { failedAttemptsKey, totpRecordKey, usedCodesKey } from './keys.ts';
+import { failedAttemptsStorageKey, totpRecordStorageKey, usedCodesStorageKey } from './keys.ts';
 import { readUsedTimeSteps } from './records.ts';
 
 /** Number of periods for which used codes are retained. Older codes are invalid even with the maximum skew. */
@@ -10,23 +10,23 @@ const retainedPeriods = 3;
 export function applyTotpFact(state: WritableState, fact: TotpFact): JsonObject | undefined {
   switch (fact.type) {
     case 'keyWritten':
-      state.put(totpRecordKey(fact.name), totpKeyCodec.encode(fact));
-      state.delete(usedCodesKey(fact.name));
-      state.delete(failedAttemptsKey(fact.name));
+      state.put(totpRecordStorageKey(fact.name), totpKeyCodec.encode(fact));
+      state.delete(usedCodesStorageKey(fact.name));
+      state.delete(failedAttemptsStorageKey(fact.name));
       return undefined;
     case 'keyDeleted':
-      state.delete(totpRecordKey(fact.name));
-      state.delete(usedCodesKey(fact.name));
-      state.delete(failedAttemptsKey(fact.name));
+      state.delete(totpRecordStorageKey(fact.name));
+      state.delete(usedCodesStorageKey(fact.name));
+      state.delete(failedAttemptsStorageKey(fact.name));
       return undefined;
     case 'codeUsed': {
       const recent = readUsedTimeSteps(state, fact.name).filter((counter) => counter > fact.counter - retainedPeriods);
-      state.put(usedCodesKey(fact.name), usedCodesCodec.encode({ counters: [...recent, fact.counter] }));
-      state.delete(failedAttemptsKey(fact.name));
+      state.put(usedCodesStorageKey(fact.name), usedCodesCodec.encode({ counters: [...recent, fact.counter] }));
+      state.delete(failedAttemptsStorageKey(fact.name));
       return undefined;
     }
     case 'codeRejected':
-      state.put(failedAttemptsKey(fact.name), failuresCodec.encode(fact));
+      state.put(failedAttemptsStorageKey(fact.name), failuresCodec.encode(fact));
       return undefined;
     default:
       return fact satisfies never;

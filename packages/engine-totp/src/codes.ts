@@ -2,9 +2,9 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { formatGoDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
-import { predatesRollback } from '@lockstep/contract/rollback';
+import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import type { TotpFact, TotpKey } from './facts.generated.ts';
-import { failedAttemptsKey, totpRecordKey, usedCodesKey } from './keys.ts';
+import { failedAttemptsStorageKey, totpRecordStorageKey, usedCodesStorageKey } from './keys.ts';
 import { failedAttemptsBeforeLockout, initialLockoutMs, lockoutMsMax } from './limits.ts';
 import { readFailedAttempts, readTotpKey, readUsedTimeSteps } from './records.ts';
 
@@ -54,7 +54,7 @@ export function checkCode(call: Call, request: { readonly name: string; readonly
     );
   // Commit this attempt only if the failure count is still unchanged, even if the code is correct. Otherwise concurrent
   // guesses could bypass the lockout.
-  const expects = [failedAttemptsKey, usedCodesKey, totpRecordKey].map((buildKey) =>
+  const expects = [failedAttemptsStorageKey, usedCodesStorageKey, totpRecordStorageKey].map((buildKey) =>
     expectUnchanged(call.state, buildKey(name)),
   );
   const now = Math.floor(call.now / 1_000 / key.periodSeconds);
@@ -92,5 +92,5 @@ function buildFailureFacts(call: Call, name: string, count: number): readonly To
  */
 function wasValidBeforeRollback(call: Call, name: string, key: TotpKey, counter: number): boolean {
   const validFromMs = (counter - key.skew) * key.periodSeconds * 1_000;
-  return validFromMs < call.cluster.rollback().timeMs && predatesRollback(call, totpRecordKey(name));
+  return validFromMs < call.cluster.rollback().timeMs && wasWrittenBeforeRollback(call, totpRecordStorageKey(name));
 }

@@ -7,7 +7,7 @@ import { applyTotpFact } from './apply.ts';
 import { checkCode, generateCurrentCode } from './codes.ts';
 import { type TotpFact, totpFacts } from './facts.generated.ts';
 import { totpRecordPrefix } from './keys.ts';
-import { listKeysMax } from './limits.ts';
+import { keysPerListResponseMax } from './limits.ts';
 import { readTotpKey } from './records.ts';
 import { keyFields, nameField, writeKey } from './write-key.ts';
 
@@ -25,7 +25,7 @@ export const totp: Engine = defineEngine<TotpFact>({
       summary: 'List the keys',
       fields: listPageFields,
       handle: async (call, page) => ({
-        reply: { data: { keys: await listPage(call.state, totpRecordPrefix, page, listKeysMax) } },
+        reply: { data: { keys: await listPage(call.state, totpRecordPrefix, page, keysPerListResponseMax) } },
       }),
     }),
     route({

@@ -1,14 +1,14 @@
 export const totpRecordPrefix = 'key/';
 
-export function totpRecordKey(name: string): string {
+export function totpRecordStorageKey(name: string): string {
   return `${totpRecordPrefix}${name}`;
 }
 
 /** Returns the storage key that records which codes of a TOTP key were recently used. */
-export function usedCodesKey(name: string): string {
+export function usedCodesStorageKey(name: string): string {
   return `used/${name}`;
 }
 
-export function failedAttemptsKey(name: string): string {
+export function failedAttemptsStorageKey(name: string): string {
   return `failures/${name}`;
 }

@@ -9,7 +9,7 @@ export const totpPeriodSecondsMax = 3_600;
 /** Maximum width and height of a QR code image, enough for a large screen. */
 export const barcodePixelsMax = 1_000;
 /** Maximum keys in a list response. Longer lists must be paginated, because a truncated list would look complete. */
-export const listKeysMax = 20_000;
+export const keysPerListResponseMax = 20_000;
 /** Number of consecutive wrong codes that locks a key, as in Vault's login MFA. */
 export const failedAttemptsBeforeLockout = 5;
 /** Duration of the first lockout after too many wrong codes. Each further wrong code doubles it. */

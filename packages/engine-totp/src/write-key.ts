@@ -11,7 +11,7 @@ import {
 import { renderQrCodePng } from './barcode.ts';
 import { decodeBase32, encodeBase32 } from './base32.ts';
 import type { TotpFact, TotpKey } from './facts.generated.ts';
-import { usedCodesKey } from './keys.ts';
+import { usedCodesStorageKey } from './keys.ts';
 import {
   barcodePixelsMax,
   totpSecretBytesMax,
@@ -77,7 +77,7 @@ export function writeKey(call: Call, request: WriteTotpKeyRequest): Decision<Tot
   const key = { ...requireParameters(parameters, request.skew), secret: created ?? decodeSecret(parameters.key) };
   const fact: TotpFact = { type: 'keyWritten', name: request.name, ...key };
   if (created === undefined || !request.exported) {
-    const expects = [expectUnchanged(call.state, usedCodesKey(request.name))];
+    const expects = [expectUnchanged(call.state, usedCodesStorageKey(request.name))];
     return { facts: [fact, ...preserveUsedCodes(call, request.name, key)], expects, reply: {} };
   }
   const url = buildOtpauthUrl(key);

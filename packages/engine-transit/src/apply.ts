@@ -7,7 +7,7 @@ import {
   mountSettingsCodec,
   type TransitFact,
 } from './facts.generated.ts';
-import { mountSettingsKey, settingsKey, versionKey, wrappingKeyStorageKey } from './keys.ts';
+import { mountSettingsStorageKey, keySettingsStorageKey, keyVersionStorageKey, wrappingKeyStorageKey } from './keys.ts';
 import { getOldestVersion, readKeySettings, readKeyVersion } from './records.ts';
 
 export function applyTransitFact(state: WritableState, fact: TransitFact): JsonObject | undefined {
@@ -15,12 +15,12 @@ export function applyTransitFact(state: WritableState, fact: TransitFact): JsonO
     case 'keyCreated':
       removeVersions(state, fact.name, Number.POSITIVE_INFINITY);
       for (const version of fact.versions)
-        state.put(versionKey(fact.name, version.number), keyVersionCodec.encode(version));
+        state.put(keyVersionStorageKey(fact.name, version.number), keyVersionCodec.encode(version));
       return configure(state, fact.name, fact);
     case 'versionWritten': {
       const settings = readKeySettings(state, fact.name);
       if (settings === undefined) return undefined;
-      state.put(versionKey(fact.name, fact.number), keyVersionCodec.encode(fact));
+      state.put(keyVersionStorageKey(fact.name, fact.number), keyVersionCodec.encode(fact));
       return configure(state, fact.name, {
         ...settings,
         latestVersion: Math.max(settings.latestVersion, fact.number),
@@ -31,11 +31,11 @@ export function applyTransitFact(state: WritableState, fact: TransitFact): JsonO
       return configure(state, fact.name, fact);
     case 'keyDeleted':
       removeVersions(state, fact.name, Number.POSITIVE_INFINITY);
-      state.delete(settingsKey(fact.name));
-      state.wake(settingsKey(fact.name), undefined);
+      state.delete(keySettingsStorageKey(fact.name));
+      state.wake(keySettingsStorageKey(fact.name), undefined);
       return undefined;
     case 'mountConfigured':
-      state.put(mountSettingsKey, mountSettingsCodec.encode(fact));
+      state.put(mountSettingsStorageKey, mountSettingsCodec.encode(fact));
       return undefined;
     case 'wrappingKeyGenerated':
       state.put(wrappingKeyStorageKey, fact.pkcs8);
@@ -46,10 +46,10 @@ export function applyTransitFact(state: WritableState, fact: TransitFact): JsonO
 }
 
 function configure(state: WritableState, name: string, settings: KeySettings): undefined {
-  state.put(settingsKey(name), keySettingsCodec.encode(settings));
+  state.put(keySettingsStorageKey(name), keySettingsCodec.encode(settings));
   const latest = settings.autoRotateSeconds === 0 ? undefined : readKeyVersion(state, name, settings.latestVersion);
   state.wake(
-    settingsKey(name),
+    keySettingsStorageKey(name),
     latest === undefined ? undefined : latest.createdMs + settings.autoRotateSeconds * 1_000,
   );
 }
@@ -59,5 +59,6 @@ function removeVersions(state: WritableState, name: string, below: number): void
   const settings = readKeySettings(state, name);
   if (settings === undefined) return;
   const end = Math.min(below, settings.latestVersion + 1);
-  for (let number = getOldestVersion(settings); number < end; number++) state.delete(versionKey(name, number));
+  for (let number = getOldestVersion(settings); number < end; number++)
+    state.delete(keyVersionStorageKey(name, number));
 }

@@ -12,7 +12,7 @@ import { type KeyMaterial, parsePrivateKeyMaterial, requireMatchingKeyType } fro
 import { mapWithDeadline } from './map-with-deadline.ts';
 import { validateAutoRotatePeriod } from './key-rules.ts';
 import { findKeyType, isLockstepOnlyType, type KeyType, findKeyTypeByNumber } from './key-types.ts';
-import { keyVersionsMax, backupKeyVersionMax } from './limits.ts';
+import { keyVersionsMax, restoredKeyVersionNumberMax } from './limits.ts';
 import { buildMlDsaMaterial, mlDsaSeedBytes } from './ml-dsa.ts';
 import { formatPublicKey } from './read-key.ts';
 import { getOldestVersion } from './records.ts';
@@ -139,7 +139,7 @@ export async function decodeBackup(signal: AbortSignal, text: string): Promise<K
   if (settings.latestVersion < first || settings.latestVersion - first >= keyVersionsMax)
     refuse(`must have 1 to ${keyVersionsMax} versions`);
   const { latestVersion, minDecryptionVersion, minEncryptionVersion } = settings;
-  if (latestVersion > backupKeyVersionMax) refuse(`has a version above ${backupKeyVersionMax}`);
+  if (latestVersion > restoredKeyVersionNumberMax) refuse(`has a version above ${restoredKeyVersionNumberMax}`);
   if (Math.max(minDecryptionVersion, minEncryptionVersion) > latestVersion)
     refuse('has a minimum version above its latest');
   const archived = isObject(archive) && Array.isArray(archive['keys']) ? archive['keys'] : [];

@@ -8,7 +8,7 @@ import type { TransitFact } from './facts.generated.ts';
 import { requireConsistentKeyPair } from './import-key.ts';
 import { createInputField } from './input-fields.ts';
 import { requireKeyTypeEnabled } from './key-rules.ts';
-import { settingsKey } from './keys.ts';
+import { keySettingsStorageKey } from './keys.ts';
 import { keyNameLengthMax } from './limits.ts';
 import { readKeyVersions } from './read-key.ts';
 import { getOldestVersion, readKeySettings } from './records.ts';
@@ -59,7 +59,7 @@ export async function restoreKey(call: Call, request: RestoreRequest): Promise<D
   const restored = { ...settings, restore: { atMs: call.now, version: settings.latestVersion } };
   return {
     facts: [{ type: 'keyCreated', name, ...restored, versions }],
-    expects: request.force ? [] : [{ kind: 'absent', key: settingsKey(name) }],
+    expects: request.force ? [] : [{ kind: 'absent', key: keySettingsStorageKey(name) }],
     reply: {},
   };
 }

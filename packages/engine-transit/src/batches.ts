@@ -19,7 +19,7 @@ type RawItem = { readonly [name: string]: unknown };
 export type Batch = readonly RawItem[];
 
 /** The `batch_input` field, which carries multiple inputs in one request. */
-export const batchField: FieldSpec<Batch | undefined> = {
+export const batchInputField: FieldSpec<Batch | undefined> = {
   type: 'list',
   description: 'List of items with the fields of a single request; the corresponding top-level fields are ignored',
   isRequired: false,
@@ -44,7 +44,7 @@ export interface BatchRequest {
 }
 export const batchFields: FieldSpecs<BatchRequest> = {
   name: keyNameField,
-  batch_input: batchField,
+  batch_input: batchInputField,
   partial_failure_response_code: integerField({
     description: 'HTTP status to return if only some batch items fail; 0 selects 400',
     default: 0,
@@ -52,7 +52,7 @@ export const batchFields: FieldSpecs<BatchRequest> = {
   }),
 };
 
-export const referenceField: FieldSpec<string> = textField({
+export const batchItemReferenceField: FieldSpec<string> = textField({
   description: "Client-supplied string that is echoed in the item's result",
   default: '',
 });

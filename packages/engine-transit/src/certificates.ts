@@ -11,7 +11,7 @@ import { encodeCsrInfo } from '@lockstep/x509/write-csr';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { keyVersionField, keyNameField } from './input-fields.ts';
 import type { KeyType } from './key-types.ts';
-import { settingsKey } from './keys.ts';
+import { keySettingsStorageKey } from './keys.ts';
 import { certificateChainPemLengthMax } from './limits.ts';
 import { runCryptoOperation } from './run-work.ts';
 import { x509SignatureScheme } from './signature-job.ts';
@@ -117,7 +117,7 @@ function setCertificate(
     refuse('the first certificate is not for this version of the key');
   return {
     facts: [{ type: 'versionWritten', name, number, ...version, certificateChain: chain.map(({ raw }) => raw) }],
-    expects: [expectUnchanged(call.state, settingsKey(name))],
+    expects: [expectUnchanged(call.state, keySettingsStorageKey(name))],
     reply: { data: { certificate_chain, name, type: type.name } },
   };
 }

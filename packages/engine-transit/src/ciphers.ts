@@ -25,7 +25,7 @@ export interface AeadOptions {
   readonly associatedData: Buffer;
 }
 
-export function seal(plaintext: Buffer, nonce: Buffer, { name, key, associatedData }: AeadOptions): Buffer {
+export function aeadEncrypt(plaintext: Buffer, nonce: Buffer, { name, key, associatedData }: AeadOptions): Buffer {
   const inner = resolveKeyAndNonce(name, key, nonce);
   const cipher = createCipheriv(getNodeCipher(name), inner.key, inner.nonce, { authTagLength: tagBytes });
   cipher.setAAD(associatedData, { plaintextLength: plaintext.length });
@@ -37,7 +37,7 @@ export function seal(plaintext: Buffer, nonce: Buffer, { name, key, associatedDa
 /**
  * Decrypts an AEAD message. Returns `short` if it cannot hold a nonce and a tag, or undefined if authentication fails.
  */
-export function open(sealed: Buffer, { name, key, associatedData }: AeadOptions): Buffer | 'short' | undefined {
+export function aeadDecrypt(sealed: Buffer, { name, key, associatedData }: AeadOptions): Buffer | 'short' | undefined {
   const size = getNonceLength(name);
   if (sealed.length < size + tagBytes) return 'short';
   const inner = resolveKeyAndNonce(name, key, sealed.subarray(0, size));

@@ -3,7 +3,7 @@ import { type Call, type Decision, type Expectation, expectUnchanged } from '@lo
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeySettings, NumberedVersion, TransitFact } from './facts.generated.ts';
 import { validateAutoRotatePeriod } from './key-rules.ts';
-import { settingsKey } from './keys.ts';
+import { keySettingsStorageKey } from './keys.ts';
 import { keyVersionsMax } from './limits.ts';
 import { generateKeyVersion } from './new-version.ts';
 import { readKeyVersions, formatKeyMetadata } from './read-key.ts';
@@ -19,7 +19,7 @@ interface FoundKey {
 export function requireKey(call: Call, name: string, notFoundMessage: string): FoundKey {
   const settings = readKeySettings(call.state, name);
   if (settings === undefined) throw new LockstepError('invalid-input', notFoundMessage);
-  return { name, settings, expects: [expectUnchanged(call.state, settingsKey(name))] };
+  return { name, settings, expects: [expectUnchanged(call.state, keySettingsStorageKey(name))] };
 }
 
 /** Records the new settings and responds with the updated key metadata. */
@@ -166,7 +166,7 @@ export function checkKeyVersionLimit(settings: KeySettings): void {
 
 /** Performs a scheduled rotation. A key that cannot be rotated is skipped until its settings change. */
 export async function runScheduledKeyRotation(call: Call, key: string): Promise<Decision<TransitFact>> {
-  const name = key.slice(settingsKey('').length);
+  const name = key.slice(keySettingsStorageKey('').length);
   const settings = readKeySettings(call.state, name);
   const mayRotate =
     settings !== undefined &&

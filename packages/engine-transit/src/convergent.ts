@@ -6,7 +6,7 @@ import { deriveContextKey, computeHmac } from './usable-key.ts';
 /** Version of Vault's convergent encryption scheme that new keys use. */
 export const convergentSchemeVersion = 3;
 
-export interface ConvergentInput {
+export interface ConvergentEncryptionInput {
   readonly plaintext: Buffer;
   readonly context: Buffer;
   readonly associatedData: Buffer;
@@ -15,7 +15,7 @@ export interface ConvergentInput {
 export function deriveConvergentNonce(
   version: KeyVersion,
   bytes: { readonly key: number; readonly nonce: number },
-  { plaintext, context, associatedData }: ConvergentInput,
+  { plaintext, context, associatedData }: ConvergentEncryptionInput,
 ): Buffer {
   const isOlder = version.convergentVersion < convergentSchemeVersion;
   const key = isOlder ? context : deriveContextKey(version.secret, context, bytes.key + 32).subarray(bytes.key);

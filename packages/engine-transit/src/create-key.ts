@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeySettings, NumberedVersion, TransitFact } from './facts.generated.ts';
-import { settingsKey } from './keys.ts';
+import { keySettingsStorageKey } from './keys.ts';
 import { findKeyType, type KeyType } from './key-types.ts';
 import { refuseExternalKey, validateAutoRotatePeriod, requireKeyTypeEnabled } from './key-rules.ts';
 import { formatKeyMetadata, readKeyMetadata } from './read-key.ts';
@@ -30,7 +30,7 @@ export async function createKey(call: Call, request: CreateKeyRequest): Promise<
   if (existing !== undefined) return { reply: { data: existing } };
   requireKeyTypeEnabled(call, type);
   const { decision, versions, settings } = await prepareNewKey(call, request.name, {
-    ...createDefaultSettings({ type, isDerived: request.derived, isConvergent: request.convergent_encryption }),
+    ...createDefaultKeySettings({ type, isDerived: request.derived, isConvergent: request.convergent_encryption }),
     isExportable: request.exportable,
     allowsBackup: request.allow_plaintext_backup,
     autoRotateSeconds: validateAutoRotatePeriod(request.auto_rotate_period),
@@ -64,7 +64,7 @@ export function requireKeySize(type: KeyType, bytes: number): number {
 }
 
 /** Returns the settings for a new key: one version, with export, backup and deletion disabled. */
-export function createDefaultSettings(kind: {
+export function createDefaultKeySettings(kind: {
   readonly type: KeyType;
   readonly isDerived: boolean;
   readonly isConvergent: boolean;
@@ -119,7 +119,7 @@ export async function prepareNewKey(call: Call, name: string, settings: KeySetti
     versions,
     decision: {
       facts: [{ type: 'keyCreated', name, ...settings, versions }],
-      expects: [{ kind: 'absent', key: settingsKey(name) }],
+      expects: [{ kind: 'absent', key: keySettingsStorageKey(name) }],
     },
   };
 }

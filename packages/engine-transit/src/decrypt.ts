@@ -3,9 +3,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { FieldSpecs } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBase64 } from './base64.ts';
-import { batchFields, buildBatchReply, type BatchRequest, referenceField, runBatch } from './batches.ts';
-import { open } from './ciphers.ts';
-import { refuseAssociatedData, requireEncryptionSupport, encryptPlaintext } from './encrypt.ts';
+import { batchFields, buildBatchReply, type BatchRequest, batchItemReferenceField, runBatch } from './batches.ts';
+import { aeadDecrypt } from './ciphers.ts';
+import { requireNoAssociatedData, requireEncryptionSupport, encryptPlaintext } from './encrypt.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { associatedDataField, derivationContextField, createInputField, keyVersionField } from './input-fields.ts';
 import { runCryptoOperation } from './run-work.ts';
@@ -47,7 +47,7 @@ export async function decrypt(call: Call, request: DecryptRequest): Promise<Deci
   });
   const { batch_input: items, partial_failure_response_code: failureCode } = request;
   if (items === undefined) return { reply: { data: await processItem(request) } };
-  const fields = { ...ciphertextFields, reference: referenceField };
+  const fields = { ...ciphertextFields, reference: batchItemReferenceField };
   return {
     reply: buildBatchReply(
       await runBatch({ signal: call.signal, items, fields, processItem, failureFields: { plaintext: '' } }),
@@ -62,7 +62,7 @@ export async function rewrap(call: Call, request: RewrapRequest): Promise<Decisi
   const processItem = async (item: RewrapItem): Promise<JsonObject> =>
     encryptPlaintext(call, key, { ...item, plaintext: await decryptItem(call, key, item) });
   if (request.batch_input === undefined) return { reply: { data: await processItem(request) } };
-  const fields = { ...ciphertextFields, key_version: keyVersionField, reference: referenceField };
+  const fields = { ...ciphertextFields, key_version: keyVersionField, reference: batchItemReferenceField };
   const { results } = await runBatch({ signal: call.signal, items: request.batch_input, fields, processItem });
   return { reply: { data: { batch_results: results } } };
 }
@@ -79,14 +79,14 @@ async function decryptItem(call: Call, key: UsableKey, item: CiphertextItem): Pr
   const sealed = decodeVersionedPayload(parsed, 'ciphertext');
   const { type, settings } = key;
   if (type.family === 'rsa') {
-    refuseAssociatedData(type.name, associatedData);
+    requireNoAssociatedData(type.name, associatedData);
     return await openRsa(call, type, { version, sealed });
   }
   if (type.family !== 'aead') throw new Error(`invariant broken: no cipher for key type ${type.name}`);
   const secret = settings.isDerived
     ? deriveContextKey(version.secret, context, type.bytes)
     : loadSymmetricKey(version.secret);
-  const plaintext = open(sealed, { name: type.name, key: secret, associatedData });
+  const plaintext = aeadDecrypt(sealed, { name: type.name, key: secret, associatedData });
   if (plaintext === 'short') throw new LockstepError('invalid-input', 'invalid ciphertext length');
   if (plaintext === undefined) throw new LockstepError('invalid-input', 'cipher: message authentication failed');
   return plaintext;

@@ -3,16 +3,16 @@ import { diffieHellman, type KeyObject } from 'node:crypto';
 import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpecs, textField } from '@lockstep/contract/fields';
-import { createDefaultSettings, requireKeyName, requireKeyType } from './create-key.ts';
+import { createDefaultKeySettings, requireKeyName, requireKeyType } from './create-key.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { buildImportedVersion, parsePrivateKeyMaterial, requirePublicKey } from './import-key.ts';
 import { keyVersionField, keyNameField } from './input-fields.ts';
 import { supportsKeyAgreement } from './key-types.ts';
-import { settingsKey } from './keys.ts';
+import { keySettingsStorageKey } from './keys.ts';
 import { readKeySettings } from './records.ts';
 import { deriveContextKey, loadPrivateKey, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 
-export interface DeriveRequest {
+export interface DeriveKeyRequest {
   readonly name: string;
   readonly base_key_name: string;
   readonly base_key_version: number;
@@ -20,7 +20,7 @@ export interface DeriveRequest {
   readonly derived_key_type: string;
   readonly key_derivation_algorithm: string;
 }
-export const deriveFields: FieldSpecs<DeriveRequest> = {
+export const deriveKeyFields: FieldSpecs<DeriveKeyRequest> = {
   name: keyNameField,
   base_key_name: { ...keyNameField, description: 'An ECDSA, X25519 or X448 key of this mount' },
   base_key_version: keyVersionField,
@@ -41,7 +41,7 @@ function refuse(rule: string): never {
  * Derives a symmetric key with ECDH and HKDF-SHA256 (no salt or info), as OpenBao does. The new key is marked as
  * imported.
  */
-export function deriveKey(call: Call, request: DeriveRequest): Decision<TransitFact> {
+export function deriveKey(call: Call, request: DeriveKeyRequest): Decision<TransitFact> {
   const name = requireKeyName(request.name);
   if (readKeySettings(call.state, name) !== undefined) refuse(`key "${name}" already exists`);
   const type = requireKeyType(request.derived_key_type);
@@ -54,11 +54,14 @@ export function deriveKey(call: Call, request: DeriveRequest): Decision<TransitF
     publicKey: requirePublicKey(base.type, request.peer_public_key, 'peer_public_key'),
   });
   const material = parsePrivateKeyMaterial(type, deriveContextKey(shared, Buffer.alloc(0), type.bytes));
-  const settings = { ...createDefaultSettings({ type, isDerived: false, isConvergent: false }), isImported: true };
+  const settings = { ...createDefaultKeySettings({ type, isDerived: false, isConvergent: false }), isImported: true };
   const versions = [{ number: 1, ...buildImportedVersion(call, type, material, false) }];
   return {
     facts: [{ type: 'keyCreated', name, ...settings, versions }],
-    expects: [{ kind: 'absent', key: settingsKey(name) }, expectUnchanged(call.state, settingsKey(base.name))],
+    expects: [
+      { kind: 'absent', key: keySettingsStorageKey(name) },
+      expectUnchanged(call.state, keySettingsStorageKey(base.name)),
+    ],
     reply: {},
   };
 }

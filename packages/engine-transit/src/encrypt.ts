@@ -4,10 +4,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBase64 } from './base64.ts';
-import { batchFields, buildBatchReply, type BatchRequest, referenceField, runBatch } from './batches.ts';
-import { getNonceLength, seal } from './ciphers.ts';
+import { batchFields, buildBatchReply, type BatchRequest, batchItemReferenceField, runBatch } from './batches.ts';
+import { getNonceLength, aeadEncrypt } from './ciphers.ts';
 import { deriveConvergentNonce } from './convergent.ts';
-import { prepareNewKey, createDefaultSettings } from './create-key.ts';
+import { prepareNewKey, createDefaultKeySettings } from './create-key.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { associatedDataField, derivationContextField, createInputField, keyVersionField } from './input-fields.ts';
 import { findKeyType } from './key-types.ts';
@@ -66,7 +66,7 @@ export async function encrypt(call: Call, request: EncryptRequest): Promise<Deci
           await runBatch({
             signal: call.signal,
             items,
-            fields: { ...plaintextFields, reference: referenceField },
+            fields: { ...plaintextFields, reference: batchItemReferenceField },
             processItem,
           }),
           failureCode,
@@ -81,7 +81,7 @@ async function upsertKey(call: Call, request: EncryptRequest) {
     throw new LockstepError('invalid-input', `key type ${request.type} not supported for this operation`);
   const context = request.batch_input === undefined ? request.context : request.batch_input[0]?.['context'];
   const isDerived = typeof context === 'string' && context !== '';
-  const settings = createDefaultSettings({ type, isDerived, isConvergent: request.convergent_encryption });
+  const settings = createDefaultKeySettings({ type, isDerived, isConvergent: request.convergent_encryption });
   return await prepareNewKey(call, request.name, settings);
 }
 
@@ -128,9 +128,9 @@ function sealWith(call: Call, { type, settings }: UsableKey, { version }: Select
     const nonce = settings.isConvergent
       ? deriveConvergentNonce(version, { key: bytes, nonce: getNonceLength(name) }, input)
       : call.random(getNonceLength(name));
-    return seal(input.plaintext, nonce, { name, key, associatedData: input.associatedData });
+    return aeadEncrypt(input.plaintext, nonce, { name, key, associatedData: input.associatedData });
   }
-  refuseAssociatedData(type.name, input.associatedData);
+  requireNoAssociatedData(type.name, input.associatedData);
   try {
     return publicEncrypt(
       { key: loadPublicKey(version), padding: constants.RSA_PKCS1_OAEP_PADDING, oaepHash: 'sha256' },
@@ -142,7 +142,7 @@ function sealWith(call: Call, { type, settings }: UsableKey, { version }: Select
 }
 
 /** Throws `invalid-input` if associated data is present, because RSA cannot authenticate it. */
-export function refuseAssociatedData(typeName: string, associatedData: Buffer): void {
+export function requireNoAssociatedData(typeName: string, associatedData: Buffer): void {
   if (associatedData.length > 0)
     throw new LockstepError('invalid-input', `associated_data is not supported for key type ${typeName}`);
 }

@@ -16,18 +16,24 @@ import {
 } from './configure-key.ts';
 import { createKey } from './create-key.ts';
 import { decrypt, decryptFields, rewrap, rewrapFields } from './decrypt.ts';
-import { deriveFields, deriveKey } from './derive-key.ts';
+import { deriveKeyFields, deriveKey } from './derive-key.ts';
 import { encrypt, encryptFields } from './encrypt.ts';
 import { exportFields, exportKey } from './export-key.ts';
 import { type TransitFact, transitFacts } from './facts.generated.ts';
-import { importFields, importKey, importVersion, importVersionFields, getOrCreateWrappingKey } from './import-key.ts';
+import {
+  importKeyFields,
+  importKey,
+  importKeyVersion,
+  importVersionFields,
+  getOrCreateWrappingKey,
+} from './import-key.ts';
 import { derivationContextField, keyNameField } from './input-fields.ts';
 import { refuseExternalKey } from './key-rules.ts';
 import { keySettingsPrefix } from './keys.ts';
-import { listedKeysMax } from './limits.ts';
+import { keysPerListResponseMax } from './limits.ts';
 import { dataKeyFields, generateDataKey } from './generate-data-key.ts';
-import { macFields, generateHmac } from './generate-hmac.ts';
-import { cacheRoutes, settingsRoutes } from './mount-settings.ts';
+import { hmacRequestFields, generateHmac } from './generate-hmac.ts';
+import { cacheConfigRoutes, settingsRoutes } from './mount-settings.ts';
 import { readKeyMetadata } from './read-key.ts';
 import { readKeySettings } from './records.ts';
 import { sign, signFields } from './sign.ts';
@@ -48,7 +54,7 @@ const keys: readonly Route<TransitFact>[] = [
     summary: 'List the keys',
     fields: listPageFields,
     handle: async (call, request) => ({
-      reply: { data: { keys: await listPage(call.state, keySettingsPrefix, request, listedKeysMax) } },
+      reply: { data: { keys: await listPage(call.state, keySettingsPrefix, request, keysPerListResponseMax) } },
     }),
   }),
   route({
@@ -151,7 +157,7 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
     operation: 'write',
     path: 'keys/:name/import',
     summary: 'Import a key',
-    fields: importFields,
+    fields: importKeyFields,
     handle: importKey,
   }),
   route({
@@ -159,13 +165,13 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
     path: 'keys/:name/import_version',
     summary: 'Import the next version of an imported key',
     fields: importVersionFields,
-    handle: importVersion,
+    handle: importKeyVersion,
   }),
   route({
     operation: 'write',
     path: 'derive-key/:name',
     summary: 'Create a symmetric key by ECDH',
-    fields: deriveFields,
+    fields: deriveKeyFields,
     handle: deriveKey,
   }),
   ...(['export/:type/:name', 'export/:type/:name/:version'] as const).map((path) =>
@@ -230,7 +236,7 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
     route({ operation: 'write', path, summary: 'Verify a signature or an HMAC', fields: verifyFields, handle: verify }),
   ),
   ...withAlgorithm('hmac/:name', (path) =>
-    route({ operation: 'write', path, summary: 'Generate an HMAC', fields: macFields, handle: generateHmac }),
+    route({ operation: 'write', path, summary: 'Generate an HMAC', fields: hmacRequestFields, handle: generateHmac }),
   ),
   ...withAlgorithm('hash', (path) =>
     route({ operation: 'write', path, summary: 'Hash', fields: hashFields, handle: hashInput }),
@@ -255,7 +261,14 @@ export const transit: Engine = defineEngine<TransitFact>({
   kind: 'transit',
   description: 'encryption, signatures and MACs for callers that must not hold the keys',
   facts: transitFacts,
-  routes: [...keys, ...importExportRoutes, ...certificateRoutes, ...cryptoRoutes, ...settingsRoutes, ...cacheRoutes],
+  routes: [
+    ...keys,
+    ...importExportRoutes,
+    ...certificateRoutes,
+    ...cryptoRoutes,
+    ...settingsRoutes,
+    ...cacheConfigRoutes,
+  ],
   apply: applyTransitFact,
   due: (call, key): Promise<Decision<TransitFact>> => runScheduledKeyRotation(call, key),
 });

@@ -4,9 +4,9 @@ import { type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
-import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
+import { type Batch, batchInputField, batchItemReferenceField, runBatch } from './batches.ts';
 import type { TransitFact } from './facts.generated.ts';
-import { requireHash } from './hashes.ts';
+import { requireHashAlgorithm } from './hashes.ts';
 import { createInputField, keyVersionField, keyNameField } from './input-fields.ts';
 import { computeHmac, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 import { formatVersionedText } from './versioned-text.ts';
@@ -16,26 +16,26 @@ interface MacItem {
 }
 const itemFields: FieldSpecs<MacItem> = { input: createInputField('Base64-encoded input') };
 
-export interface MacRequest extends MacItem {
+export interface HmacRequest extends MacItem {
   readonly algorithm: string;
   readonly urlalgorithm: string | undefined;
   readonly key_version: number;
   readonly name: string;
   readonly batch_input: Batch | undefined;
 }
-export const macFields: FieldSpecs<MacRequest> = {
+export const hmacRequestFields: FieldSpecs<HmacRequest> = {
   ...itemFields,
   algorithm: textField({ description: 'Hash algorithm: sha1, sha2-… or sha3-…', default: 'sha2-256' }),
   urlalgorithm: aliasField('algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),
   key_version: keyVersionField,
   name: keyNameField,
-  batch_input: batchField,
+  batch_input: batchInputField,
 };
 
 /** Computes an HMAC. Works with any key type, because every key version has an HMAC key. */
-export async function generateHmac(call: Call, request: MacRequest): Promise<Decision<TransitFact>> {
+export async function generateHmac(call: Call, request: HmacRequest): Promise<Decision<TransitFact>> {
   const key = requireUsableKey(call, request.name);
-  const hash = requireHash(request.urlalgorithm ?? request.algorithm, { sha1: true });
+  const hash = requireHashAlgorithm(request.urlalgorithm ?? request.algorithm, { sha1: true });
   const { number, version } = selectEncryptionVersion(key, request.key_version);
   const processItem = ({ input }: MacItem): JsonObject => {
     if (input === undefined) throw new LockstepError('invalid-input', 'missing input for HMAC');
@@ -43,7 +43,7 @@ export async function generateHmac(call: Call, request: MacRequest): Promise<Dec
     return { hmac: formatVersionedText(number, computeHmac(hash, version.hmacKey, bytes)) };
   };
   if (request.batch_input === undefined) return { reply: { data: processItem(request) } };
-  const fields = { ...itemFields, reference: referenceField };
+  const fields = { ...itemFields, reference: batchItemReferenceField };
   const { results } = await runBatch({ signal: call.signal, items: request.batch_input, fields, processItem });
   return { reply: { data: { batch_results: results } } };
 }

@@ -15,7 +15,7 @@ const hashes: { readonly [name: string]: string } = {
 /**
  * Returns the Node.js name of a hash, or throws `invalid-input`. SHA-1 is allowed only for legacy signatures and HMACs.
  */
-export function requireHash(name: string, allowed: { readonly sha1: boolean }): string {
+export function requireHashAlgorithm(name: string, allowed: { readonly sha1: boolean }): string {
   const found = Object.hasOwn(hashes, name) ? hashes[name] : undefined;
   if (found !== undefined) return found;
   if (name === 'sha1' && allowed.sha1) return 'sha1';

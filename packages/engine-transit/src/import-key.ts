@@ -11,12 +11,12 @@ import { requireBase64 } from './base64.ts';
 import { unwrapKey } from './ciphers.ts';
 import { requireKey, checkKeyVersionLimit } from './configure-key.ts';
 import { convergentSchemeVersion } from './convergent.ts';
-import { createDefaultSettings, requireKeyName, requireKeyType } from './create-key.ts';
+import { createDefaultKeySettings, requireKeyName, requireKeyType } from './create-key.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { derivationContextField, createInputField, keyNameField } from './input-fields.ts';
 import { isSlhDsa, type KeyType } from './key-types.ts';
 import { validateAutoRotatePeriod, requireKeyTypeEnabled } from './key-rules.ts';
-import { settingsKey, wrappingKeyStorageKey } from './keys.ts';
+import { keySettingsStorageKey, wrappingKeyStorageKey } from './keys.ts';
 import { hmacKeyBytesMax, hmacKeyBytesMin } from './limits.ts';
 import { buildMlDsaMaterial, extractMlDsaSeed } from './ml-dsa.ts';
 import { readKeySettings, readKeyVersion, readWrappingKey } from './records.ts';
@@ -41,7 +41,7 @@ const materialFields: FieldSpecs<MaterialRequest> = {
     default: 'SHA256',
   }),
 };
-export interface ImportRequest extends MaterialRequest {
+export interface ImportKeyRequest extends MaterialRequest {
   readonly type: string;
   readonly allow_rotation: boolean;
   readonly derived: boolean;
@@ -51,7 +51,7 @@ export interface ImportRequest extends MaterialRequest {
   readonly allow_plaintext_backup: boolean;
   readonly auto_rotate_period: number;
 }
-export const importFields: FieldSpecs<ImportRequest> = {
+export const importKeyFields: FieldSpecs<ImportKeyRequest> = {
   ...materialFields,
   type: textField({ description: 'Type of the key', default: 'aes256-gcm96' }),
   allow_rotation: booleanField({ description: 'Allow Lockstep to rotate the imported key', default: false }),
@@ -93,7 +93,7 @@ export async function getOrCreateWrappingKey(call: Call): Promise<Decision<Trans
   };
 }
 
-export async function importKey(call: Call, request: ImportRequest): Promise<Decision<TransitFact>> {
+export async function importKey(call: Call, request: ImportKeyRequest): Promise<Decision<TransitFact>> {
   const name = requireKeyName(request.name);
   if (readKeySettings(call.state, name) !== undefined)
     throw new LockstepError(
@@ -104,7 +104,7 @@ export async function importKey(call: Call, request: ImportRequest): Promise<Dec
   requireKeyTypeEnabled(call, type);
   if (request.convergent_encryption)
     throw new LockstepError('invalid-input', 'import cannot be used on keys with convergent encryption enabled');
-  const settings = createDefaultSettings({ type, isDerived: request.derived, isConvergent: false });
+  const settings = createDefaultKeySettings({ type, isDerived: request.derived, isConvergent: false });
   const material = await importKeyMaterial(call, type, request);
   const autoRotateSeconds = validateAutoRotatePeriod(request.auto_rotate_period);
   if (autoRotateSeconds > 0 && !request.allow_rotation)
@@ -124,7 +124,7 @@ export async function importKey(call: Call, request: ImportRequest): Promise<Dec
         versions: [{ number: 1, ...buildImportedVersion(call, type, material, false) }],
       },
     ],
-    expects: [{ kind: 'absent', key: settingsKey(name) }],
+    expects: [{ kind: 'absent', key: keySettingsStorageKey(name) }],
     reply: {},
   };
 }
@@ -147,7 +147,7 @@ export function buildImportedVersion(
 }
 
 /** Imports a new key version, or adds the private key to a version that has only a public key. */
-export async function importVersion(call: Call, request: ImportVersionRequest): Promise<Decision<TransitFact>> {
+export async function importKeyVersion(call: Call, request: ImportVersionRequest): Promise<Decision<TransitFact>> {
   const { name } = request;
   const key = requireKey(call, name, `no key found with name ${name}; to import a new key, use the import/ endpoint`);
   const { settings } = key;

@@ -19,7 +19,7 @@ export const batchSignatureBytesMax: number = 2048 * KiB;
  * Highest key version number accepted from a backup. A ciphertext's version prefix allows nine digits, so this leaves
  * room for further rotations.
  */
-export const backupKeyVersionMax = 100_000_000;
+export const restoredKeyVersionNumberMax = 100_000_000;
 /** Maximum length of a PEM certificate chain. Reading a key returns the chain of every version. */
 export const certificateChainPemLengthMax: number = 32 * KiB;
 /**
@@ -37,4 +37,4 @@ export const randomBytesMax: number = 128 * KiB;
 /** Maximum time that an operation may block the event loop. Longer operations run in a worker thread. */
 export const eventLoopBlockingMicrosecondsMax = 2_000;
 /** Maximum keys in a listing. Larger listings must be paginated, because a truncated list would look complete. */
-export const listedKeysMax = 20_000;
+export const keysPerListResponseMax = 20_000;

@@ -2,7 +2,7 @@ import { type Route, createRouteFactory, expectUnchanged } from '@lockstep/contr
 import { booleanField, integerField } from '@lockstep/contract/fields';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TransitFact } from './facts.generated.ts';
-import { mountSettingsKey } from './keys.ts';
+import { mountSettingsStorageKey } from './keys.ts';
 import { readMountSettings } from './records.ts';
 
 const route = createRouteFactory<TransitFact>();
@@ -24,7 +24,7 @@ export const settingsRoutes: readonly Route<TransitFact>[] = [
       const refusesUpsert = request.disable_upsert ?? readMountSettings(call.state).disableUpsert;
       return {
         facts: [{ type: 'mountConfigured', disableUpsert: refusesUpsert }],
-        expects: [expectUnchanged(call.state, mountSettingsKey)],
+        expects: [expectUnchanged(call.state, mountSettingsStorageKey)],
         reply: { data: { disable_upsert: refusesUpsert } },
       };
     },
@@ -32,7 +32,7 @@ export const settingsRoutes: readonly Route<TransitFact>[] = [
 ];
 
 /** Compatibility routes for Vault's key cache size. Lockstep uses one shared, bounded state cache instead. */
-export const cacheRoutes: readonly Route<TransitFact>[] = [
+export const cacheConfigRoutes: readonly Route<TransitFact>[] = [
   route({
     operation: 'read',
     path: 'cache-config',

@@ -7,7 +7,7 @@ import {
   type MountSettings,
   mountSettingsCodec,
 } from './facts.generated.ts';
-import { mountSettingsKey, settingsKey, versionKey, wrappingKeyStorageKey } from './keys.ts';
+import { mountSettingsStorageKey, keySettingsStorageKey, keyVersionStorageKey, wrappingKeyStorageKey } from './keys.ts';
 
 type PointState = Pick<ReadableState, 'get'>;
 const parseSettings = memoizeParser((bytes) => keySettingsCodec.decode(bytes));
@@ -16,13 +16,13 @@ const parseMountSettings = memoizeParser((bytes) => mountSettingsCodec.decode(by
 
 /** Returns a key's settings, or undefined if the key does not exist. */
 export function readKeySettings(state: PointState, name: string): KeySettings | undefined {
-  const stored = state.get(settingsKey(name));
+  const stored = state.get(keySettingsStorageKey(name));
   return stored === undefined ? undefined : parseSettings(stored);
 }
 
 /** Returns a key version, or undefined if it was trimmed or does not exist. */
 export function readKeyVersion(state: PointState, name: string, number: number): KeyVersion | undefined {
-  const stored = state.get(versionKey(name, number));
+  const stored = state.get(keyVersionStorageKey(name, number));
   return stored === undefined ? undefined : parseVersion(stored);
 }
 
@@ -32,7 +32,7 @@ export function getOldestVersion(settings: KeySettings): number {
 }
 
 export function readMountSettings(state: PointState): MountSettings {
-  const stored = state.get(mountSettingsKey);
+  const stored = state.get(mountSettingsStorageKey);
   return stored === undefined ? mountSettingsCodec.initial : parseMountSettings(stored);
 }
 

@@ -5,9 +5,9 @@ import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fie
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
-import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
+import { type Batch, batchInputField, batchItemReferenceField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
-import { requireHash } from './hashes.ts';
+import { requireHashAlgorithm } from './hashes.ts';
 import { derivationContextField, createInputField, keyVersionField, keyNameField } from './input-fields.ts';
 import { isSlhDsa, type KeyType } from './key-types.ts';
 import { batchSignatureBytesMax, batchSigningMicrosecondsMax } from './limits.ts';
@@ -64,7 +64,7 @@ export const signFields: FieldSpecs<SignRequest> = {
   ...itemFields,
   key_version: keyVersionField,
   name: keyNameField,
-  batch_input: batchField,
+  batch_input: batchInputField,
 };
 
 /** Validated signature parameters, without the key and input. */
@@ -84,7 +84,7 @@ export function parseSignatureScheme(type: KeyType, request: SignatureSchemeRequ
   const isBare = name === 'none';
   if (isBare && !hashesItself && !(prehashed && padding === 'pkcs1v15'))
     refuse('hash_algorithm=none requires both prehashed=true and signature_algorithm=pkcs1v15');
-  const hash = isBare ? undefined : requireHash(name, { sha1: true });
+  const hash = isBare ? undefined : requireHashAlgorithm(name, { sha1: true });
   return {
     // EdDSA, ML-DSA and SLH-DSA hash the message internally and ignore the requested hash.
     ...(hashesItself ? { hash: undefined, isPrehashed: false } : { hash, isPrehashed: prehashed }),
@@ -127,7 +127,7 @@ export async function sign(call: Call, request: SignRequest): Promise<Decision<T
   const { results } = await runBatch({
     signal: call.signal,
     items: request.batch_input,
-    fields: { ...itemFields, reference: referenceField },
+    fields: { ...itemFields, reference: batchItemReferenceField },
     processItem: async ({ input, context }) => {
       if (input === undefined) throw new LockstepError('invalid-input', 'missing input');
       // In batch results, Vault names this field `publickey` instead of `public_key`.

@@ -5,7 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
 import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
-import { requireHash } from './hashes.ts';
+import { requireHashAlgorithm } from './hashes.ts';
 import { createInputField } from './input-fields.ts';
 import { randomBytesMax } from './limits.ts';
 
@@ -25,7 +25,7 @@ export const hashFields: FieldSpecs<HashRequest> = {
 export function hashInput(_call: Call, request: HashRequest): Decision<never> {
   if (request.input === undefined) throw new LockstepError('invalid-input', 'input missing');
   const input = requireBase64(request.input, 'unable to decode input as base64: ');
-  const hash = requireHash(request.urlalgorithm ?? request.algorithm, { sha1: false });
+  const hash = requireHashAlgorithm(request.urlalgorithm ?? request.algorithm, { sha1: false });
   const encoding = requireEncoding(request.format);
   return { reply: { data: { sum: hashOf(hash, input, encoding) } } };
 }

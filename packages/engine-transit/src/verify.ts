@@ -5,9 +5,9 @@ import type { FieldSpecs } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { decodeBase64Url, requireBase64 } from './base64.ts';
-import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
+import { type Batch, batchInputField, batchItemReferenceField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
-import { requireHash } from './hashes.ts';
+import { requireHashAlgorithm } from './hashes.ts';
 import { derivationContextField, createInputField, keyNameField } from './input-fields.ts';
 import { runCryptoOperation } from './run-work.ts';
 import {
@@ -51,7 +51,7 @@ export const verifyFields: FieldSpecs<VerifyRequest> = {
   ...signatureSchemeFields,
   ...itemFields,
   name: keyNameField,
-  batch_input: batchField,
+  batch_input: batchInputField,
 };
 
 /** Verifies signatures or HMACs. In a batch, the first item determines which kind all items must contain. */
@@ -71,7 +71,7 @@ export async function verify(call: Call, request: VerifyRequest): Promise<Decisi
   const { results } = await runBatch({
     signal: call.signal,
     items,
-    fields: { ...itemFields, reference: referenceField },
+    fields: { ...itemFields, reference: batchItemReferenceField },
     processItem: (item) => {
       if (item.input === undefined) throw new LockstepError('invalid-input', 'missing input');
       return verifyItem(item);
@@ -122,7 +122,7 @@ function getVerificationKey({ settings }: UsableKey, version: KeyVersion, contex
 }
 
 function createHmacVerifier(key: UsableKey, request: SignatureSchemeRequest): Verifier {
-  const hash = requireHash(resolveHashName(request), { sha1: true });
+  const hash = requireHashAlgorithm(resolveHashName(request), { sha1: true });
   return (item) => {
     const input = requireBase64(item.input ?? '', 'unable to decode input as base64: ');
     const parsed = parseVersionedText(item.hmac ?? '', 'HMAC to verify');

@@ -1,6 +1,6 @@
 import assert from 'node:assert';
 import { isIP } from 'node:net';
-import { chargeWork } from '@lockstep/contract/work-budget';
+import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 import { parseAsIpv6 } from './ip-address.ts';
 
 /**
@@ -13,7 +13,7 @@ import { parseAsIpv6 } from './ip-address.ts';
 export function isAddressInCidrs(cidrs: readonly string[], address: string): boolean {
   const parsed = parseAsIpv6(address);
   if (parsed === undefined) return false;
-  chargeWork('matching CIDR blocks', 12_000 * (cidrs.length + 1));
+  chargeWorkBudget('matching CIDR blocks', 12_000 * (cidrs.length + 1));
   return cidrs.some((cidr) => {
     const [network = '', bits] = cidr.split('/');
     const base = parseAsIpv6(network);
@@ -43,7 +43,7 @@ export function isSubnet(cidr: string, parents: readonly string[]): boolean {
   const prefixLength = getPrefixLength(address, bits);
   if (parents.includes(cidr)) return true;
   return parents.some((parent) => {
-    chargeWork('matching CIDR blocks', 1_000);
+    chargeWorkBudget('matching CIDR blocks', 1_000);
     const [network = '', parentBits] = parent.split('/');
     return (
       isIP(network) === isIP(address) &&

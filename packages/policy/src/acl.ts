@@ -14,7 +14,7 @@ import {
   type Rule,
 } from './rule.ts';
 import { capabilityNames } from './rule-body.ts';
-import { expandPathTemplate, getWidestPathPattern } from './template.ts';
+import { expandPathTemplate, pathTemplateToGlob } from './template.ts';
 import { requireAclSizeWithinLimit, estimateRuleOverheadBytes } from './acl-size.ts';
 
 /**
@@ -138,7 +138,7 @@ function buildUnresolvedRestrictions(
     .filter((rule) => expandTemplateRule(rule, identity).length === 0)
     .map((rule) => ({
       rule,
-      deny: { ...denyPermissions, pattern: parsePathPattern(getWidestPathPattern(rule.template, identity)) },
+      deny: { ...denyPermissions, pattern: parsePathPattern(pathTemplateToGlob(rule.template, identity)) },
     }));
   if (rules.length === 0) return [];
   const matching = (test: (rule: TemplateRule) => boolean) =>

@@ -3,7 +3,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type Fields, type FieldSpec, isObject, isUnset } from '@lockstep/contract/fields';
 import type { Json } from '@lockstep/contract/json';
-import { chargeWork } from '@lockstep/contract/work-budget';
+import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 import type { RuleConstraints, AclRequestInput } from './constraints.ts';
 import { matchesParameterValue, isScalar } from './match-value.ts';
 
@@ -104,7 +104,7 @@ function isDenied({ spec, values }: SuppliedValues, listed: readonly Json[]): bo
     const entries = listed.map(fold);
     return values.some(({ raw }) => {
       const elements = fold(raw);
-      chargeWork(activity, 20 * entries.length);
+      chargeWorkBudget(activity, 20 * entries.length);
       const isPresent = (pattern: unknown): boolean =>
         elements.some((element) => matchesParameterValue(element, pattern));
       return entries.some((patterns) => (patterns.length === 0 ? elements.length === 0 : patterns.every(isPresent)));
@@ -120,7 +120,7 @@ function isAllowed({ spec, values }: SuppliedValues, listed: readonly Json[]): b
   return values.every(({ raw }) => {
     if (spec?.type !== 'list' && spec?.isCommaSeparated !== true && isListed(raw)) return true;
     const elements = toCanonicalElements(spec, raw);
-    chargeWork(activity, 20 * entries.length);
+    chargeWorkBudget(activity, 20 * entries.length);
     return elements.length === 0 ? entries.some(({ length }) => length === 0) : elements.every(isListed);
   });
 }
@@ -130,7 +130,7 @@ function toCanonicalElements(spec: Spec | undefined, raw: unknown): readonly unk
   const value = parseIfValid(spec, raw);
   const isSplit = typeof value === 'string' && spec?.isCommaSeparated === true;
   const elements = isSplit ? value.split(',').flatMap((part) => part.trim() || []) : [value].flat();
-  chargeWork(activity, 1_000 + 300 * elements.length);
+  chargeWorkBudget(activity, 1_000 + 300 * elements.length);
   return elements.map((one) => (isScalar(one) ? (spec?.canonical?.(String(one)) ?? String(one)) : one));
 }
 
@@ -144,7 +144,7 @@ function parseIfValid(spec: Spec | undefined, raw: unknown): unknown {
     return spec.parse('value', raw) ?? raw;
   } catch (error) {
     // Charge extra CPU time for a parse error, because capturing its stack trace costs more than parsing.
-    chargeWork(activity, 10_000);
+    chargeWorkBudget(activity, 10_000);
     if (error instanceof LockstepError) return raw;
     throw error;
   }

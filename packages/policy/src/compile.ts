@@ -1,4 +1,4 @@
-import { parseTemplate, type IdentityTemplate } from '@lockstep/contract/identity-template';
+import { parseIdentityTemplate, type IdentityTemplate } from '@lockstep/contract/identity-template';
 import { LockstepError } from '@lockstep/contract/errors';
 import {
   type HclBlock,
@@ -47,7 +47,7 @@ export function compilePolicy(text: string): CompiledPolicy {
     const refuse = (rule: string): never => {
       throw createPolicySyntaxError(text, at, `the path ${quoteTruncated(path)} ${rule}`);
     };
-    const template = parseTemplate(path, refuse);
+    const template = parseIdentityTemplate(path, refuse);
     requirePath(template === undefined ? path : renderSamplePath(template), refuse);
     const permissions = parsePermissions(text, body);
     if (template === undefined) rules.push({ pattern: parsePathPattern(path), ...permissions });

@@ -3,13 +3,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { defaultPolicyName, rootPolicyName } from './built-in.ts';
 import type { PolicyFact } from './facts.generated.ts';
-import { policyKey } from './keys.ts';
+import { policyStorageKey } from './keys.ts';
 
 /** Deletes a policy other than `root` or `default`. Succeeds if it does not exist, as in Vault. */
 export function deletePolicy(call: Call, request: { readonly name: string }): Decision<PolicyFact> {
   const name = parsePolicyName('name', request.name);
   if (name === rootPolicyName || name === defaultPolicyName)
     throw new LockstepError('invalid-input', `cannot delete "${name}" policy`);
-  if (call.state.get(policyKey(name)) === undefined) return { reply: {} };
+  if (call.state.get(policyStorageKey(name)) === undefined) return { reply: {} };
   return { facts: [{ type: 'policyDeleted', name }], reply: {} };
 }

@@ -9,7 +9,7 @@ import { applyPolicyFact } from './apply.ts';
 import { defaultPolicyText } from './built-in.ts';
 import { policyEngine } from './engine.ts';
 import { type PolicyFact, policyFacts } from './facts.generated.ts';
-import { passwordPolicyKey, policyCountKey, policyKey } from './keys.ts';
+import { passwordPolicyStorageKey, policyCountStorageKey, policyStorageKey } from './keys.ts';
 import { policyListBatchSize, policiesPerNamespaceMax } from './limits.ts';
 import { readPolicy } from './read-policy.ts';
 
@@ -60,7 +60,7 @@ describe('validation', () => {
   it('rejects a new policy at the count limit but allows updates', async () => {
     const full = engine();
     await full.request('write', 'policies/acl/web', { policy: readAll });
-    full.state.transact(2, (state) => state.put(policyCountKey, encodeCounter(policiesPerNamespaceMax)));
+    full.state.transact(2, (state) => state.put(policyCountStorageKey, encodeCounter(policiesPerNamespaceMax)));
     expect(await refusalOf(full.request('write', 'policies/acl/more', { policy: readAll }))).toMatch(
       /the limit of 10000 policies has been reached/,
     );
@@ -69,7 +69,7 @@ describe('validation', () => {
 
   it('concurrent writes cannot exceed the count limit', async () => {
     const full = engine();
-    full.state.transact(1, (state) => state.put(policyCountKey, encodeCounter(policiesPerNamespaceMax - 1)));
+    full.state.transact(1, (state) => state.put(policyCountStorageKey, encodeCounter(policiesPerNamespaceMax - 1)));
     const first = await full.decide('write', 'policies/acl/a', { policy: readAll });
     const second = await full.decide('write', 'policies/acl/b', { policy: readAll });
     expect(full.record(first).kind).toBe('applied');
@@ -114,7 +114,7 @@ describe('Vault-compatible responses', () => {
   it('lists across pages', async () => {
     const tried = engine();
     tried.state.transact(1, (state) => {
-      for (let i = 0; i < 2500; i++) state.put(policyKey(`p${i}`), Buffer.from(readAll));
+      for (let i = 0; i < 2500; i++) state.put(policyStorageKey(`p${i}`), Buffer.from(readAll));
     });
     const reply = await tried.request('list', 'policies/acl');
     expect(reply.data?.['keys']).toHaveLength(2502);
@@ -146,7 +146,7 @@ describe('readPolicy', () => {
   it('ignores a stored policy named root', () => {
     const state = new MemoryState();
     state.transact(1, (writable) =>
-      writable.put(policyKey('root'), Buffer.from('path "*" { capabilities = ["deny"] }')),
+      writable.put(policyStorageKey('root'), Buffer.from('path "*" { capabilities = ["deny"] }')),
     );
     expect(readPolicy(state.readable, 'root')?.isRoot).toBe(true);
   });
@@ -168,14 +168,14 @@ it('apply is deterministic and maintains the policy count', () => {
     );
   expect(one.entries()).toEqual(two.entries());
   expect(one.entries().map(([key]) => key)).toEqual(['acl/b', 'count']);
-  expect(one.readable.get(policyCountKey)).toEqual(encodeCounter(1));
+  expect(one.readable.get(policyCountStorageKey)).toEqual(encodeCounter(1));
 });
 
 it('lists more than one page of password policies', async () => {
   const mount = engine();
   mount.state.transact(1, (state) => {
     for (let index = 0; index <= policyListBatchSize; index++)
-      state.put(passwordPolicyKey(`p${index}`), Buffer.from('x'));
+      state.put(passwordPolicyStorageKey(`p${index}`), Buffer.from('x'));
   });
   expect((await mount.request('list', 'policies/password')).data?.['keys']).toHaveLength(policyListBatchSize + 1);
 });

@@ -10,8 +10,8 @@ import { applyPolicyFact } from './apply.ts';
 import { defaultPolicyName, defaultPolicyText, rootPolicyName } from './built-in.ts';
 import { deletePolicy } from './delete-policy.ts';
 import { type PolicyFact, policyFacts } from './facts.generated.ts';
-import { policyKey } from './keys.ts';
-import { policyListTotalTextLengthMax, policyBytesMax } from './limits.ts';
+import { policyStorageKey } from './keys.ts';
+import { policyTextLengthPerListMax, policyBytesMax } from './limits.ts';
 import { listPolicies } from './list-policies.ts';
 import { passwordRoutes } from './passwords/routes.ts';
 import { writePolicy } from './write-policy.ts';
@@ -40,7 +40,7 @@ const route = createRouteFactory<PolicyFact>();
 /** Returns a policy's text, or undefined if it does not exist. The text of `root` is empty. */
 function readPolicyText(call: Call, normalizedName: string): string | undefined {
   if (normalizedName === rootPolicyName) return '';
-  const stored = call.state.get(policyKey(normalizedName));
+  const stored = call.state.get(policyStorageKey(normalizedName));
   if (stored !== undefined) return Buffer.from(stored).toString('utf8');
   return normalizedName === defaultPolicyName ? defaultPolicyText : undefined;
 }
@@ -94,7 +94,7 @@ function buildDetailedList(call: Call, keys: readonly string[]): JsonObject {
     const policy = readPolicyText(call, one);
     if (policy === undefined) return [];
     length += policy.length;
-    if (length > policyListTotalTextLengthMax)
+    if (length > policyTextLengthPerListMax)
       throw new LockstepError(
         'too-large',
         'these policies do not fit in one reply; list a folder, or read them one by one',

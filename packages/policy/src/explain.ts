@@ -6,7 +6,7 @@ import type { TemplateIdentity } from '@lockstep/contract/identity-template';
 import { matchesPath, parsePathPattern, type Rule } from './rule.ts';
 import { capabilityNames } from './rule-body.ts';
 import { formatRuleAsHcl } from './rule-text.ts';
-import { getEffectiveCapabilities, listAclPathChecks, type PolicyPath } from './policy-path.ts';
+import { getEffectiveCapabilities, listRequiredAclChecks, type PolicyPath } from './policy-path.ts';
 
 export interface NamedPolicy {
   readonly name: string;
@@ -72,7 +72,7 @@ export function explainAccess(
  * normalized path is denied, returns the rule for that path instead.
  */
 function findDecidingRule(acl: Acl, required: RequiredAccess): Rule | undefined {
-  const checks = listAclPathChecks(acl, required);
+  const checks = listRequiredAclChecks(acl, required);
   const failed = checks.find(
     (check) =>
       findMissingCapabilities(check.acl, { ...required, path: check.path, canonicalPath: undefined }).length > 0 ||

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
-import { chargeWork } from '@lockstep/contract/work-budget';
+import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 
 const activity = "checking the policy's parameter constraints";
 
 /** Whether a parameter's value matches a value or pattern that a policy lists. */
 export function matchesParameterValue(value: unknown, listed: unknown): boolean {
-  chargeWork(activity, 150);
+  chargeWorkBudget(activity, 150);
   if (isScalar(value) && isScalar(listed)) return matchesEdgeGlob(String(listed), String(value));
   if (typeof value === 'object' && typeof listed === 'object')
-    chargeWork(activity, 1_000 + 80 * JSON.stringify(value).length);
+    chargeWorkBudget(activity, 1_000 + 80 * JSON.stringify(value).length);
   return isDeepStrictEqual(value, listed);
 }
 
@@ -22,7 +22,7 @@ function matchesEdgeGlob(pattern: string, text: string): boolean {
   if (pattern.length < 2) return pattern === text;
   const [hasLeadingStar, hasTrailingStar] = [pattern.startsWith('*'), pattern.endsWith('*')];
   const middle = pattern.slice(hasLeadingStar ? 1 : 0, hasTrailingStar ? -1 : undefined);
-  chargeWork(activity, hasLeadingStar && hasTrailingStar ? text.length * (10 + middle.length) : middle.length);
+  chargeWorkBudget(activity, hasLeadingStar && hasTrailingStar ? text.length * (10 + middle.length) : middle.length);
   if (hasLeadingStar && hasTrailingStar) return text.includes(middle);
   if (hasLeadingStar) return text.endsWith(middle);
   return hasTrailingStar ? text.startsWith(middle) : text === pattern;

@@ -1,4 +1,4 @@
-import { chargeWork } from '@lockstep/contract/work-budget';
+import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 import { PrefixTable } from './prefix-table.ts';
 import { comparePatterns, mergePermissions, type Rule } from './rule.ts';
 import { mergeAll } from './merge-all.ts';
@@ -55,7 +55,7 @@ export class RuleMatcher {
     for (let depth = Math.min(literalNodes.length, segments.length) - 1; depth >= 0; depth--) {
       const visited = { nodes: 0 };
       const found = literalNodes[depth]?.plus?.findBestMatch(segments, depth + 1, visited);
-      chargeWork('matching policy paths', 150 * visited.nodes);
+      chargeWorkBudget('matching policy paths', 150 * visited.nodes);
       if (found !== undefined) return found;
     }
     return undefined;

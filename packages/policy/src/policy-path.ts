@@ -21,7 +21,7 @@ export interface AclPathCheck {
  * too if any rule matches it, ignoring case. As a result, a rule for `role/Web` can restrict `role/web` but cannot
  * grant access to it.
  */
-export function listAclPathChecks(
+export function listRequiredAclChecks(
   acl: Acl,
   { path, canonicalPath }: PolicyPath,
 ): readonly [AclPathCheck, ...AclPathCheck[]] {
@@ -34,7 +34,7 @@ export function listAclPathChecks(
  * Returns the capabilities granted on both the request path and its canonical form, or `['deny']` if there are none.
  */
 export function getEffectiveCapabilities(acl: Acl, target: PolicyPath): ReturnType<Acl['capabilities']> {
-  const granted = listAclPathChecks(acl, target)
+  const granted = listRequiredAclChecks(acl, target)
     .map((check) => check.acl.capabilities(check.path))
     .reduce((some, others) => some.filter((name) => others.includes(name)));
   return granted.length === 0 ? ['deny'] : granted;

@@ -8,7 +8,7 @@ import {
 } from './built-in.ts';
 import { type CompiledPolicy, compilePolicy, rootPolicy } from './compile.ts';
 import type { NamedPolicy } from './explain.ts';
-import { policyKey } from './keys.ts';
+import { policyStorageKey } from './keys.ts';
 import { missingPolicyOverheadBytes } from './limits.ts';
 import { requireAclSizeWithinLimit } from './acl-size.ts';
 
@@ -23,7 +23,7 @@ const responseWrappingPolicy: CompiledPolicy = compilePolicy(responseWrappingPol
 export function readPolicy(state: Pick<ReadableState, 'get'>, name: string): CompiledPolicy | undefined {
   if (name === rootPolicyName) return rootPolicy;
   if (name === responseWrappingPolicyName) return responseWrappingPolicy;
-  const stored = state.get(policyKey(name));
+  const stored = state.get(policyStorageKey(name));
   if (stored !== undefined) return compileBytes(stored);
   return name === defaultPolicyName ? defaultPolicy : undefined;
 }
@@ -49,5 +49,5 @@ export function readPolicies(state: Pick<ReadableState, 'get'>, names: readonly 
 /** Whether a policy exists, without the cost of compiling it. */
 export function hasPolicy(state: Pick<ReadableState, 'get'>, name: string): boolean {
   const isBuiltIn = name === rootPolicyName || name === responseWrappingPolicyName || name === defaultPolicyName;
-  return isBuiltIn || state.get(policyKey(name)) !== undefined;
+  return isBuiltIn || state.get(policyStorageKey(name)) !== undefined;
 }

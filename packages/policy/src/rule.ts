@@ -1,5 +1,5 @@
 import type { Capability } from '@lockstep/contract/engine';
-import { chargeWork } from '@lockstep/contract/work-budget';
+import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 import { type RuleConstraints, mergeConstraints } from './constraints.ts';
 
 /** The capabilities and constraints of a rule, without its path. */
@@ -85,7 +85,7 @@ export function matchesPath({ stem, isPrefix, segments: patternSegments }: PathP
 /** Whether the pattern matches any path that begins with `prefix`. */
 export function canMatchUnderPrefix(pattern: PathPattern, prefix: string): boolean {
   const { stem, segments: patternSegments } = pattern;
-  chargeWork('matching policy paths', patternSegments === undefined ? 50 : 300 + 10 * prefix.length);
+  chargeWorkBudget('matching policy paths', patternSegments === undefined ? 50 : 300 + 10 * prefix.length);
   if (patternSegments === undefined) return stem.startsWith(prefix) || (pattern.isPrefix && prefix.startsWith(stem));
   const prefixSegments = prefix.split('/');
   const shorter = Math.min(patternSegments.length, prefixSegments.length);

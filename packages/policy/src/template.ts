@@ -26,7 +26,7 @@ export function expandPathTemplate(
  * Converts a path template to a glob that matches every possible expansion. A `*` replaces the first unknown identity
  * attribute and everything after it.
  */
-export function getWidestPathPattern(template: IdentityTemplate, identity: TemplateIdentity): string {
+export function pathTemplateToGlob(template: IdentityTemplate, identity: TemplateIdentity): string {
   const values = template.map((part) => (typeof part === 'string' ? part : part(identity)));
   return `${values.slice(0, values.indexOf(undefined)).join('').slice(0, rulePathLengthMax)}*`;
 }

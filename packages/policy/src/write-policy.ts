@@ -6,7 +6,7 @@ import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { responseWrappingPolicyName, rootPolicyName } from './built-in.ts';
 import { compilePolicy } from './compile.ts';
 import type { PolicyFact } from './facts.generated.ts';
-import { policyCountKey, policyKey } from './keys.ts';
+import { policyCountStorageKey, policyStorageKey } from './keys.ts';
 import { policiesPerNamespaceMax } from './limits.ts';
 
 /**
@@ -27,12 +27,12 @@ export function writePolicy(
   // deny every token that has it.
   const [newKeyword] = /"scan"|"subscribe"|subscribe_event_types/.exec(text) ?? [];
   if (newKeyword !== undefined) requireFactVersion(call, 3, `a policy with ${newKeyword}`);
-  const isNew = call.state.get(policyKey(name)) === undefined;
-  if (isNew && readCounter(call.state.get(policyCountKey)) >= policiesPerNamespaceMax)
+  const isNew = call.state.get(policyStorageKey(name)) === undefined;
+  if (isNew && readCounter(call.state.get(policyCountStorageKey)) >= policiesPerNamespaceMax)
     throw new LockstepError('failed-precondition', `the limit of ${policiesPerNamespaceMax} policies has been reached`);
   return {
     facts: [{ type: 'policyWritten', name, text }],
-    expects: isNew ? [{ kind: 'below', key: policyCountKey, limit: policiesPerNamespaceMax }] : [],
+    expects: isNew ? [{ kind: 'below', key: policyCountStorageKey, limit: policiesPerNamespaceMax }] : [],
     reply: {},
   };
 }

@@ -73,7 +73,7 @@ export class Keyring {
     if (from === undefined) return undefined;
     // A wiped key is all zeros and must never be used for encryption.
     if (this.#isWiped) throw new LockstepError('sealed', 'this node is sealed');
-    const useKey = { version, key: derivePurposeKey(from.key, { clusterId: this.clusterId, use }) };
+    const useKey = { version, key: deriveKeyForPurpose(from.key, { clusterId: this.clusterId, use }) };
     this.#purposeKeys.set(name, useKey);
     return useKey;
   }
@@ -147,7 +147,7 @@ export function sealKeyring(options: {
 }): Buffer {
   const { keyring, rootKey, random } = options;
   const { clusterId } = keyring;
-  const key = derivePurposeKey(rootKey, { clusterId, use: keyringPurpose });
+  const key = deriveKeyForPurpose(rootKey, { clusterId, use: keyringPurpose });
   const sealer = new BatchSealer({
     purposeKey: { version: 0, key },
     context: { clusterId, purpose: keyringPurpose },
@@ -168,7 +168,7 @@ export function openKeyring(options: {
   readonly clusterId: string;
 }): Keyring {
   const { sealed, rootKey, clusterId } = options;
-  const key = derivePurposeKey(rootKey, { clusterId, use: keyringPurpose });
+  const key = deriveKeyForPurpose(rootKey, { clusterId, use: keyringPurpose });
   const opener = new RecordOpener({
     context: { clusterId, purpose: keyringPurpose },
     getKey: (version) => (version === 0 ? key : undefined),
@@ -198,7 +198,7 @@ function decodeVersions(bytes: Buffer): readonly KeyVersion[] {
 }
 
 /** Derives a purpose key with HKDF-SHA256. The cluster ID is the salt, so two clusters never derive the same key. */
-export function derivePurposeKey(
+export function deriveKeyForPurpose(
   from: Secret,
   { clusterId, use }: { readonly clusterId: string; readonly use: string },
 ): KeyObject {

@@ -2,14 +2,18 @@ import { type AutoSeal, SealError, type SealFault } from '@lockstep/contract/sea
 import { Secret } from '@lockstep/contract/secret';
 import { describe, expect, test } from 'vitest';
 import { autoSealRetryBackoffMs, autoSealCallAttemptsMax } from './limits.ts';
-import { createRetryingSeal, type SealAttempt } from './retrying-seal.ts';
+import { createRetryingSeal, type AutoSealAttemptResult } from './retrying-seal.ts';
 
 const key = new Secret(Buffer.alloc(32, 1));
 const context = Buffer.from('c');
 
 /** Creates a retrying seal whose calls fail with each of `faults` in turn and then succeed. */
-function createFailingSeal(...faults: SealFault[]): { seal: AutoSeal; calls: SealAttempt[]; pauses: number[] } {
-  const calls: SealAttempt[] = [];
+function createFailingSeal(...faults: SealFault[]): {
+  seal: AutoSeal;
+  calls: AutoSealAttemptResult[];
+  pauses: number[];
+} {
+  const calls: AutoSealAttemptResult[] = [];
   const pauses: number[] = [];
   const respond = async <T>(good: T): Promise<T> => {
     const kind = faults.shift();
@@ -57,7 +61,7 @@ describe('a retrying seal', () => {
   test('ends a hung call when the caller aborts', async () => {
     const caller = new AbortController();
     const hanging: AutoSeal = { name: 'kms', kind: 'test', wrap: () => new Promise(() => {}), unwrap: async () => key };
-    const calls: SealAttempt[] = [];
+    const calls: AutoSealAttemptResult[] = [];
     const seal = createRetryingSeal(hanging, {
       nowMs: () => 0,
       pause: async () => undefined,

@@ -3,7 +3,7 @@ import { untilAborted } from '@lockstep/contract/until-aborted';
 import { autoSealRetryBackoffMs, autoSealCallAttemptsMax, autoSealCallTimeoutMs } from './limits.ts';
 
 /** Outcome and duration of one wrap or unwrap attempt. */
-export interface SealAttempt {
+export interface AutoSealAttemptResult {
   readonly seal: string;
   readonly operation: 'wrap' | 'unwrap';
   readonly outcome: 'ok' | SealFault;
@@ -17,7 +17,7 @@ export interface SealRetryOptions {
   readonly pause: (ms: number, signal: AbortSignal) => Promise<void>;
   /** Returns a random number in [0, 1), so that nodes that start together do not retry simultaneously. */
   readonly jitter: () => number;
-  readonly onCall: (call: SealAttempt) => void;
+  readonly onCall: (call: AutoSealAttemptResult) => void;
 }
 
 /** Failures that a retry may resolve. */
@@ -27,13 +27,13 @@ const transientFaults: ReadonlySet<SealFault> = new Set(['unreachable', 'throttl
 export function createRetryingSeal(seal: AutoSeal, options: SealRetryOptions): AutoSeal {
   const { name, kind } = seal;
   const withRetries = async <T>(
-    operation: SealAttempt['operation'],
+    operation: AutoSealAttemptResult['operation'],
     attempt: (signal: AbortSignal) => Promise<T>,
     signal: AbortSignal,
   ): Promise<T> => {
     for (let tries = 1; ; tries++) {
       const startedMs = options.nowMs();
-      const report = (outcome: SealAttempt['outcome']): void =>
+      const report = (outcome: AutoSealAttemptResult['outcome']): void =>
         options.onCall({ seal: name, operation, outcome, seconds: (options.nowMs() - startedMs) / 1000 });
       try {
         const result = await withTimeout(attempt, { name, signal });

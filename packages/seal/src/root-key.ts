@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type AutoSeal, SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { BatchSealer, RecordOpener, saltBytes } from './aead.ts';
-import { derivePurposeKey, generateSymmetricKey, symmetricKeyBytes } from './keyring.ts';
+import { deriveKeyForPurpose, generateSymmetricKey, symmetricKeyBytes } from './keyring.ts';
 import type { Random } from './random.ts';
 import { shareSetIdBytes, shamirSealType } from './seal-configuration.ts';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
@@ -87,7 +87,7 @@ function wrapWithKey(options: {
 }): Buffer {
   const { rootKey, wrappingKey, binding, random } = options;
   const { clusterId } = binding;
-  const useKey = { version: 0, key: derivePurposeKey(wrappingKey, { clusterId, use: purpose }) };
+  const useKey = { version: 0, key: deriveKeyForPurpose(wrappingKey, { clusterId, use: purpose }) };
   const sealer = new BatchSealer({ purposeKey: useKey, context: { clusterId, purpose }, salt: random(saltBytes) });
   return sealer.seal(binding.setId, rootKey.reveal());
 }
@@ -98,7 +98,7 @@ export function unwrapRootKeyWithShamirKey(
   wrappingKey: Secret,
 ): Secret {
   const { setId, wrappedRootKey } = guarded;
-  const key = derivePurposeKey(wrappingKey, { clusterId, use: purpose });
+  const key = deriveKeyForPurpose(wrappingKey, { clusterId, use: purpose });
   const opener = new RecordOpener({
     context: { clusterId, purpose },
     getKey: (version) => (version === 0 ? key : undefined),

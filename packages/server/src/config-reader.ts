@@ -68,7 +68,9 @@ export function createPatternSchema(pattern: RegExp, rule: string): z.ZodString 
 }
 
 /** Returns an object schema that rejects unknown keys with an error that lists the known ones. */
-export function createSectionSchema<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
+export function createConfigSectionSchema<Shape extends z.ZodRawShape>(
+  shape: Shape,
+): z.ZodObject<Shape, z.core.$strict> {
   return z.strictObject(shape, {
     error: (issue) =>
       issue.code === 'unrecognized_keys'

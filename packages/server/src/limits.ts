@@ -8,19 +8,19 @@ export const clusterInitRetryMs = 250;
 /** Longest deadline that a caller may ask for; Vault's default_max_request_duration. */
 export const requestDeadlineMsMax = 90_000;
 /** Delay between attempts to revoke a lease whose credential never reached the client. */
-export const undeliveredLeaseRevokeRetryMs = 250;
+export const leaseRevocationRetryDelayMs = 250;
 /**
  * If a request takes longer than this, the credentials that it issued are validated again before the response is sent.
  * They may have expired or been revoked in the meantime.
  */
-export const credentialRevalidationThresholdMs = 1_000;
+export const revalidateCredentialsAfterMs = 1_000;
 /** Maximum in-flight requests per node. Requests in a longer backlog would time out before being served. */
 export const requestsInFlightMax = 20_000;
 /**
  * Number of recent log entries whose results are cached. A follower may apply its own write before the leader tells it
  * the write's log index.
  */
-export const cachedEntryResultsMax = 1024;
+export const cachedApplyResultsMax = 1024;
 /** Lifetime of an idempotency record, measured by the timestamps of log entries. */
 export const idempotencyTtlMs = 600_000;
 /** Maximum length of an idempotency key. Keys are hashed, so longer ones have no benefit. */
@@ -29,7 +29,7 @@ export const idempotencyKeyLengthMax = 255;
  * Delay that gives the node time to notice a client disconnect. A retried request waits this long before it replaces a
  * previously issued credential.
  */
-export const disconnectDetectionMs = 25;
+export const clientDisconnectCheckDelayMs = 25;
 /** Maximum size of a reply stored in an idempotency record, to keep the log small. */
 export const idempotencyReplyBytesMax: number = 64 * 1024;
 /** The state is fsynced at least this often while it changes, so that compaction can proceed. */
@@ -55,7 +55,7 @@ export const unauthenticatedTimeSliceMs = 5;
  * Maximum number of steps in an operation on an external system. Each step writes a log entry, and a password rotation
  * needs three.
  */
-export const effectStepsMax = 8;
+export const stepsPerExternalOperationMax = 8;
 /** Maximum concurrent scheduled jobs that call external systems. */
 export const concurrentExternalJobsMax = 1_024;
 /**
@@ -80,7 +80,7 @@ export const jobErrorLengthMax = 500;
 /** Maximum client addresses tracked for rate limit quotas (about 10 MiB). */
 export const rateLimitAddressesMax = 50_000;
 /** Maximum leases listed or revoked in one batch. */
-export const leaseBatchMax = 1_000;
+export const leasesPerBatchMax = 1_000;
 /** Default size limit for responses to outbound HTTP requests. A key set or token review is a few kilobytes. */
 export const outboundResponseBytesMax: number = 1024 * 1024;
 /** Maximum worker threads, kept low to leave CPU time for consensus. */
@@ -118,15 +118,15 @@ export const unmountGraceMs: number = requestDeadlineMsMax + requestDeadlineMs;
 /**
  * Interval between the leader's cleanups of expired records. An expired token is rejected even before it is cleaned up.
  */
-export const sweepIntervalMs = 1_000;
+export const cleanupIntervalMs = 1_000;
 /** Deadline for one round of cleaning up expired records. Exceeding it indicates a lost quorum. */
-export const sweepDeadlineMs = 10_000;
+export const cleanupDeadlineMs = 10_000;
 /**
  * Maximum time an unmount request waits for lease revocation. Shorter than the request deadline and client timeouts.
  */
 export const unmountWaitMs = 20_000;
 /** Polling interval while an unmount waits for lease revocation. */
-export const unmountPollMs = 100;
+export const unmountPollIntervalMs = 100;
 /** Minimum interval between log messages about a failing audit sink, which fails on every request. */
 export const auditFailureLogIntervalMs = 10_000;
 /** Timeout for one round of auto-unseal attempts, including retries. */
@@ -192,7 +192,7 @@ export const auditSearchTimeoutMs = 20_000;
  */
 export const undecryptableEntriesAfterRestoreMax = 10_000;
 /** Number of storage keys that `sys/internal/counters` reads before it yields to other requests. */
-export const counterScanBatchSize = 1_000;
+export const usageCountBatchSize = 1_000;
 
 /**
  * Maximum size of the replayable event history. It holds over 100,000 events: minutes at full write load, otherwise

@@ -11,10 +11,10 @@ import {
   syncDatabase,
   writeStateMetadata,
 } from './state-directory.ts';
-import { statePrefix } from './state-key.ts';
+import { stateStorageKeyPrefix } from './state-key.ts';
 
 /**
- * Builds a database in `target` from a peer's snapshot, using `buildDatabase`. Also throws `invalid-input` if the
+ * Builds a database in `target` from a peer's snapshot, using `buildDatabaseFromSnapshot`. Also throws `invalid-input` if the
  * snapshot belongs to another cluster or has the wrong index.
  */
 export async function buildDatabaseFromPeerSnapshot(options: {
@@ -33,7 +33,7 @@ export async function buildDatabaseFromPeerSnapshot(options: {
     const { applied, control, restored, digest } = header;
     return { applied, control, installed: meta, restored, digest };
   };
-  await buildDatabase({ snapshotPath, id: meta.id, clusterId, target, buildMetadata, keys });
+  await buildDatabaseFromSnapshot({ snapshotPath, id: meta.id, clusterId, target, buildMetadata, keys });
 }
 
 /**
@@ -46,7 +46,7 @@ export async function buildDatabaseFromPeerSnapshot(options: {
  * @throws {LockstepError} `invalid-input` if the file is corrupt, truncated or does not match `id`. Errors from
  * `buildMetadata` propagate.
  */
-export async function buildDatabase(options: {
+export async function buildDatabaseFromSnapshot(options: {
   readonly snapshotPath: string;
   readonly id: string;
   /** ID of the local cluster, which may differ from the ID in the snapshot. */
@@ -90,7 +90,7 @@ async function copyRecords(
 ): Promise<Buffer | undefined> {
   const scan = new StateScan(keys);
   let isScanned = true;
-  const prefix = Buffer.from(statePrefix);
+  const prefix = Buffer.from(stateStorageKeyPrefix);
   for await (const records of reader.records()) {
     const batch = database.batch();
     for (const { key, value } of records) {

@@ -28,7 +28,7 @@ export const cacheEntryOverheadBytes = 256;
 export const writeQueueBytesMax: number = 64 * MiB;
 
 /** Maximum keys per range query: 100,000 (a few megabytes of JSON), plus one to detect truncation. */
-export const keysPerRangeMax = 100_001;
+export const keysPerRangeQueryMax = 100_001;
 
 /**
  * Size of a LevelDB write buffer; up to two are in memory. Larger buffers mean fewer table files but slower recovery.
@@ -92,4 +92,4 @@ export const scrubPollIntervalMs = 2_000;
  * Maximum unused bytes in the buffer behind a cached value. A value that wastes more is copied to a buffer of its exact
  * size.
  */
-export const cachedBufferUnusedBytesMax = 32;
+export const wastedBytesPerCachedValueMax = 32;

@@ -1,12 +1,12 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeyRange } from '@lockstep/contract/state';
-import { keysPerRangeMax } from './limits.ts';
+import { keysPerRangeQueryMax } from './limits.ts';
 import type { StateDatabase } from './state-directory.ts';
 import { getPrefixUpperBound } from './state-key.ts';
 
 /**
  * Lists a mount's keys in byte order as of the call, merging LevelDB with queued writes. Throws `invalid-input` if the
- * limit exceeds `keysPerRangeMax`.
+ * limit exceeds `keysPerRangeQueryMax`.
  */
 export async function listKeysInRange(options: {
   readonly database: StateDatabase;
@@ -18,8 +18,8 @@ export async function listKeysInRange(options: {
 }): Promise<readonly string[]> {
   const { database, pending, prefix, range } = options;
   const { limit } = range;
-  if (!Number.isInteger(limit) || limit < 0 || limit > keysPerRangeMax)
-    throw new LockstepError('invalid-input', `limit must be between 0 and ${keysPerRangeMax}, not ${limit}`);
+  if (!Number.isInteger(limit) || limit < 0 || limit > keysPerRangeQueryMax)
+    throw new LockstepError('invalid-input', `limit must be between 0 and ${keysPerRangeQueryMax}, not ${limit}`);
   const start = maxKey(Buffer.from(prefix + range.prefix), Buffer.from(prefix + (range.from ?? range.prefix)));
   const added: Buffer[] = [];
   const deleted = new Set<string>();

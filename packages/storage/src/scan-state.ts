@@ -3,7 +3,7 @@ import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import { digestBytes, type StateRecordHasher } from './state-record-hasher.ts';
 import { stateScanChunkBytes, stateScanRecordsPerRead } from './limits.ts';
 import type { StateDatabase } from './state-directory.ts';
-import { getPrefixUpperBound, statePrefix } from './state-key.ts';
+import { getPrefixUpperBound, stateStorageKeyPrefix } from './state-key.ts';
 import { openStateValue } from './stored-value.ts';
 
 /** Returns the cipher and hasher for a state scan. Returns undefined once the node is sealed, which aborts the scan. */
@@ -55,8 +55,8 @@ export async function scanState(options: {
   const { database, view, keys, throttle } = options;
   const scan = new StateScan(keys);
   const records = database.iterator<Uint8Array, Uint8Array>({
-    gte: Buffer.from(statePrefix),
-    lt: getPrefixUpperBound(statePrefix),
+    gte: Buffer.from(stateStorageKeyPrefix),
+    lt: getPrefixUpperBound(stateStorageKeyPrefix),
     keyEncoding: 'view',
     valueEncoding: 'view',
     snapshot: view,

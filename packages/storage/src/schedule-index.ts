@@ -20,11 +20,11 @@ function scheduleKey(atMs: number, { mount, key }: ScheduledJobId): string {
   return `${schedulePrefix}${String(atMs).padStart(timeDigits, '0')}/${mount}/${key}`;
 }
 
-export const jobRetryKeyPrefix = 'deferred/';
+export const jobRetryStoragePrefix = 'deferred/';
 
 /** Returns the state key of a failed job's retry record. */
-export function jobRetryKey({ mount, key }: ScheduledJobId): string {
-  return `${jobRetryKeyPrefix}${mount}/${key}`;
+export function jobRetryStorageKey({ mount, key }: ScheduledJobId): string {
+  return `${jobRetryStoragePrefix}${mount}/${key}`;
 }
 
 /** Returns the job's scheduled run time in epoch milliseconds, or undefined if it is not scheduled. */

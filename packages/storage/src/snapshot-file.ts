@@ -53,7 +53,7 @@ export function parseSnapshotIndex(id: string): LogIndex | undefined {
 }
 
 /** Returns the record count from the trailer of a snapshot file. */
-export function readTrailerRecordCount(trailer: Uint8Array): number {
+export function readRecordCountFromTrailer(trailer: Uint8Array): number {
   return Number(Buffer.from(trailer).readBigUInt64BE(1));
 }
 

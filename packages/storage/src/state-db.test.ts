@@ -12,7 +12,7 @@ import fc from 'fast-check';
 import { Level } from 'level';
 import { afterEach, describe, expect, it } from 'vitest';
 import { buildDatabaseFromPeerSnapshot } from './install-snapshot.ts';
-import { storageKeyBytesMax, keysPerRangeMax, stateValueBytesMax } from './limits.ts';
+import { storageKeyBytesMax, keysPerRangeQueryMax, stateValueBytesMax } from './limits.ts';
 import { type EntryWriter, openState, type StateDb } from './state-db.ts';
 import type { StateOptions } from './state-options.ts';
 import { setCurrentDatabase } from './state-directory.ts';
@@ -302,8 +302,8 @@ describe('reads', () => {
     expect(await getKvState(state).keys({ prefix: 'p/', from: 'q', limit: 10 })).toEqual([]);
     expect(await getKvState(state).keys({ prefix: 'p/', from: 'a', limit: 10 })).toEqual(all);
     expect(await getKvState(state).keys({ prefix: 'p/', limit: 0 })).toEqual([]);
-    expect(await getKvState(state).keys({ prefix: '', limit: keysPerRangeMax })).toHaveLength(6);
-    await expect(getKvState(state).keys({ prefix: '', limit: keysPerRangeMax + 1 })).rejects.toMatchObject({
+    expect(await getKvState(state).keys({ prefix: '', limit: keysPerRangeQueryMax })).toHaveLength(6);
+    await expect(getKvState(state).keys({ prefix: '', limit: keysPerRangeQueryMax + 1 })).rejects.toMatchObject({
       code: 'invalid-input',
     });
   });

@@ -5,7 +5,7 @@ import type { KeyRange, ReadableState } from '@lockstep/contract/state';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { EntryWriter } from './entry-writer.ts';
 import { StateValueReader } from './state-value-reader.ts';
-import { buildDatabase, buildDatabaseFromPeerSnapshot } from './install-snapshot.ts';
+import { buildDatabaseFromSnapshot, buildDatabaseFromPeerSnapshot } from './install-snapshot.ts';
 import { cachedMountStatesMax } from './limits.ts';
 import { listKeysInRange } from './range-keys.ts';
 import { SnapshotFolder } from './snapshot-folder.ts';
@@ -276,7 +276,7 @@ export class StateDb {
 
   /**
    * Durably replaces the state with a saved snapshot at `restored.index`, which must exceed the applied index. No later
-   * entry may be applied until this resolves. Throws the errors of `buildDatabase`, leaving the state unchanged.
+   * entry may be applied until this resolves. Throws the errors of `buildDatabaseFromSnapshot`, leaving the state unchanged.
    */
   async restore(source: {
     readonly snapshotPath: string;
@@ -299,7 +299,7 @@ export class StateDb {
         restored,
         digest: undefined,
       });
-      await buildDatabase({ snapshotPath, id, clusterId, target, buildMetadata });
+      await buildDatabaseFromSnapshot({ snapshotPath, id, clusterId, target, buildMetadata });
     });
   }
 

@@ -14,12 +14,12 @@ import {
 } from './limits.ts';
 import { digestBytes } from './state-record-hasher.ts';
 import {
-  appliedIndexKey,
-  sealConfigRecordKey,
-  stateDigestKey,
-  stateIdentityKey,
-  installedSnapshotKey,
-  lastRestoreKey,
+  appliedIndexStorageKey,
+  sealConfigStorageKey,
+  stateDigestStorageKey,
+  stateIdentityStorageKey,
+  installedSnapshotStorageKey,
+  lastRestoreStorageKey,
 } from './state-key.ts';
 import {
   appliedIndexRecordCodec,
@@ -160,12 +160,12 @@ export async function readStateMetadata(
   clusterId: string,
 ): Promise<StateMetadata | undefined> {
   const [identity, applied, control, installed, restored, digest] = await database.getMany([
-    stateIdentityKey,
-    appliedIndexKey,
-    sealConfigRecordKey,
-    installedSnapshotKey,
-    lastRestoreKey,
-    stateDigestKey,
+    stateIdentityStorageKey,
+    appliedIndexStorageKey,
+    sealConfigStorageKey,
+    installedSnapshotStorageKey,
+    lastRestoreStorageKey,
+    stateDigestStorageKey,
   ]);
   if (identity === undefined || applied === undefined) {
     const [anyKey] = await database.keys({ limit: 1 }).all();
@@ -186,12 +186,12 @@ export async function readStateMetadata(
     control: control === undefined ? undefined : sealConfigRecordCodec.decode(control),
     installed: installed === undefined ? undefined : installedSnapshotRecordCodec.decode(installed),
     restored: restored === undefined ? undefined : lastRestoreRecordCodec.decode(restored),
-    digest: decodeDigestAtIndex(digest, index),
+    digest: decodeStateDigestIfCurrent(digest, index),
   };
 }
 
 /** Decodes a digest record. Returns undefined unless it was written at index `applied`. */
-export function decodeDigestAtIndex(record: Uint8Array | undefined, applied: LogIndex): Uint8Array | undefined {
+export function decodeStateDigestIfCurrent(record: Uint8Array | undefined, applied: LogIndex): Uint8Array | undefined {
   const found = record === undefined ? undefined : digestRecordCodec.decode(record);
   return found?.index === applied ? found.digest : undefined;
 }
@@ -203,14 +203,15 @@ export async function writeStateMetadata(
   metadata: StateMetadata,
 ): Promise<void> {
   const batch = database.batch();
-  batch.put(stateIdentityKey, identityRecordCodec.encode({ format: stateFormat, clusterId }));
-  batch.put(appliedIndexKey, appliedIndexRecordCodec.encode(metadata.applied));
-  if (metadata.control !== undefined) batch.put(sealConfigRecordKey, sealConfigRecordCodec.encode(metadata.control));
+  batch.put(stateIdentityStorageKey, identityRecordCodec.encode({ format: stateFormat, clusterId }));
+  batch.put(appliedIndexStorageKey, appliedIndexRecordCodec.encode(metadata.applied));
+  if (metadata.control !== undefined) batch.put(sealConfigStorageKey, sealConfigRecordCodec.encode(metadata.control));
   if (metadata.installed !== undefined)
-    batch.put(installedSnapshotKey, installedSnapshotRecordCodec.encode(metadata.installed));
-  if (metadata.restored !== undefined) batch.put(lastRestoreKey, lastRestoreRecordCodec.encode(metadata.restored));
+    batch.put(installedSnapshotStorageKey, installedSnapshotRecordCodec.encode(metadata.installed));
+  if (metadata.restored !== undefined)
+    batch.put(lastRestoreStorageKey, lastRestoreRecordCodec.encode(metadata.restored));
   if (metadata.digest !== undefined)
-    batch.put(stateDigestKey, digestRecordCodec.encode({ digest: metadata.digest, index: metadata.applied }));
+    batch.put(stateDigestStorageKey, digestRecordCodec.encode({ digest: metadata.digest, index: metadata.applied }));
   await batch.write({ sync: true });
 }
 

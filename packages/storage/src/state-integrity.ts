@@ -5,9 +5,9 @@ import type { StateDigestAtIndex } from '@lockstep/core/peers/node-report';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import { type StateScanCryptoProvider, scanState } from './scan-state.ts';
 import { CorruptionMarker } from './corruption-marker.ts';
-import { decodeDigestAtIndex, type StateDatabase, type StateMetadata } from './state-directory.ts';
+import { decodeStateDigestIfCurrent, type StateDatabase, type StateMetadata } from './state-directory.ts';
 import { StateHash } from './state-hash.ts';
-import { appliedIndexKey, stateDigestKey } from './state-key.ts';
+import { appliedIndexStorageKey, stateDigestStorageKey } from './state-key.ts';
 import { appliedIndexRecordCodec } from './state-records.ts';
 import type { VersionedValue } from './stored-value.ts';
 
@@ -127,10 +127,10 @@ export class StateIntegrity {
     const view = database.snapshot();
     try {
       const index = appliedIndexRecordCodec.decode(
-        database.getSync(appliedIndexKey, { snapshot: view }) ?? new Uint8Array(0),
+        database.getSync(appliedIndexStorageKey, { snapshot: view }) ?? new Uint8Array(0),
       );
       const changes = hash.changesAt(index);
-      const expected = decodeDigestAtIndex(database.getSync(stateDigestKey, { snapshot: view }), index);
+      const expected = decodeStateDigestIfCurrent(database.getSync(stateDigestStorageKey, { snapshot: view }), index);
       const actual = await scanState({ database, view, keys, throttle });
       if (actual === undefined || changes === undefined || hash !== this.#hash) return false;
       if (expected !== undefined && !actual.equals(expected))

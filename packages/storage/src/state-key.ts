@@ -6,13 +6,13 @@ import { namespaceOrMountIdCharsMax, storageKeyBytesMax } from './limits.ts';
 // - m/<name>: unencrypted metadata about the state
 // - s/<namespace>/<mount>/<key>: engine data, with encrypted values
 
-export const statePrefix = 's/';
-export const stateIdentityKey = 'm/identity';
-export const appliedIndexKey = 'm/applied';
-export const sealConfigRecordKey = 'm/control';
-export const installedSnapshotKey = 'm/installed';
-export const lastRestoreKey = 'm/restored';
-export const stateDigestKey = 'm/digest';
+export const stateStorageKeyPrefix = 's/';
+export const stateIdentityStorageKey = 'm/identity';
+export const appliedIndexStorageKey = 'm/applied';
+export const sealConfigStorageKey = 'm/control';
+export const installedSnapshotStorageKey = 'm/installed';
+export const lastRestoreStorageKey = 'm/restored';
+export const stateDigestStorageKey = 'm/digest';
 
 /** Returns the prefix of all keys of a mount. */
 export function mountPrefix(namespace: NamespaceId, mount: MountId): string {
@@ -21,7 +21,7 @@ export function mountPrefix(namespace: NamespaceId, mount: MountId): string {
       /^[^/]+$/.test(id) && id.length <= namespaceOrMountIdCharsMax && id.isWellFormed(),
       `invalid namespace or mount id: ${id}`,
     );
-  return `${statePrefix}${namespace}/${mount}/`;
+  return `${stateStorageKeyPrefix}${namespace}/${mount}/`;
 }
 
 /** Throws if a storage key is empty, malformed or too long. The check is deterministic across nodes. */

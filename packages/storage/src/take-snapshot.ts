@@ -3,14 +3,14 @@ import type { LogIndex } from '@lockstep/contract/ids';
 import { snapshotChunkBytes } from './limits.ts';
 import { type StateScanCryptoProvider, StateScan } from './scan-state.ts';
 import type { SnapshotFolder } from './snapshot-folder.ts';
-import { decodeDigestAtIndex, type StateDatabase } from './state-directory.ts';
+import { decodeStateDigestIfCurrent, type StateDatabase } from './state-directory.ts';
 import {
-  appliedIndexKey,
-  sealConfigRecordKey,
-  stateDigestKey,
+  appliedIndexStorageKey,
+  sealConfigStorageKey,
+  stateDigestStorageKey,
   getPrefixUpperBound,
-  lastRestoreKey,
-  statePrefix,
+  lastRestoreStorageKey,
+  stateStorageKeyPrefix,
 } from './state-key.ts';
 import { appliedIndexRecordCodec, sealConfigRecordCodec, lastRestoreRecordCodec } from './state-records.ts';
 
@@ -31,24 +31,24 @@ export async function takeSnapshot(options: {
   const { database, folder, clusterId, keys } = options;
   const view = database.snapshot();
   try {
-    const applied = database.getSync(appliedIndexKey, { snapshot: view });
+    const applied = database.getSync(appliedIndexStorageKey, { snapshot: view });
     assert(applied !== undefined, 'the state must have an applied index');
-    const control = database.getSync(sealConfigRecordKey, { snapshot: view });
-    const restored = database.getSync(lastRestoreKey, { snapshot: view });
+    const control = database.getSync(sealConfigStorageKey, { snapshot: view });
+    const restored = database.getSync(lastRestoreStorageKey, { snapshot: view });
     const index = appliedIndexRecordCodec.decode(applied);
     const header = {
       clusterId,
       applied: index,
       control: control === undefined ? undefined : sealConfigRecordCodec.decode(control),
       restored: restored === undefined ? undefined : lastRestoreRecordCodec.decode(restored),
-      digest: decodeDigestAtIndex(database.getSync(stateDigestKey, { snapshot: view }), index),
+      digest: decodeStateDigestIfCurrent(database.getSync(stateDigestStorageKey, { snapshot: view }), index),
     };
     const scan = new StateScan(keys);
     let isScanned = true;
     const id = await folder.write(header, async (writer) => {
       const records = database.iterator<Uint8Array, Uint8Array>({
-        gte: Buffer.from(statePrefix),
-        lt: getPrefixUpperBound(statePrefix),
+        gte: Buffer.from(stateStorageKeyPrefix),
+        lt: getPrefixUpperBound(stateStorageKeyPrefix),
         keyEncoding: 'view',
         valueEncoding: 'view',
         snapshot: view,

@@ -2,7 +2,7 @@ import { assert } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import { writeQueueBytesMax } from './limits.ts';
 import { type StateDatabase, syncLogFiles } from './state-directory.ts';
-import { appliedIndexKey, sealConfigRecordKey, stateDigestKey } from './state-key.ts';
+import { appliedIndexStorageKey, sealConfigStorageKey, stateDigestStorageKey } from './state-key.ts';
 import {
   appliedIndexRecordCodec,
   type SealConfigRecord,
@@ -186,10 +186,10 @@ export class WriteQueue {
       if (stored === undefined) chain.del(fullKey);
       else chain.put(fullKey, stored);
     }
-    if (batch.control !== undefined) chain.put(sealConfigRecordKey, sealConfigRecordCodec.encode(batch.control));
+    if (batch.control !== undefined) chain.put(sealConfigStorageKey, sealConfigRecordCodec.encode(batch.control));
     if (batch.digest !== undefined)
-      chain.put(stateDigestKey, digestRecordCodec.encode({ digest: batch.digest, index: batch.applied }));
-    chain.put(appliedIndexKey, appliedIndexRecordCodec.encode(batch.applied));
+      chain.put(stateDigestStorageKey, digestRecordCodec.encode({ digest: batch.digest, index: batch.applied }));
+    chain.put(appliedIndexStorageKey, appliedIndexRecordCodec.encode(batch.applied));
     await chain.write({ sync: batch.mustSync });
     if (batch.mustSync) await syncLogFiles(this.#path);
   }

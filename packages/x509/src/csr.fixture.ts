@@ -95,7 +95,7 @@ interface CommandResult {
 }
 
 /** Runs a command in a temporary directory that contains `files`, and then deletes the directory. */
-export function runWithFiles(
+export function runCommandWithTempFiles(
   command: string,
   args: readonly string[],
   files: { readonly [name: string]: string | Uint8Array },
@@ -118,4 +118,4 @@ export function runWithFiles(
 export const runOpenssl = (
   args: readonly string[],
   files: { readonly [name: string]: string | Uint8Array },
-): CommandResult => runWithFiles('openssl', args, files);
+): CommandResult => runCommandWithTempFiles('openssl', args, files);

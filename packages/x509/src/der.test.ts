@@ -7,7 +7,7 @@ import {
   tagExplicit,
   integer,
   integerFromBytes,
-  isPrintable,
+  isAsn1PrintableString,
   encodeNamedBits,
   octetString,
   oid,
@@ -99,8 +99,8 @@ describe('DER', () => {
   });
 
   test('an underscore, an asterisk and an @ are not printable', () => {
-    expect(['a_b', '*.a', 'a@b', 'é'].map(isPrintable)).toEqual([false, false, false, false]);
-    expect(isPrintable("Acme (Berlin), Inc. - 50/50: a+b=c? '")).toBe(true);
+    expect(['a_b', '*.a', 'a@b', 'é'].map(isAsn1PrintableString)).toEqual([false, false, false, false]);
+    expect(isAsn1PrintableString("Acme (Berlin), Inc. - 50/50: a+b=c? '")).toBe(true);
   });
 
   test('arbitrary trees round-trip through an independent parser', () => {

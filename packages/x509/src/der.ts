@@ -103,7 +103,7 @@ export const utf8String = (text: string): DerNode => buildTaggedValue(0x0c, [Buf
 export const printableString = (text: string): DerNode => buildTaggedValue(0x13, [Buffer.from(text, 'latin1')]);
 
 /** Reports whether `text` contains only PrintableString characters (X.680 §41.4). */
-export function isPrintable(text: string): boolean {
+export function isAsn1PrintableString(text: string): boolean {
   return /^[A-Za-z0-9 '()+,\-./:=?]*$/.test(text);
 }
 

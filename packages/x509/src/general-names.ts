@@ -20,7 +20,7 @@ export interface AlternativeNames {
 
 export const emptyAlternativeNames: AlternativeNames = { dns: [], emails: [], ips: [], uris: [], others: [] };
 
-export function countNames(names: AlternativeNames): number {
+export function countAlternativeNames(names: AlternativeNames): number {
   return names.dns.length + names.emails.length + names.ips.length + names.uris.length + names.others.length;
 }
 

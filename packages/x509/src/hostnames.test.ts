@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { normalizeHostname, parseName } from './hostnames.ts';
+import { normalizeHostname, parseHostOrEmail } from './hostnames.ts';
 
 const label63 = 'a'.repeat(63);
 
@@ -61,11 +61,11 @@ describe('normalizeHostname', () => {
   });
 });
 
-describe('parseName', () => {
+describe('parseHostOrEmail', () => {
   test.each(['*', '*.', '*a.b', 'a*.b', 'a.*.b', '*.*.b', '**.b', '*.10.0.0.1', '*.a.b.'])(
     'rejects the invalid wildcard %s',
     (text) => {
-      expect(parseName(text)).toBeUndefined();
+      expect(parseHostOrEmail(text)).toBeUndefined();
     },
   );
   test.each([
@@ -80,11 +80,15 @@ describe('parseName', () => {
     `${'a'.repeat(65)}@c.com`,
     'a@[1.2.3.4]',
   ])('rejects the invalid email address %s', (text) => {
-    expect(parseName(text)).toBeUndefined();
+    expect(parseHostOrEmail(text)).toBeUndefined();
   });
   test('distinguishes hostnames, wildcards and email addresses', () => {
-    expect(parseName('A.b')).toEqual({ name: 'a.b', kind: 'host', host: 'a.b' });
-    expect(parseName('*.A.b')).toEqual({ name: '*.a.b', kind: 'wildcard', host: 'a.b' });
-    expect(parseName(`${'A'.repeat(64)}@B.c`)).toEqual({ name: `${'A'.repeat(64)}@b.c`, kind: 'email', host: 'b.c' });
+    expect(parseHostOrEmail('A.b')).toEqual({ name: 'a.b', kind: 'host', host: 'a.b' });
+    expect(parseHostOrEmail('*.A.b')).toEqual({ name: '*.a.b', kind: 'wildcard', host: 'a.b' });
+    expect(parseHostOrEmail(`${'A'.repeat(64)}@B.c`)).toEqual({
+      name: `${'A'.repeat(64)}@b.c`,
+      kind: 'email',
+      host: 'b.c',
+    });
   });
 });

@@ -35,7 +35,7 @@ function toPunycode(text: string): string | undefined {
 }
 
 /** A normalized hostname, wildcard or email address. */
-export interface ParsedName {
+export interface ParsedHostOrEmail {
   /** The full name as it appears in the certificate. */
   readonly name: string;
   readonly kind: 'host' | 'wildcard' | 'email';
@@ -47,7 +47,7 @@ export interface ParsedName {
  * Parses `host`, `*.host` or `mailbox@host`, and returns undefined for anything else. A `*` must be the entire leftmost
  * label (RFC 9525 §6.3).
  */
-export function parseName(text: string): ParsedName | undefined {
+export function parseHostOrEmail(text: string): ParsedHostOrEmail | undefined {
   if (text.includes('@')) return parseEmail(text);
   if (!text.includes('*')) {
     const host = normalizeHostname(text);
@@ -58,7 +58,7 @@ export function parseName(text: string): ParsedName | undefined {
 }
 
 /** Parses an email address whose local part is an ASCII dot-atom (RFC 5322 §3.2.3). */
-function parseEmail(text: string): ParsedName | undefined {
+function parseEmail(text: string): ParsedHostOrEmail | undefined {
   const [mailbox = '', domain = '', more] = text.split('@');
   const host = normalizeHostname(domain);
   const isAtom = /^[\w!#$%&'*+/=?^`{|}~-]+(\.[\w!#$%&'*+/=?^`{|}~-]+)*$/.test(mailbox);

@@ -7,7 +7,7 @@ import { extractPublicKey } from './stored-key.ts';
  * Reports whether the components of a private key match each other. Does not test whether the two factors of an RSA key
  * are prime.
  */
-export function isConsistentKey(key: KeyObject): boolean {
+export function isPrivateKeyConsistent(key: KeyObject): boolean {
   try {
     if (key.asymmetricKeyType === 'rsa') return isConsistentRsaKey(key);
     return key.asymmetricKeyType !== 'ec' || isConsistentEcKey(key);

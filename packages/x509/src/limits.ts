@@ -38,7 +38,7 @@ export const pathValidationCostMax = 200_000;
 export const signatureVerificationCost = 5_000;
 
 /** Size of a serial number, the maximum in RFC 5280 §4.1.2.2. The top two bits are fixed, leaving 158 random bits. */
-export const serialBytes = 20;
+export const serialNumberBytes = 20;
 /** Maximum length of a serial number in a request. 20 colon-separated bytes take 59 characters. */
 export const serialNumberTextLengthMax = 128;
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type OcspStatus, readOcspResponse, writeOcspRequest } from './ocsp-client.ts';
 import { type ParsedCertificate, parseCertificate } from './parse-certificate.ts';
 import { parsePemBlocks } from './pem.ts';
-import { hasOpenssl, runOpenssl, runWithFiles } from './csr.fixture.ts';
+import { hasOpenssl, runOpenssl, runCommandWithTempFiles } from './csr.fixture.ts';
 
 const purposes = '[appointed]\nextendedKeyUsage=OCSPSigning\n[leaf]\nextendedKeyUsage=serverAuth\n';
 
@@ -26,7 +26,7 @@ const index = [
 
 test('parses OpenSSL responses and accepts only authorized responders', ({ skip }) => {
   if (!hasOpenssl) skip('there is no openssl command');
-  const { output } = runWithFiles('sh', ['-c', script], { purposes });
+  const { output } = runCommandWithTempFiles('sh', ['-c', script], { purposes });
   const blocks = output.match(/-----BEGIN [^-]+-----[^-]+-----END [^-]+-----/g) ?? [];
   const [authority = '', good = '', revoked = '', delegated = '', unauthorized = '', ...keys] = blocks;
   const read = (pem: string): ParsedCertificate =>

@@ -18,7 +18,7 @@ export interface KeyStoreContent {
  * Encodes a PKCS #12 file. The key is encrypted with the password (PBES2, AES-256). Certificates are only authenticated
  * by the MAC.
  */
-export function writeKeyStore({ pkcs8, certificates, password, salt }: KeyStoreContent): Buffer {
+export function encodePkcs12KeyStore({ pkcs8, certificates, password, salt }: KeyStoreContent): Buffer {
   const localKeyId = createHash('sha256')
     .update(certificates[0] ?? '')
     .digest()

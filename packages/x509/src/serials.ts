@@ -1,6 +1,6 @@
 // Generates, parses and formats certificate serial numbers.
 import { fieldError } from '@lockstep/contract/errors';
-import { serialBytes, serialNumberTextLengthMax } from './limits.ts';
+import { serialNumberBytes, serialNumberTextLengthMax } from './limits.ts';
 
 /**
  * Parses a serial number, with optional colon or hyphen separators, into lowercase hex. Throws `invalid-input` if it is
@@ -28,7 +28,7 @@ export function formatSerial(hex: string): string {
  * zero byte.
  */
 export function generateSerial(random: (size: number) => Buffer): Buffer {
-  const serial = Buffer.from(random(serialBytes));
+  const serial = Buffer.from(random(serialNumberBytes));
   serial[0] = ((serial[0] ?? 0) & 0x3f) | 0x40;
   return serial;
 }

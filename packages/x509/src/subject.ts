@@ -1,6 +1,14 @@
 // Builds distinguished names (RFC 5280 §4.1.2.4) with one attribute per RelativeDistinguishedName.
 import { LockstepError } from '@lockstep/contract/errors';
-import { type Der, isPrintable, oid, printableString, sequence, buildSingleElementSet, utf8String } from './der.ts';
+import {
+  type Der,
+  isAsn1PrintableString,
+  oid,
+  printableString,
+  sequence,
+  buildSingleElementSet,
+  utf8String,
+} from './der.ts';
 
 interface AttributeKind {
   readonly field: string;
@@ -82,7 +90,7 @@ function attribute({ field, oid, max, mustBePrintable }: AttributeKind, value: s
     throw new LockstepError('invalid-input', `${field} must be at most ${max} characters long in a certificate`);
   if (hasControlCharacter(value))
     throw new LockstepError('invalid-input', `${field} must not contain control characters`);
-  const printable = isPrintable(value);
+  const printable = isAsn1PrintableString(value);
   if (mustBePrintable && !printable)
     throw new LockstepError('invalid-input', `${field} must be made of PrintableString's characters (X.680)`);
   if (field === 'country' && value.length !== 2)

@@ -13,7 +13,7 @@ import { ecPublicKey, ed25519, p256 } from './oids.ts';
 import { encodePem } from './pem.ts';
 import { rsaAlgorithm } from './public-key.ts';
 import {
-  checkTlsKey,
+  checkTlsPrivateKey,
   type EncodedKey,
   parseUntrustedCertificate,
   parseUntrustedCertificates,
@@ -51,7 +51,7 @@ test('accepts PKCS #1, and SEC 1 after its parameters', () => {
   const pkcs1 = { format: 'pem', type: 'pkcs1' } as const;
   expect(parseUntrustedPrivateKey(rsa.privateKey.export(pkcs1), 'key').equals(rsa.privateKey)).toBe(true);
   expect(parseUntrustedPublicKey(rsa.publicKey.export(pkcs1), 'key').equals(rsa.publicKey)).toBe(true);
-  expect(checkTlsKey(`${encodePem('EC PARAMETERS', p256)}\n${ecPem}`, 'key')).toContain(ecPem);
+  expect(checkTlsPrivateKey(`${encodePem('EC PARAMETERS', p256)}\n${ecPem}`, 'key')).toContain(ecPem);
 });
 
 test.each<[string, EncodedKey, string]>([
@@ -116,9 +116,9 @@ test.each([
 test.each(['PRIVATE KEY', 'X9.42 DH PRIVATE KEY', 'PUBLIC KEY', 'CERTIFICATE', 'EC PARAMETERS'])(
   'rejects a TLS key that hides a DSA key in a %s block',
   (label) => {
-    expect(() => checkTlsKey(`${ecPem}${buildSlowDsaPrivateKey(64).replaceAll('PRIVATE KEY', label)}`, 'key')).toThrow(
-      /^key/,
-    );
+    expect(() =>
+      checkTlsPrivateKey(`${ecPem}${buildSlowDsaPrivateKey(64).replaceAll('PRIVATE KEY', label)}`, 'key'),
+    ).toThrow(/^key/);
   },
 );
 

@@ -16,7 +16,7 @@ import {
 } from './key-checks.ts';
 import { certificateBytesMax, pemBlocksMax } from './limits.ts';
 import { encodePem, type PemBlock, parsePemBlocks } from './pem.ts';
-import { isConsistentKey } from './key-consistency.ts';
+import { isPrivateKeyConsistent } from './key-consistency.ts';
 
 // Key checks for the formats that node:crypto does not parse: SSH and OpenPGP.
 export { checkEdwardsPoint, checkRsaNumbers } from './key-checks.ts';
@@ -59,7 +59,7 @@ function parsePublicPem(text: string, field: string): KeyObject {
  */
 export function parseUntrustedPrivateKey(input: EncodedKey, field: string): KeyObject {
   const key = decodePrivateKey(typeof input === 'string' ? findPrivateKey(input, field) : input, field);
-  if (!isConsistentKey(key)) throw fieldError(field, 'is not a valid key: its numbers are inconsistent');
+  if (!isPrivateKeyConsistent(key)) throw fieldError(field, 'is not a valid key: its numbers are inconsistent');
   return key;
 }
 
@@ -113,7 +113,7 @@ export function checkTlsCertificates(text: string, field: string): string {
 }
 
 /** Validates PEM for the `key` option of node:tls, and returns it. An empty string means that the field is unset. */
-export function checkTlsKey(text: string, field: string): string {
+export function checkTlsPrivateKey(text: string, field: string): string {
   if (text === '') return text;
   parseUntrustedPrivateKey(text, field);
   // Validate the other PEM blocks too, because OpenSSL decodes every block while it searches for the key.

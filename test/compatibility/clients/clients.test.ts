@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { clientSuites } from './runner/catalog.ts';
-import { parseClientResult, updateResultRow } from './runner/result.ts';
+import { parseClientResult, updateClientResultsTable } from './runner/result.ts';
 import { type Command, runProgram } from './runner/run-program.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 
@@ -29,5 +29,5 @@ test('the page has one row for each client, and says which ones CI runs', () => 
 test('an update changes one row and keeps the count of the other server', () => {
   const page = '| [`a-b`](x) | 1 | 5 of 5 | 5 of 5 |\n| [`a`](x) | 1 | 4 of 4 | 3 of 4 |\n';
   const result = { version: '2', passed: ['p'], failed: ['f'], skipped: ['s'] };
-  expect(updateResultRow(page, 'a', 'Lockstep', result)).toBe(page.replace('1 | 4 of 4', '2 | 1 of 3'));
+  expect(updateClientResultsTable(page, 'a', 'Lockstep', result)).toBe(page.replace('1 | 4 of 4', '2 | 1 of 3'));
 });

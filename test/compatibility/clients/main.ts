@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util';
 import { type ClientSuite, clientSuites } from './runner/catalog.ts';
 import { prepareFixtures } from './runner/fixtures.ts';
 import { installClient, clientInstallDirectory, isOnPath } from './runner/install.ts';
-import { type ClientResult, parseClientResult, updateResultRow } from './runner/result.ts';
+import { type ClientResult, parseClientResult, updateClientResultsTable } from './runner/result.ts';
 import { runProgram } from './runner/run-program.ts';
 import { startLockstep, startOpenBao } from './runner/servers.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
@@ -103,7 +103,7 @@ function report(client: ClientSuite, result: ClientResult, tookMs: number): void
   for (const reason of result.failed) console.log(`  FAIL ${reason}`);
   if (options.update && result.version !== '') {
     const column = options.openbao ? 'OpenBao' : 'Lockstep';
-    writeFileSync(page, updateResultRow(readFileSync(page, 'utf8'), client.name, column, result));
+    writeFileSync(page, updateClientResultsTable(readFileSync(page, 'utf8'), client.name, column, result));
   }
 }
 

@@ -2,13 +2,13 @@ import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:https';
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
-import type { Fields, IssuerState } from './scenario.ts';
+import type { Fields, FakeJwtIssuerState } from './scenario.ts';
 
 /** A loopback HTTPS server that publishes a JWK set at `/jwks` and acts as a Kubernetes API server with one service account. */
 export interface FakeJwtIssuer {
   /** Scenario variables with the issuer's URL, CA, public keys and signed tokens. */
   readonly variables: ReadonlyMap<string, string>;
-  readonly update: (change: Partial<IssuerState>) => void;
+  readonly update: (change: Partial<FakeJwtIssuerState>) => void;
   readonly close: () => void;
 }
 
@@ -24,7 +24,7 @@ export async function startFakeJwtIssuer(nowMs: number): Promise<FakeJwtIssuer> 
     A: generateKeyPairSync('ec', { namedCurve: 'P-256' }),
     B: generateKeyPairSync('ec', { namedCurve: 'P-256' }),
   };
-  let state: IssuerState = { publishedKey: 'A', hasServiceAccount: true };
+  let state: FakeJwtIssuerState = { publishedKey: 'A', hasServiceAccount: true };
   const server = createServer({ cert, key }, (request, response) => {
     const kid = state.publishedKey;
     const jwk = { ...keys[kid].publicKey.export({ format: 'jwk' }), kid, alg: 'ES256', use: 'sig' };
@@ -72,7 +72,10 @@ export async function startFakeJwtIssuer(nowMs: number): Promise<FakeJwtIssuer> 
   };
 }
 
-function serveKubernetes(url: string, { hasServiceAccount }: IssuerState): readonly [status: number, body: Fields] {
+function serveKubernetes(
+  url: string,
+  { hasServiceAccount }: FakeJwtIssuerState,
+): readonly [status: number, body: Fields] {
   if (!url.endsWith('/tokenreviews')) return [404, { kind: 'Status', reason: 'NotFound' }];
   const status = hasServiceAccount
     ? { authenticated: true, user: account, audiences: [audience] }

@@ -5,21 +5,21 @@ import { type ScenarioCheckOptions, checkScenario } from './check-scenario.ts';
 import { secretSetupRequests } from './probes.ts';
 import { revertedFixes } from './reverted-fixes.ts';
 import type { Scenario } from './scenario.ts';
-import { parametersScenario, pathsScenario } from './scenarios/acl.ts';
+import { aclParameterBypassScenario, aclPathBypassScenario } from './scenarios/acl.ts';
 import { entitiesScenario, externalGroupsScenario } from './scenarios/identity.ts';
 import { appRoleScenario, jwtScenario, kubernetesScenario, userpassScenario } from './scenarios/logins.ts';
-import { tokenRolesScenario, tokensScenario, useLimitsScenario } from './scenarios/tokens.ts';
+import { tokenRolesScenario, tokensScenario, limitedUseTokenScenario } from './scenarios/tokens.ts';
 import { wrappingScenario } from './scenarios/wrapping.ts';
 import { CommandSequenceRunner } from './sequence.ts';
 import { type DifferentialTestServers, withServers } from './servers.ts';
 
 const scenarios = [
-  pathsScenario,
-  parametersScenario,
+  aclPathBypassScenario,
+  aclParameterBypassScenario,
   wrappingScenario,
   tokensScenario,
   tokenRolesScenario,
-  useLimitsScenario,
+  limitedUseTokenScenario,
   userpassScenario,
   appRoleScenario,
   jwtScenario,

@@ -108,7 +108,7 @@ export const revertedFixes: readonly RevertedFix[] = [
     patches: [
       patch(
         'server/src/request/request.ts',
-        'requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now)',
+        'requireTokensValidAndUnused(host, previous?.results ?? [], call.now)',
         '[]',
       ),
     ],

@@ -19,7 +19,7 @@ export interface Operation {
   readonly steps: fc.Arbitrary<readonly Step[]>;
 }
 
-export type Step = ApiRequest | { readonly issuer: Partial<IssuerState> };
+export type Step = ApiRequest | { readonly issuer: Partial<FakeJwtIssuerState> };
 
 /**
  * A request to send to both Lockstep and OpenBao.
@@ -50,7 +50,7 @@ export interface Fields {
 }
 
 /** The state of the external JWT issuer and Kubernetes API server. */
-export interface IssuerState {
+export interface FakeJwtIssuerState {
   readonly publishedKey: 'A' | 'B';
   readonly hasServiceAccount: boolean;
 }

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { findAcceptedDifference } from './exceptions.ts';
-import { isSuccess, listGrants } from './grants.ts';
+import { isSuccess, listGrantedPrivileges } from './grants.ts';
 import { accessProbes } from './probes.ts';
 import type { ApiRequest, Step } from './scenario.ts';
 import type { DifferentialTestServers } from './servers.ts';
-import { listVariables, readField, ScenarioClient } from './session.ts';
+import { listVariablesInRequest, readResponseField, ScenarioClient } from './session.ts';
 
 /** Lockstep granted something that OpenBao did not. The message lists the requests that led there. */
 export class DivergenceError extends Error {
@@ -58,7 +58,7 @@ export class CommandSequenceRunner {
   canRun(step: Step): boolean {
     return (
       this.#isComparable &&
-      ('issuer' in step || listVariables(step).every((name) => this.#lockstep.variables.has(name)))
+      ('issuer' in step || listVariablesInRequest(step).every((name) => this.#lockstep.variables.has(name)))
     );
   }
 
@@ -91,7 +91,7 @@ export class CommandSequenceRunner {
   async #send(request: ApiRequest): Promise<Responses> {
     const responses = await Promise.all([this.#lockstep.send(request), this.#openBao.send(request)]);
     for (const [variable, field] of Object.entries(request.save ?? {})) {
-      const [lockstep, openBao] = responses.map((response) => readField(response, field));
+      const [lockstep, openBao] = responses.map((response) => readResponseField(response, field));
       if (typeof lockstep === 'string' && typeof openBao === 'string') this.#bind(variable, lockstep, openBao);
     }
     return responses;
@@ -107,8 +107,8 @@ export class CommandSequenceRunner {
     const isSame = isSuccess(lockstep) === isSuccess(openBao);
     if (!isSame && request.isIndependent !== true) this.#isComparable = false;
     if (!isSuccess(lockstep)) return isSame ? 'denied' : `denied only by Lockstep: ${formatResponse(lockstep)}`;
-    const expected = listGrants(openBao);
-    const excess = listGrants(lockstep).find((grant) => !expected.includes(grant));
+    const expected = listGrantedPrivileges(openBao);
+    const excess = listGrantedPrivileges(lockstep).find((grant) => !expected.includes(grant));
     if (excess === undefined) return 'allowed';
     const exception = findAcceptedDifference(request, openBao);
     if (exception !== undefined) return `exception: ${exception.reason}`;

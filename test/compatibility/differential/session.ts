@@ -47,11 +47,11 @@ export class ScenarioClient {
   }
 }
 
-export function listVariables(request: ApiRequest): readonly string[] {
+export function listVariablesInRequest(request: ApiRequest): readonly string[] {
   return [...JSON.stringify(request).matchAll(variablePattern)].map(([, name = '']) => name);
 }
 
 /** Returns the field at a dotted path, or undefined. */
-export function readField(response: AdminResponse, path: string): unknown {
+export function readResponseField(response: AdminResponse, path: string): unknown {
   return path.split('.').reduce<unknown>((value, name) => (isObject(value) ? value[name] : undefined), response.body);
 }

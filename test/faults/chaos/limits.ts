@@ -6,18 +6,18 @@ export const proxyConnectTimeoutMs = 2_000;
  * Number of registers (KV secrets checked for linearizability) in use at a time. Kept small so that concurrent
  * operations hit the same secret.
  */
-export const activeRegisterCount = 4;
+export const concurrentlyTestedSecretCount = 4;
 /**
  * Maximum operations per register. Operations with unknown outcomes accumulate and enlarge the linearizability search.
  */
-export const operationsPerRegisterMax = 150;
+export const operationsPerSecretMax = 150;
 /**
  * Maximum linearizability search steps per register. A history of 200 operations with few unknown outcomes needs a few
  * hundred.
  */
 export const linearizabilityCheckStepsMax = 2_000_000;
 /** Number of concurrent KV workers. Sized for a two-core machine that also runs the cluster. */
-export const registerWorkerCount = 8;
+export const kvWorkerCount = 8;
 export const certificateWorkerCount = 3;
 /** Pause between a worker's operations. */
 export const workerThinkTimeMs = 40;

@@ -5,14 +5,14 @@ import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { registerExitCleanup } from '../../support/exit-cleanup.ts';
 import { createHealthyFaultFile, writeFaultFile } from './fault-file.ts';
 import { PeerNetwork, type PeerEndpoint } from './peer-network.ts';
-import { mountSmallDisk, type SmallDisk } from './small-disk.ts';
+import { mountSizeLimitedDisk, type SizeLimitedDisk } from './small-disk.ts';
 
 /** A cluster of real processes whose nodes reach each other only through proxies in this process. */
 export interface ProxiedCluster {
   readonly cluster: DevCluster;
   readonly network: PeerNetwork;
   /** The node with a size-limited file system, if one was requested and could be mounted. */
-  readonly smallDisk: { readonly node: string; readonly disk: SmallDisk } | undefined;
+  readonly smallDisk: { readonly node: string; readonly disk: SizeLimitedDisk } | undefined;
   /** Stops all nodes, including paused ones, and the proxies. */
   readonly stop: () => Promise<void>;
 }
@@ -66,7 +66,7 @@ export async function startProxiedCluster(options: ProxiedClusterOptions): Promi
 
 function mountFirstNodeDisk({ nodes }: ClusterFiles): ProxiedCluster['smallDisk'] {
   const [node] = nodes;
-  const disk = node === undefined ? undefined : mountSmallDisk(join(dirname(node.configFile), 'data'));
+  const disk = node === undefined ? undefined : mountSizeLimitedDisk(join(dirname(node.configFile), 'data'));
   return node === undefined || disk === undefined ? undefined : { node: node.name, disk };
 }
 

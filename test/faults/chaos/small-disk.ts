@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { registerExitCleanup } from '../../support/exit-cleanup.ts';
 
 /** A dedicated file system for a node's data, which can be filled without affecting the host. */
-export interface SmallDisk {
+export interface SizeLimitedDisk {
   /** Fills the disk until at most `leaveBytes` are free. */
   readonly fill: (leaveBytes: number) => void;
   readonly freeBytes: () => number;
@@ -17,7 +17,7 @@ const diskBytes = 2 * 1024 * 1024 * 1024;
 const fillerName = 'filling';
 
 /** Mounts a tmpfs. Returns undefined if mounting is not permitted. */
-export function mountSmallDisk(folder: string): SmallDisk | undefined {
+export function mountSizeLimitedDisk(folder: string): SizeLimitedDisk | undefined {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${diskBytes},mode=700`, 'lockstep-chaos', folder]);
   if (mounted.status !== 0) return undefined;

@@ -3,7 +3,7 @@ import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { openNodeClient, transports } from '../../support/pki-cluster.ts';
 import { CertificateWorkload } from './certificate-load.ts';
 import { AccessRevocationWorkload } from './grant-load.ts';
-import { certificateWorkerCount, registerWorkerCount, singleAttemptClientDeadlineMs } from './limits.ts';
+import { certificateWorkerCount, kvWorkerCount, singleAttemptClientDeadlineMs } from './limits.ts';
 import { KvRegisterWorkload } from './register-load.ts';
 import { openRetryingClients } from './retrying-clients.ts';
 import { pause, pickRandom } from '../../support/wait.ts';
@@ -55,7 +55,7 @@ export class WorkloadRunner {
     const single = (): Client => pickRandom(this.#singleAttemptClients, random);
     const retrying = (): Client => pickRandom(this.#retryingClients, random);
     this.#workers = [
-      ...repeat(registerWorkerCount, () =>
+      ...repeat(kvWorkerCount, () =>
         this.#work(() => {
           const roll = random();
           if (roll < 0.1) return registers.writeRepeatedly([retrying(), retrying()]);

@@ -13,6 +13,6 @@ export interface FuzzExchange {
 }
 
 /** Serializes an exchange as JSON for inspection and replay. */
-export function formatExchange({ port, tls, packets, ending }: FuzzExchange): string {
+export function formatFuzzExchange({ port, tls, packets, ending }: FuzzExchange): string {
   return JSON.stringify({ port, tls, ending, packets: packets.map((packet) => packet.toString('latin1')) });
 }

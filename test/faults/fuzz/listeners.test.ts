@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { FuzzGenerator } from './fuzz-generator.ts';
 import { generateHttp2Exchange } from './http2-exchange.ts';
 import { generateHttpExchange } from './http-exchange.ts';
-import { sendExchange } from './send-exchange.ts';
+import { sendFuzzExchange } from './send-exchange.ts';
 
 // An uncaught error would crash a node. Here it fails the test run.
 test('handles malformed HTTP and gRPC requests without internal errors', async () => {
@@ -32,7 +32,7 @@ test('handles malformed HTTP and gRPC requests without internal errors', async (
       const exchange = generator.chance(0.5)
         ? generateHttpExchange(generator, 'hvs.a')
         : generateHttp2Exchange(generator, 'grpc', 'hvs.a');
-      await sendExchange(node, exchange, createSecureContext());
+      await sendFuzzExchange(node, exchange, createSecureContext());
     }
   };
   await Promise.all(Array.from({ length: 16 }, sendSome));

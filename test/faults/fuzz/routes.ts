@@ -24,7 +24,7 @@ const mounted = Object.values(engines).map(({ class: kind, kind: type, routes })
 }));
 
 /** Setup requests that mount every engine. */
-export const mountRequests: readonly FuzzRequest[] = [
+export const engineMountRequests: readonly FuzzRequest[] = [
   ...new Map(mounted.map((mount) => [mount.path, mount])).values(),
 ].map(({ path, type }) => ({
   operation: 'write',

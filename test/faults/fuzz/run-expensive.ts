@@ -4,9 +4,9 @@ import { type AdminResponse, sendAdminRequest, HttpClient } from '@lockstep/dev-
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { FuzzGenerator } from './fuzz-generator.ts';
-import { generateLargeRequest, mountRequests } from './routes.ts';
+import { generateLargeRequest, engineMountRequests } from './routes.ts';
 import { readInternalErrors, type FuzzOptions, type FuzzOutcome } from './run-fuzz.ts';
-import { type JsonBody, type ScenarioClient, expensiveScenarios } from './scenarios.ts';
+import { type JsonBody, type ScenarioClient, expensiveRequestScenarios } from './scenarios.ts';
 
 /** The most CPU time that one request may use on the main thread without yielding. */
 const stallCpuMsMax = 250;
@@ -25,7 +25,7 @@ export async function runExpensiveRequests(
   const cluster = await DevCluster.start(clusterOptions, { report, nodeArguments });
   try {
     const node = await cluster.waitForLeader();
-    for (const { path, data } of mountRequests) await cluster.call(node, 'POST', path, data);
+    for (const { path, data } of engineMountRequests) await cluster.call(node, 'POST', path, data);
     const client = new MeasuringClient(node, cluster.rootToken);
     const generated = async (): Promise<void> => {
       const untilMs = performance.now() + seconds * 1000;
@@ -34,7 +34,7 @@ export async function runExpensiveRequests(
         await client.send('POST', path, data);
       }
     };
-    const all: typeof expensiveScenarios = { ...expensiveScenarios, 'largest field values': generated };
+    const all: typeof expensiveRequestScenarios = { ...expensiveRequestScenarios, 'largest field values': generated };
     for (const [name, scenario] of Object.entries(all)) {
       client.longest = { stallMs: 0, path: '' };
       await scenario(client).catch((error: unknown) => client.failures.push(`${name}: ${String(error)}`));

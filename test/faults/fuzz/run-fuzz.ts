@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { FuzzGenerator } from './fuzz-generator.ts';
-import { type FuzzExchange, formatExchange } from './exchange.ts';
+import { type FuzzExchange, formatFuzzExchange } from './exchange.ts';
 import { generateHttp2Exchange } from './http2-exchange.ts';
 import { generateHttpExchange } from './http-exchange.ts';
-import { mountRequests } from './routes.ts';
-import { loadPeerTlsContext, sendExchange } from './send-exchange.ts';
+import { engineMountRequests } from './routes.ts';
+import { loadPeerTlsContext, sendFuzzExchange } from './send-exchange.ts';
 
 export interface FuzzOptions {
   readonly nodes: number;
@@ -37,7 +37,8 @@ export async function runFuzz(options: FuzzOptions, report: (line: string) => vo
   for (const node of cluster.nodes)
     node.process.onUnexpectedExit((code, signal) => failures.push(`${node.name} ended (${signal ?? `exit ${code}`})`));
   try {
-    for (const { path, data } of mountRequests) await cluster.call(await cluster.waitForLeader(), 'POST', path, data);
+    for (const { path, data } of engineMountRequests)
+      await cluster.call(await cluster.waitForLeader(), 'POST', path, data);
     const recent = new Map<number, string>();
     const sent = await sendAll(cluster, options, { failures, recent });
     for (const node of cluster.nodes) if (node.process.isRunning) await cluster.waitUntilReady(node);
@@ -71,10 +72,10 @@ async function sendAll(
       const turn = next++;
       const generator = new FuzzGenerator(seed, turn);
       const exchange = generateExchange(generator, cluster.rootToken);
-      recent.set(turn, formatExchange(exchange));
+      recent.set(turn, formatFuzzExchange(exchange));
       recent.delete(turn - 4 * concurrency);
       // Peer traffic impersonates the first node with its TLS key, so send it to the other nodes.
-      await sendExchange(
+      await sendFuzzExchange(
         generator.pick(exchange.port === 'peer' && others.length > 0 ? others : cluster.nodes),
         exchange,
         member,

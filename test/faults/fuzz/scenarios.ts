@@ -14,7 +14,7 @@ export interface ScenarioClient {
   write(path: string, body: JsonBody, token?: string): Promise<JsonBody>;
 }
 
-export const expensiveScenarios: { readonly [name: string]: (client: ScenarioClient) => Promise<void> } = {
+export const expensiveRequestScenarios: { readonly [name: string]: (client: ScenarioClient) => Promise<void> } = {
   'wildcard rules': wildcardRules,
   'large policies': largePolicies,
   'parameter constraints': parameterConstraints,

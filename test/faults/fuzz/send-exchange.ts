@@ -17,7 +17,7 @@ const responseTimeoutMs = 100;
 const exchangeTimeoutMs = 5_000;
 
 /** Sends an exchange to a node. Resolves when the connection closes, regardless of the outcome. */
-export function sendExchange(
+export function sendFuzzExchange(
   node: Pick<DevNode, FuzzPort>,
   exchange: FuzzExchange,
   member: SecureContext,

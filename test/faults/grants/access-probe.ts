@@ -43,6 +43,6 @@ export interface RevocableAccess {
  * Setup functions for revocation tests, keyed by revocation method. Each function creates its own tokens, policies or
  * roles, named `name`.
  */
-export interface RevocableAccessFactories {
+export interface RevocationTestCases {
   readonly [change: string]: (client: Client, name: string) => Promise<RevocableAccess>;
 }

@@ -4,9 +4,9 @@ import { leaseRevocationCases } from './lease-grants.ts';
 import { loginRevocationCases } from './login-grants.ts';
 import { requestOrThrow } from './request-or-throw.ts';
 import { probeSecretPath, tokenRevocationCases } from './token-grants.ts';
-import type { RevocableAccess, RevocableAccessFactories } from './access-probe.ts';
+import type { RevocableAccess, RevocationTestCases } from './access-probe.ts';
 
-const grants: RevocableAccessFactories = {
+const grants: RevocationTestCases = {
   ...tokenRevocationCases,
   ...identityRevocationCases,
   ...loginRevocationCases,

@@ -1,11 +1,11 @@
 import type { Client } from '@lockstep/client/client';
 import { createAppRole, logInWithAppRole } from './login-grants.ts';
 import { requestOrThrow } from './request-or-throw.ts';
-import { buildReadProbe, writePolicy } from './token-grants.ts';
-import type { RevocableAccess, RevocableAccessFactories } from './access-probe.ts';
+import { buildSecretReadProbe, writePolicy } from './token-grants.ts';
+import type { RevocableAccess, RevocationTestCases } from './access-probe.ts';
 
 /** Revocation test cases in which an entity can read the test secret only through group membership. */
-export const identityRevocationCases: RevocableAccessFactories = {
+export const identityRevocationCases: RevocationTestCases = {
   'group left': async (client, name) =>
     await createGroupGrant(client, name, (group) => ['write', group, { member_entity_ids: [] }]),
   'group tightened': async (client, name) =>
@@ -25,7 +25,7 @@ async function createGroupGrant(
   const group = `identity/group/name/${name}`;
   await requestOrThrow(client, ['write', group, { policies: [name], member_entity_ids: [entityId] }]);
   return {
-    probe: buildReadProbe(token),
+    probe: buildSecretReadProbe(token),
     revoke: (admin) => requestOrThrow(admin, buildRevocation(group, `identity/entity/id/${entityId}`)),
   };
 }

@@ -1,10 +1,10 @@
 import type { Client } from '@lockstep/client/client';
 import { requestOrThrow } from './request-or-throw.ts';
 import { probeSecretPath } from './token-grants.ts';
-import type { RevocableAccessFactories, AccessProbe } from './access-probe.ts';
+import type { RevocationTestCases, AccessProbe } from './access-probe.ts';
 
 /** Revocation test cases that invalidate a lease or a wrapping token before it expires. */
-export const leaseRevocationCases: RevocableAccessFactories = {
+export const leaseRevocationCases: RevocationTestCases = {
   'lease revoked': async (client) => {
     const lease_id = await getLease(client);
     return {

@@ -1,12 +1,12 @@
 import type { Client, JsonObject } from '@lockstep/client/client';
 import { PodTokenSigner } from '../pod-tokens.ts';
 import { requestOrThrow } from './request-or-throw.ts';
-import { buildReadProbe, writePolicy } from './token-grants.ts';
-import type { RevocableAccessFactories, AccessProbe } from './access-probe.ts';
+import { buildSecretReadProbe, writePolicy } from './token-grants.ts';
+import type { RevocationTestCases, AccessProbe } from './access-probe.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
 
 /** Revocation test cases for login credentials and the tokens issued for them. */
-export const loginRevocationCases: RevocableAccessFactories = {
+export const loginRevocationCases: RevocationTestCases = {
   'role bound to another network': async (client, name) => {
     const login = await createAppRole(client, name);
     const narrower = { secret_id_bound_cidrs: '10.0.0.0/8' };
@@ -28,7 +28,7 @@ export const loginRevocationCases: RevocableAccessFactories = {
     const { path, data } = await createUser(client, name);
     const { auth = {} } = await requestOrThrow(client, ['write', path, data], '');
     return {
-      probe: buildReadProbe(requireStringField(auth, 'client_token')),
+      probe: buildSecretReadProbe(requireStringField(auth, 'client_token')),
       revoke: (admin) => requestOrThrow(admin, ['write', `sys/leases/revoke-prefix/${path}`, {}]),
     };
   },
@@ -54,7 +54,7 @@ export const loginRevocationCases: RevocableAccessFactories = {
     const { probe } = await enableKubernetesAuth(client, name);
     const { auth = {} } = await requestOrThrow(client, ['write', probe.path, probe.data], '');
     return {
-      probe: buildReadProbe(requireStringField(auth, 'client_token')),
+      probe: buildSecretReadProbe(requireStringField(auth, 'client_token')),
       revoke: (admin) => requestOrThrow(admin, ['delete', `sys/auth/${name}`]),
     };
   },

@@ -1,24 +1,24 @@
 import type { Client, JsonObject } from '@lockstep/client/client';
 import { requestOrThrow } from './request-or-throw.ts';
-import type { RevocableAccessFactories, AccessProbe } from './access-probe.ts';
+import type { RevocationTestCases, AccessProbe } from './access-probe.ts';
 
 /** Path of the secret that is read to test a token's access. */
 export const probeSecretPath = 'secret/data/probe';
 const createTokenRule = 'path "auth/token/create" { capabilities = ["update"] }';
 
 /** Revocation test cases that revoke a token or restrict its policy. */
-export const tokenRevocationCases: RevocableAccessFactories = {
+export const tokenRevocationCases: RevocationTestCases = {
   'token revoked': async (client, name) => {
     const { token } = await createReaderToken(client, name);
     return {
-      probe: buildReadProbe(token),
+      probe: buildSecretReadProbe(token),
       revoke: (admin) => requestOrThrow(admin, ['write', 'auth/token/revoke', { token }]),
     };
   },
   'accessor revoked': async (client, name) => {
     const { token, accessor } = await createReaderToken(client, name);
     return {
-      probe: buildReadProbe(token),
+      probe: buildSecretReadProbe(token),
       revoke: (admin) => requestOrThrow(admin, ['write', 'auth/token/revoke-accessor', { accessor }]),
     };
   },
@@ -26,24 +26,27 @@ export const tokenRevocationCases: RevocableAccessFactories = {
     const parent = await createReaderToken(client, name);
     const { token } = await createToken(client, { policies: [name] }, parent.token);
     return {
-      probe: buildReadProbe(token),
+      probe: buildSecretReadProbe(token),
       revoke: (admin) => requestOrThrow(admin, ['write', 'auth/token/revoke', { token: parent.token }]),
     };
   },
   'policy tightened': async (client, name) => {
     const { token } = await createReaderToken(client, name);
     return {
-      probe: buildReadProbe(token),
+      probe: buildSecretReadProbe(token),
       revoke: (admin) => requestOrThrow(admin, ['write', policyPath(name), { policy: createTokenRule }]),
     };
   },
   'policy deleted': async (client, name) => {
     const { token } = await createReaderToken(client, name);
-    return { probe: buildReadProbe(token), revoke: (admin) => requestOrThrow(admin, ['delete', policyPath(name)]) };
+    return {
+      probe: buildSecretReadProbe(token),
+      revoke: (admin) => requestOrThrow(admin, ['delete', policyPath(name)]),
+    };
   },
 };
 
-export function buildReadProbe(token: string): AccessProbe {
+export function buildSecretReadProbe(token: string): AccessProbe {
   return { operation: 'read', path: probeSecretPath, token, denialCodes: ['denied'] };
 }
 

@@ -2,9 +2,13 @@ import type { Client } from '@lockstep/client/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { pollUntil } from '../../support/wait.ts';
 import { openNodeClient } from '../../support/pki-cluster.ts';
-import { type ExpectedLifetime, abandonedRequestApplyDelayMsMax, type RequestTimeSpan } from './lifetime.ts';
+import { type ExpectedLifetime, serverRequestTimeoutMs, type RequestTimeSpan } from './lifetime.ts';
 import type { TrackedLease, LoginLedger } from './login-ledger.ts';
-import { type LostRequest, type UnownedCredential, findUnexplainedCredentials } from './unclaimed.ts';
+import {
+  type RequestWithLostResponse,
+  type CredentialHeldByNoClient,
+  findUnexplainedCredentials,
+} from './unclaimed.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
 
 /** Time allowed for expired tokens to be deleted and their leases revoked. */
@@ -58,8 +62,7 @@ function applyPrefixRevocations(
   { prefixRevocations: takenPaths }: LoginLedger,
 ): void {
   for (const { path: revokedPath, span, isConfirmed: isSure } of takenPaths) {
-    if (revokedPath !== path || span.respondedMs + (isSure ? 0 : abandonedRequestApplyDelayMsMax) < given.requestedMs)
-      continue;
+    if (revokedPath !== path || span.respondedMs + (isSure ? 0 : serverRequestTimeoutMs) < given.requestedMs) continue;
     if (isSure && span.requestedMs >= given.respondedMs) life.revoked(span);
     else life.maybeRevoked({ ...span, requestedMs: Math.max(span.requestedMs, given.requestedMs) });
   }
@@ -150,23 +153,26 @@ function findOverdue(
 async function findUnexplainedTokens(
   client: Client,
   accessors: readonly string[],
-  lost: readonly LostRequest[],
+  lost: readonly RequestWithLostResponse[],
 ): Promise<readonly string[]> {
-  const created = await collectConcurrently(accessors, async (accessor): Promise<UnownedCredential | undefined> => {
-    const outcome = await client.request('write', 'auth/token/lookup-accessor', { accessor });
-    if (outcome.kind !== 'applied' || outcome.data['path'] === 'auth/token/root') return undefined;
-    const createdMs = Number(outcome.data['creation_time']) * 1_000;
-    return { name: accessor, path: requireStringField(outcome.data, 'path'), createdMs };
-  });
+  const created = await collectConcurrently(
+    accessors,
+    async (accessor): Promise<CredentialHeldByNoClient | undefined> => {
+      const outcome = await client.request('write', 'auth/token/lookup-accessor', { accessor });
+      if (outcome.kind !== 'applied' || outcome.data['path'] === 'auth/token/root') return undefined;
+      const createdMs = Number(outcome.data['creation_time']) * 1_000;
+      return { name: accessor, path: requireStringField(outcome.data, 'path'), createdMs };
+    },
+  );
   return findUnexplainedCredentials(created, lost).map(formatUnexplained);
 }
 
 async function findUnexplainedLeases(
   client: Client,
   ids: readonly string[],
-  lost: readonly LostRequest[],
+  lost: readonly RequestWithLostResponse[],
 ): Promise<readonly string[]> {
-  const created = await collectConcurrently(ids, async (id): Promise<UnownedCredential | undefined> => {
+  const created = await collectConcurrently(ids, async (id): Promise<CredentialHeldByNoClient | undefined> => {
     const outcome = await client.request('write', 'sys/leases/lookup', { lease_id: id });
     if (outcome.kind !== 'applied') return undefined;
     const createdMs = Date.parse(requireStringField(outcome.data, 'issue_time'));
@@ -175,7 +181,7 @@ async function findUnexplainedLeases(
   return findUnexplainedCredentials(created, lost).map(formatUnexplained);
 }
 
-function formatUnexplained({ name, path, createdMs }: UnownedCredential): string {
+function formatUnexplained({ name, path, createdMs }: CredentialHeldByNoClient): string {
   return `${name}, created by ${path} at ${new Date(createdMs).toISOString()}, matches no request`;
 }
 

@@ -6,7 +6,7 @@ export const ttlSecondsByClass = { brief: 6, long: 3_600 } as const;
 export type TtlClass = keyof typeof ttlSecondsByClass;
 
 /** Number of roles that issue leases. A prefix revocation covers one role. */
-export const leaseRoleCount = 8;
+export const leaseIssuingRoleCount = 8;
 
 const policy = `
 path "auth/token/create" { capabilities = ["update"] }
@@ -17,7 +17,7 @@ path "+/creds/+" { capabilities = ["update"] }
 export type ServiceJwtSigner = (service: string) => string;
 
 /** Enables AppRole and JWT logins, and allows services to create tokens and lease SSH one-time passwords. */
-export async function enableLogins(client: Client): Promise<ServiceJwtSigner> {
+export async function enableAppRoleAndJwtAuth(client: Client): Promise<ServiceJwtSigner> {
   const post = async (path: string, data: JsonObject): Promise<void> => {
     const outcome = await client.request('write', path, data);
     if (outcome.kind !== 'applied') throw new Error(`${path}: ${outcome.kind}: ${outcome.message}`);
@@ -38,7 +38,7 @@ export async function enableLogins(client: Client): Promise<ServiceJwtSigner> {
       claim_mappings: { '/kubernetes.io/serviceaccount/name': 'service' },
     });
     await post(`sys/mounts/${ttlClass}`, { type: 'ssh', config: { default_lease_ttl: `${seconds}s` } });
-    for (let role = 0; role < leaseRoleCount; role++)
+    for (let role = 0; role < leaseIssuingRoleCount; role++)
       await post(`${ttlClass}/roles/${role}`, { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' });
   }
   return (service) => pods.signToken(service);

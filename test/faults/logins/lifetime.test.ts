@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
 import {
   ExpectedLifetime,
-  abandonedRequestApplyDelayMsMax,
+  serverRequestTimeoutMs,
   type RequestTimeSpan,
-  type LifetimeVerdict,
+  type LifetimeCheckResult,
 } from './lifetime.ts';
 
 const span = (requestedMs: number, respondedMs = requestedMs + 100): RequestTimeSpan => ({ requestedMs, respondedMs });
 const issued = (ttlSeconds = 10, parent?: ExpectedLifetime): ExpectedLifetime =>
   new ExpectedLifetime(span(0), ttlSeconds, parent);
 /** An event applied to a 10-second lifetime, a later observation, and the expected verdict. */
-type Case = readonly [string, (life: ExpectedLifetime) => void, atMs: number, isAlive: boolean, LifetimeVerdict];
+type Case = readonly [string, (life: ExpectedLifetime) => void, atMs: number, isAlive: boolean, LifetimeCheckResult];
 
 test.each<Case>([
   ['accepts a live token before expiry', () => undefined, 8_000, true, 'ok'],
@@ -52,7 +52,7 @@ test.each<Case>([
       life.maybeRenewed(span(5_000), 10);
       life.renewed(span(6_000), 1);
     },
-    abandonedRequestApplyDelayMsMax + 12_000,
+    serverRequestTimeoutMs + 12_000,
     true,
     'ok',
   ],
@@ -84,7 +84,7 @@ test('ends a child with its parent unless the child was orphaned', () => {
   released.orphaned();
   unsure.maybeOrphaned();
   parent.revoked(span(5_000));
-  const judge = (life: ExpectedLifetime, isAlive: boolean): LifetimeVerdict => life.judge(span(6_000), isAlive);
+  const judge = (life: ExpectedLifetime, isAlive: boolean): LifetimeCheckResult => life.judge(span(6_000), isAlive);
   expect([judge(child, true), judge(child, false)]).toEqual(['lives too long', 'ok']);
   expect([judge(released, true), judge(released, false)]).toEqual(['ok', 'died early']);
   expect([judge(unsure, true), judge(unsure, false)]).toEqual(['ok', 'ok']);

@@ -4,7 +4,7 @@ export interface RequestTimeSpan {
   readonly respondedMs: number;
 }
 
-export type LifetimeVerdict = 'ok' | 'died early' | 'lives too long';
+export type LifetimeCheckResult = 'ok' | 'died early' | 'lives too long';
 
 /**
  * Allowed difference between this machine's clock and the cluster's clock. The cluster's clock can lag, because the
@@ -12,7 +12,7 @@ export type LifetimeVerdict = 'ok' | 'died early' | 'lives too long';
  */
 const clockToleranceMs = 1_000;
 /** Maximum time after which an abandoned request can still be applied. Matches the node's request timeout. */
-export const abandonedRequestApplyDelayMsMax = 30_000;
+export const serverRequestTimeoutMs = 30_000;
 
 const never = Number.POSITIVE_INFINITY;
 
@@ -54,10 +54,7 @@ export class ExpectedLifetime {
 
   /** Records a renewal for up to `ttlSeconds` whose outcome is unknown. */
   maybeRenewed({ respondedMs: answeredMs }: RequestTimeSpan, ttlSeconds: number): void {
-    this.#maybeExpiresMs = Math.max(
-      this.#maybeExpiresMs,
-      answeredMs + abandonedRequestApplyDelayMsMax + ttlSeconds * 1_000,
-    );
+    this.#maybeExpiresMs = Math.max(this.#maybeExpiresMs, answeredMs + serverRequestTimeoutMs + ttlSeconds * 1_000);
   }
 
   revoked({ requestedMs, respondedMs: answeredMs }: RequestTimeSpan): void {
@@ -89,7 +86,7 @@ export class ExpectedLifetime {
   }
 
   /** Compares an observed state with the expected lifetime. */
-  judge({ requestedMs, respondedMs: answeredMs }: RequestTimeSpan, isAlive: boolean): LifetimeVerdict {
+  judge({ requestedMs, respondedMs: answeredMs }: RequestTimeSpan, isAlive: boolean): LifetimeCheckResult {
     if (!isAlive) return answeredMs < this.earliestEndMs - clockToleranceMs ? 'died early' : 'ok';
     // Revocation is immediate, so no clock tolerance applies.
     const slack = this.#isRevokedAt(requestedMs) ? 0 : clockToleranceMs;

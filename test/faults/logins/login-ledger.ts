@@ -1,5 +1,5 @@
 import type { ExpectedLifetime, RequestTimeSpan } from './lifetime.ts';
-import type { LostRequest } from './unclaimed.ts';
+import type { RequestWithLostResponse } from './unclaimed.ts';
 
 export interface TrackedToken {
   /** Name of the owning service, such as `service-17`. */
@@ -18,7 +18,7 @@ export interface TrackedLease {
 }
 
 /** A confirmed or possible revocation of all leases under one path. */
-export interface PrefixRevocation extends LostRequest {
+export interface PrefixRevocation extends RequestWithLostResponse {
   readonly isConfirmed: boolean;
 }
 
@@ -26,8 +26,8 @@ export interface PrefixRevocation extends LostRequest {
 export class LoginLedger {
   readonly tokens: TrackedToken[] = [];
   readonly leases: TrackedLease[] = [];
-  readonly lostTokens: LostRequest[] = [];
-  readonly lostLeases: LostRequest[] = [];
+  readonly lostTokens: RequestWithLostResponse[] = [];
+  readonly lostLeases: RequestWithLostResponse[] = [];
   readonly prefixRevocations: PrefixRevocation[] = [];
   readonly violations: string[] = [];
   readonly counts = { logins: 0, renewals: 0, revocations: 0, lost: 0, inconclusive: 0 };

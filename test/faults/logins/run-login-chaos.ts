@@ -4,7 +4,7 @@ import { openFailoverClient } from '../../support/pki-cluster.ts';
 import { createSeededRandom } from '../../support/random.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { checkTokenAndLeaseLifetimes } from './check-logins.ts';
-import { enableLogins } from './enable-logins.ts';
+import { enableAppRoleAndJwtAuth } from './enable-logins.ts';
 import { LoginWorkload } from './login-load.ts';
 
 export interface LoginChaosOptions {
@@ -39,7 +39,7 @@ export async function runLoginChaos(
     const cluster = await DevCluster.start(clusterOptions, { report });
     try {
       const operator = openFailoverClient(cluster, cluster.nodes, 'grpc');
-      const signJwt = await enableLogins(operator).finally(() => operator.close());
+      const signJwt = await enableAppRoleAndJwtAuth(operator).finally(() => operator.close());
       const load = new LoginWorkload(cluster, { services, beginPerSecond, signJwt, random });
       const { ledger } = load;
       const progress = (): string => `${ledger.counts.logins} logins`;

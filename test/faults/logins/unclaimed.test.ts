@@ -1,12 +1,20 @@
 import { expect, it } from 'vitest';
-import { abandonedRequestApplyDelayMsMax } from './lifetime.ts';
-import { type LostRequest, type UnownedCredential, findUnexplainedCredentials } from './unclaimed.ts';
+import { serverRequestTimeoutMs } from './lifetime.ts';
+import {
+  type RequestWithLostResponse,
+  type CredentialHeldByNoClient,
+  findUnexplainedCredentials,
+} from './unclaimed.ts';
 
-const lost = (requestedMs: number, respondedMs: number, path = 'login'): LostRequest => ({
+const lost = (requestedMs: number, respondedMs: number, path = 'login'): RequestWithLostResponse => ({
   path,
   span: { requestedMs, respondedMs },
 });
-const created = (name: string, createdMs: number, path = 'login'): UnownedCredential => ({ name, path, createdMs });
+const created = (name: string, createdMs: number, path = 'login'): CredentialHeldByNoClient => ({
+  name,
+  path,
+  createdMs,
+});
 
 it('matches each lost request to at most one token', () => {
   expect(findUnexplainedCredentials([created('a', 20_000), created('b', 20_000)], [lost(10_000, 30_000)])).toEqual([
@@ -15,7 +23,7 @@ it('matches each lost request to at most one token', () => {
 });
 
 it('matches a request only to tokens with its path and within its time window', () => {
-  const late = 30_000 + abandonedRequestApplyDelayMsMax + 3_000;
+  const late = 30_000 + serverRequestTimeoutMs + 3_000;
   const unexplained = [created('early', 5_000), created('other', 20_000, 'create'), created('late', late)];
   expect(findUnexplainedCredentials(unexplained, [lost(10_000, 30_000)])).toEqual(unexplained);
 });

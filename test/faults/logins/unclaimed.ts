@@ -1,13 +1,13 @@
-import { abandonedRequestApplyDelayMsMax, type RequestTimeSpan } from './lifetime.ts';
+import { serverRequestTimeoutMs, type RequestTimeSpan } from './lifetime.ts';
 
 /** A request whose response was lost. It may have created a token or lease that no client holds. */
-export interface LostRequest {
+export interface RequestWithLostResponse {
   readonly path: string;
   readonly span: RequestTimeSpan;
 }
 
 /** A token or lease that exists in the cluster but that no client holds. */
-export interface UnownedCredential {
+export interface CredentialHeldByNoClient {
   readonly name: string;
   readonly path: string;
   readonly createdMs: number;
@@ -21,9 +21,9 @@ const clockToleranceMs = 2_000;
  * Each request matches at most one credential.
  */
 export function findUnexplainedCredentials(
-  credentials: readonly UnownedCredential[],
-  lost: readonly LostRequest[],
-): readonly UnownedCredential[] {
+  credentials: readonly CredentialHeldByNoClient[],
+  lost: readonly RequestWithLostResponse[],
+): readonly CredentialHeldByNoClient[] {
   const left = [...lost].sort((a, b) => a.span.respondedMs - b.span.respondedMs);
   return [...credentials]
     .sort((a, b) => a.createdMs - b.createdMs)
@@ -32,7 +32,7 @@ export function findUnexplainedCredentials(
         (one) =>
           one.path === path &&
           madeMs >= one.span.requestedMs - clockToleranceMs &&
-          madeMs <= one.span.respondedMs + abandonedRequestApplyDelayMsMax + clockToleranceMs,
+          madeMs <= one.span.respondedMs + serverRequestTimeoutMs + clockToleranceMs,
       );
       if (at >= 0) left.splice(at, 1);
       return at < 0;

@@ -11,7 +11,7 @@ patchSources([
       this.lateSync = undefined;
       if (this.#state !== 'open') return;
       const until = this.#log.lastIndex;
-      const again = this.#database.batch().put(hardStateKey, encodeHardState(this.#hardState));
+      const again = this.#database.batch().put(hardStateStorageKey, encodeHardState(this.#hardState));
       again.write({ sync: true }).then(() => (this.#syncedIndex = Math.min(until, this.#log.lastIndex)), () => undefined);
     }, 1_500);`,
   },

@@ -13,7 +13,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { compileFsyncShim, getFsyncShimUnavailableReason } from './compile-shim.ts';
-import { type PowerCutModel, simulatePowerCut, type DiskBaseline, captureDiskBaseline } from './power-cut.ts';
+import {
+  type PowerCutDataLossModel,
+  simulatePowerCut,
+  type DiskStateAtPowerOn,
+  captureDiskStateAtPowerOn,
+} from './power-cut.ts';
 
 // Each test runs a process that kills itself with SIGKILL, then simulates a power cut using the fsync calls recorded by
 // unsynced.c.
@@ -34,15 +39,15 @@ beforeEach((context) => {
 });
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-const strict: PowerCutModel = { names: 'strict', survivingTailFraction: () => 0 };
-const journaled: PowerCutModel = { names: 'journaled', survivingTailFraction: () => 0 };
+const strict: PowerCutDataLossModel = { names: 'strict', survivingTailFraction: () => 0 };
+const journaled: PowerCutDataLossModel = { names: 'journaled', survivingTailFraction: () => 0 };
 
 /**
  * Runs a script in `data` with the shim preloaded, then kills it. The script can use `fs`, `sync(path)` and
  * `write(path, text)`.
  */
-function run(script: string): DiskBaseline {
-  const before = captureDiskBaseline(home);
+function run(script: string): DiskStateAtPowerOn {
+  const before = captureDiskStateAtPowerOn(home);
   const program = `
     const fs = require('node:fs');
     process.chdir(${JSON.stringify(join(home, 'data'))});

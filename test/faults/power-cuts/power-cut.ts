@@ -12,17 +12,17 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type DirectoryDurabilityModel, findSurvivingEntries } from './surviving-entries.ts';
+import { type DirectoryDurabilityModel, findPathsSurvivingPowerCut } from './surviving-entries.ts';
 import { type DirectoryEntry, type DirectoryTree, readSyncJournal } from './sync-journal.ts';
 
 /** A node's files at power-on, all of which are considered durable. */
-export interface DiskBaseline {
+export interface DiskStateAtPowerOn {
   readonly names: DirectoryTree;
   /** Size of each file, by inode. */
   readonly sizes: ReadonlyMap<string, number>;
 }
 
-export interface PowerCutModel {
+export interface PowerCutDataLossModel {
   readonly names: DirectoryDurabilityModel;
   /** Returns the fraction of a file's unsynced bytes that survives, from 0 to 1. Called once per file. */
   readonly survivingTailFraction: () => number;
@@ -40,7 +40,7 @@ const shadows = 'cut/shadow';
 const trash = 'cut/trash';
 
 /** Starts tracking a stopped node's files. `home` is the directory of its configuration. */
-export function captureDiskBaseline(home: string): DiskBaseline {
+export function captureDiskStateAtPowerOn(home: string): DiskStateAtPowerOn {
   rmSync(join(home, 'cut'), { recursive: true, force: true });
   mkdirSync(join(home, shadows), { recursive: true });
   mkdirSync(join(home, trash), { recursive: true });
@@ -50,11 +50,11 @@ export function captureDiskBaseline(home: string): DiskBaseline {
 }
 
 /** Rewrites a killed node's files to simulate a power cut, discarding unsynced changes. */
-export function simulatePowerCut(home: string, before: DiskBaseline, cut: PowerCutModel): PowerCutCounts {
+export function simulatePowerCut(home: string, before: DiskStateAtPowerOn, cut: PowerCutDataLossModel): PowerCutCounts {
   const journalFile = join(home, 'cut/journal');
   const synced = existsSync(journalFile) ? readSyncJournal(readFileSync(journalFile, 'latin1')) : [];
   const now = scanEntries(home);
-  const surviving = findSurvivingEntries(before.names, synced, cut.names);
+  const surviving = findPathsSurvivingPowerCut(before.names, synced, cut.names);
   const rebuilt = join(home, 'cut/rebuilt');
   mkdirSync(join(rebuilt, 'data'), { recursive: true, mode: 0o700 });
   let bytesLost = 0;
@@ -79,8 +79,8 @@ export function simulatePowerCut(home: string, before: DiskBaseline, cut: PowerC
 interface RebuildOptions {
   readonly name: DirectoryEntry;
   readonly target: string;
-  readonly cut: PowerCutModel;
-  readonly before: DiskBaseline;
+  readonly cut: PowerCutDataLossModel;
+  readonly before: DiskStateAtPowerOn;
   /** Current path of the file, or undefined if it was unlinked. */
   readonly current: string | undefined;
 }

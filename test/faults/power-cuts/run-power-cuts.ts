@@ -13,11 +13,11 @@ import { createSeededRandom } from '../../support/random.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { compileFsyncShim } from './compile-shim.ts';
 import {
-  type PowerCutModel,
+  type PowerCutDataLossModel,
   type PowerCutCounts,
   simulatePowerCut,
-  type DiskBaseline,
-  captureDiskBaseline,
+  type DiskStateAtPowerOn,
+  captureDiskStateAtPowerOn,
 } from './power-cut.ts';
 
 export interface PowerCutOptions {
@@ -137,20 +137,20 @@ class PowerSupply {
     namesBack: 0,
   };
   readonly #homes: readonly string[];
-  #baselines: readonly DiskBaseline[];
+  #baselines: readonly DiskStateAtPowerOn[];
 
   constructor(homes: readonly string[]) {
     this.#homes = homes;
-    this.#baselines = homes.map(captureDiskBaseline);
+    this.#baselines = homes.map(captureDiskStateAtPowerOn);
   }
 
-  cut(cut: PowerCutModel): PowerCutCounts {
+  cut(cut: PowerCutDataLossModel): PowerCutCounts {
     const all = this.#homes.map((home, at) => {
       const before = this.#baselines[at];
       if (before === undefined) throw new Error(`${home} has no disk baseline`);
       return simulatePowerCut(home, before, cut);
     });
-    this.#baselines = this.#homes.map(captureDiskBaseline);
+    this.#baselines = this.#homes.map(captureDiskStateAtPowerOn);
     const sum = (name: keyof PowerCutCounts): number => all.reduce((total, counts) => total + counts[name], 0);
     const counts = {
       syncs: sum('syncs'),

@@ -11,7 +11,7 @@ import type { DirectoryEntry, DirectoryTree, SyncRecord } from './sync-journal.t
  */
 export type DirectoryDurabilityModel = 'journaled' | 'strict';
 
-export function findSurvivingEntries(
+export function findPathsSurvivingPowerCut(
   before: DirectoryTree,
   synced: readonly SyncRecord[],
   model: DirectoryDurabilityModel,

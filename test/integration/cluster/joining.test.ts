@@ -2,7 +2,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { decodeJoinToken, encodeJoinToken } from '@lockstep/server/features/cluster/join-token';
-import { failedJoinsMax, unusedInvitesMax } from '@lockstep/server/features/cluster/limits';
+import { failedJoinsPerAddressMax, unusedInvitesMax } from '@lockstep/server/features/cluster/limits';
 import { type DynamicTestNode, DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 
 // Tests node admission, rejection and dry runs. Each node runs in its own process.
@@ -86,7 +86,7 @@ describe('rejects a joining node', { timeout: timeoutMs }, () => {
     const bogus = { invite: 'a', csr: 'a', proof: 'a', node: 1, incarnation: 1, name: 'a' };
     const claim = { ...bogus, peer_address: 'a:1', api_address: 'https://a:1', grpc_address: 'a:1' };
     const statuses = new Set<number>();
-    for (let attempt = 0; attempt <= failedJoinsMax; attempt++)
+    for (let attempt = 0; attempt <= failedJoinsPerAddressMax; attempt++)
       statuses.add((await second.call('POST', 'sys/cluster/admit', claim)).status);
     expect([...statuses]).toEqual([403, 429]);
     // A valid invitation from the same address is not rate-limited.

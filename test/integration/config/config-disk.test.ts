@@ -7,9 +7,9 @@ import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import {
   defaultBallastFileBytes,
   ballastFileBytesMax,
-  defaultWriteStopFreeBytes,
-  writeStopFreeBytesMin,
-  defaultDiskWarnFreeBytes,
+  defaultDiskFullThresholdBytes,
+  diskFullThresholdBytesMin,
+  defaultLowDiskWarningBytes,
 } from '@lockstep/server/disk/limits';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
@@ -38,7 +38,7 @@ test.each([
   ['text', { stop_free_bytes: '1' }, /disk\.stop_free_bytes must be a whole number of bytes from 67108864 to/],
   [
     'a stop threshold below the minimum',
-    { stop_free_bytes: writeStopFreeBytesMin - 1 },
+    { stop_free_bytes: diskFullThresholdBytesMin - 1 },
     /disk\.stop_free_bytes must be/,
   ],
   [
@@ -54,21 +54,21 @@ test.each([
 
 test('accepts the boundary values', () => {
   const disk = {
-    stop_free_bytes: writeStopFreeBytesMin,
-    warn_free_bytes: writeStopFreeBytesMin,
+    stop_free_bytes: diskFullThresholdBytesMin,
+    warn_free_bytes: diskFullThresholdBytesMin,
     ballast_bytes: ballastFileBytesMax,
   };
   expect(read({ disk })).toEqual({
-    stopFreeBytes: writeStopFreeBytesMin,
-    warnFreeBytes: writeStopFreeBytesMin,
+    stopFreeBytes: diskFullThresholdBytesMin,
+    warnFreeBytes: diskFullThresholdBytesMin,
     ballastBytes: ballastFileBytesMax,
   });
 });
 
 test('applies defaults, with no ballast in dev mode', () => {
   expect(read({})).toEqual({
-    warnFreeBytes: defaultDiskWarnFreeBytes,
-    stopFreeBytes: defaultWriteStopFreeBytes,
+    warnFreeBytes: defaultLowDiskWarningBytes,
+    stopFreeBytes: defaultDiskFullThresholdBytes,
     ballastBytes: 0,
   });
   const seal = { type: 'shamir' };

@@ -7,7 +7,12 @@ import { createEmptyMemoryLogImage, type MemoryLogImage } from '@lockstep/core/l
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { afterEach, expect, test } from 'vitest';
 import { type ClusterInitialization, prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
-import { openRecordedNode, type RecordedNode, recordedNodeId, until } from '../../support/recorded-node.fixture.ts';
+import {
+  openRecordedNode,
+  type RecordedNode,
+  recordedNodeId,
+  waitForCondition,
+} from '../../support/recorded-node.fixture.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-init-'));
 const nodeOptions = {
@@ -45,7 +50,7 @@ test('only the first of two initializations takes effect, even after a restart',
   const voters = { voters: [recordedNodeId], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   const before = await open(createEmptyMemoryLogImage(voters));
   for (const { controlEntry } of [first, second]) before.consensus.proposeControl(controlEntry, () => undefined);
-  await until('both are applied', () => !before.sealController.isSealed && before.state.appliedIndex >= 3);
+  await waitForCondition('both are applied', () => !before.sealController.isSealed && before.state.appliedIndex >= 3);
   const lookup = { operation: 'read', path: 'auth/token/lookup-self', token: first.rootToken.revealText() } as const;
   expect((await before.send(lookup)).data).toMatchObject({ display_name: 'root' });
   await expect(before.send({ ...lookup, token: second.rootToken.revealText() })).rejects.toThrow('permission denied');

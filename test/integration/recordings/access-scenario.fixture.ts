@@ -209,7 +209,7 @@ const plugins: readonly SystemFact[] = [
  * Read requests for the backward compatibility test. After replaying an old Raft log, a node must return the recorded
  * responses.
  */
-export const accessReplayQueries: readonly RecordedRequest[] = [
+export const accessReadsToVerifyAfterReplay: readonly RecordedRequest[] = [
   'sys/plugins/catalog/database/recorded',
   'auth/people/users/ada',
   'auth/cert/certs/web',

@@ -68,7 +68,7 @@ export async function runDatabaseScenario(
   );
 }
 
-export const databaseReplayQueries: readonly RecordedRequest[] = [
+export const databaseReadsToVerifyAfterReplay: readonly RecordedRequest[] = [
   'database/config/shop',
   'database/roles/shop',
   'database/static-roles/billing',

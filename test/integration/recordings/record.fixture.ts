@@ -12,7 +12,12 @@ import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
-import { openRecordedNode, type RecordedNode, recordedNodeId, until } from '../../support/recorded-node.fixture.ts';
+import {
+  openRecordedNode,
+  type RecordedNode,
+  recordedNodeId,
+  waitForCondition,
+} from '../../support/recorded-node.fixture.ts';
 import { computeSnapshotDigest, type Recording, writeRecording } from '../../support/recording.fixture.ts';
 import { RecordingScenario } from './scenario.fixture.ts';
 
@@ -53,7 +58,10 @@ async function recordIn(directory: string, target: { readonly folder: string; re
     startMs: Date.now(),
   });
   first.consensus.proposeControl(bootstrap.controlEntry, () => undefined);
-  await until('the cluster is initialized', () => !first.sealController.isSealed && first.state.appliedIndex > 1);
+  await waitForCondition(
+    'the cluster is initialized',
+    () => !first.sealController.isSealed && first.state.appliedIndex > 1,
+  );
   const scenario = new RecordingScenario(first, rootToken);
   await scenario.runBeforeSnapshot();
   const taken = await takeSnapshot(first.state);

@@ -29,7 +29,7 @@ import { certFacts } from '@lockstep/auth/cert/facts.generated';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
 import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
 import { takeSnapshot } from './record.fixture.ts';
-import { type ReplayStart, playRecording } from '../../support/play-recording.fixture.ts';
+import { type LogReplayStartPoint, playRecording } from '../../support/play-recording.fixture.ts';
 import type { RecordedNode } from '../../support/recorded-node.fixture.ts';
 import {
   computeSnapshotDigest,
@@ -57,7 +57,7 @@ afterEach(async () => {
   for (const created of folders.splice(0)) rmSync(created, { recursive: true });
 });
 
-async function play(folder: string, directory: string, from: ReplayStart): Promise<RecordedNode> {
+async function play(folder: string, directory: string, from: LogReplayStartPoint): Promise<RecordedNode> {
   const node = await playRecording(folder, { directory, from });
   nodes.push(node);
   return node;

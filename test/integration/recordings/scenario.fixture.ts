@@ -2,7 +2,7 @@ import type { Reply } from '@lockstep/contract/engine';
 import { MountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { autopilotDefaults } from '@lockstep/engine-system/cluster-state';
-import { encodeFactVersionRaised } from '@lockstep/engine-system/fact-version';
+import { encodeFactVersionUpgrade } from '@lockstep/engine-system/fact-version';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { pkiFacts } from '@lockstep/engine-pki/facts.generated';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
@@ -10,19 +10,19 @@ import { encodeControlEntry } from '@lockstep/server/apply/control-entry';
 import { idempotencyTtlMs } from '@lockstep/server/limits';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
-import { encodeTransaction, type FactRecord, type HostExpectation } from '@lockstep/server/apply/transaction';
+import { encodeTransaction, type FactRecord, type TransactionExpectation } from '@lockstep/server/apply/transaction';
 import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
-import { ldapReplayQueries, runLdapScenario } from './ldap-scenario.fixture.ts';
-import { accessReplayQueries, runAccessScenario } from './access-scenario.fixture.ts';
-import { secretsEngineReplayQueries, runSecretsEnginesScenario } from './secrets-engines-scenario.fixture.ts';
+import { ldapReadsToVerifyAfterReplay, runLdapScenario } from './ldap-scenario.fixture.ts';
+import { accessReadsToVerifyAfterReplay, runAccessScenario } from './access-scenario.fixture.ts';
+import { secretReadsToVerifyAfterReplay, runSecretsEnginesScenario } from './secrets-engines-scenario.fixture.ts';
 import { acmeScenarioFacts } from './acme-scenario.fixture.ts';
-import { databaseReplayQueries, runDatabaseScenario } from './database-scenario.fixture.ts';
-import { testCaCertificatePem, loginReplayQueries, runLoginScenario } from './login-scenario.fixture.ts';
+import { databaseReadsToVerifyAfterReplay, runDatabaseScenario } from './database-scenario.fixture.ts';
+import { testCaCertificatePem, loginReadsToVerifyAfterReplay, runLoginScenario } from './login-scenario.fixture.ts';
 import {
   type RecordedRequest,
   recordingOperationTimeoutMs,
   type RecordedNode,
-  until,
+  waitForCondition,
 } from '../../support/recorded-node.fixture.ts';
 
 /**
@@ -47,7 +47,7 @@ export class RecordingScenario {
     await this.#write('old/data/a', { data: { of: 'a mount that is disabled' } });
     await this.#write('sys/mounts/pki', { type: 'pki', config: { max_lease_ttl: '87600h' } });
     await this.#recordFacts({
-      facts: [{ mount: rootNamespaceMounts.system, factVersion: 1, fact: encodeFactVersionRaised(1) }],
+      facts: [{ mount: rootNamespaceMounts.system, factVersion: 1, fact: encodeFactVersionUpgrade(1) }],
     });
     await this.#recordMembership();
     await this.#recordPolicies();
@@ -114,11 +114,11 @@ export class RecordingScenario {
       ...getListedKeys(accessors).map((accessor): RecordedRequest => {
         return { operation: 'write', path: 'auth/token/lookup-accessor', data: { accessor } };
       }),
-      ...loginReplayQueries,
-      ...secretsEngineReplayQueries,
-      ...databaseReplayQueries,
-      ...accessReplayQueries,
-      ...ldapReplayQueries,
+      ...loginReadsToVerifyAfterReplay,
+      ...secretReadsToVerifyAfterReplay,
+      ...databaseReadsToVerifyAfterReplay,
+      ...accessReadsToVerifyAfterReplay,
+      ...ldapReadsToVerifyAfterReplay,
       read('sys/policies/acl/reader'),
       read('sys/mounts/secret/tune'),
       read('sys/mounts/pki'),
@@ -262,7 +262,7 @@ export class RecordingScenario {
   /** Appends transactions whose preconditions fail, so that the log contains entries with no effect. */
   async #recordConflicts(): Promise<void> {
     const mount = this.#mountId('secret/data');
-    const fact: FactRecord = { mount: rootNamespaceMounts.system, factVersion: 1, fact: encodeFactVersionRaised(1) };
+    const fact: FactRecord = { mount: rootNamespaceMounts.system, factVersion: 1, fact: encodeFactVersionUpgrade(1) };
     await this.#recordFacts({ facts: [fact], expects: [{ kind: 'absent', mount, key: 'config' }] });
     await this.#recordFacts({ facts: [fact], expects: [{ kind: 'unchanged', mount, key: 'config', version: 1 }] });
   }
@@ -280,7 +280,10 @@ export class RecordingScenario {
     const restore = { savedId, timeMs: machine.lastTimeMs(), versionOffset: 0 };
     const data = encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore });
     consensus.proposeControl(data, () => undefined);
-    await until('the state is restored', () => state.restored !== undefined && restores.pending === undefined);
+    await waitForCondition(
+      'the state is restored',
+      () => state.restored !== undefined && restores.pending === undefined,
+    );
   }
 
   async #rotateKeyring(): Promise<void> {
@@ -294,12 +297,12 @@ export class RecordingScenario {
       const { state } = sealController.barrier;
       return state.state === 'unsealed' ? state.keyring.activeVersion : 0;
     };
-    await until('the keyring is rotated', () => keyVersion() === 2);
+    await waitForCondition('the keyring is rotated', () => keyVersion() === 2);
   }
 
   async #recordFacts(options: {
     readonly facts: readonly FactRecord[];
-    readonly expects?: readonly HostExpectation[];
+    readonly expects?: readonly TransactionExpectation[];
   }): Promise<void> {
     const transaction = encodeTransaction({
       facts: options.facts,

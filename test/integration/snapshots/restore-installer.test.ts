@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { encodeControlEntry } from '@lockstep/server/apply/control-entry';
 import { playRecording } from '../../support/play-recording.fixture.ts';
-import { openRecordedNode, type RecordedNode, until } from '../../support/recorded-node.fixture.ts';
+import { openRecordedNode, type RecordedNode, waitForCondition } from '../../support/recorded-node.fixture.ts';
 import { takeSnapshot } from '../recordings/record.fixture.ts';
 import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
 import { openState } from '@lockstep/storage/state-db';
@@ -80,19 +80,19 @@ describe('a restore whose file is not available yet', () => {
     const versionBefore = keyVersion();
     proposeRestore(getFileId(file));
     rotate();
-    await until('the restore is committed', isPending);
+    await waitForCondition('the restore is committed', isPending);
     const restoreIndex = node.restores.pending?.index ?? expect.unreachable();
-    await until('the next entry is committed', () => node.consensus.status().raft.commit > restoreIndex);
+    await waitForCondition('the next entry is committed', () => node.consensus.status().raft.commit > restoreIndex);
     expect([node.state.appliedIndex, keyVersion()]).toEqual([before, versionBefore]);
 
     await restart();
-    await until('the restore is found in the log again', isPending);
+    await waitForCondition('the restore is found in the log again', isPending);
     expect(node.state.appliedIndex).toBeLessThan(restoreIndex);
     expect(keyVersion()).toBe(versionBefore);
     await deliverFile(file);
-    await until('the restore is installed', () => node.state.appliedIndex > restoreIndex);
+    await waitForCondition('the restore is installed', () => node.state.appliedIndex > restoreIndex);
     expect(node.state.restored).toMatchObject({ index: restoreIndex, savedId: getFileId(file) });
-    await until('the next control entry takes effect', () => keyVersion() === versionBefore + 1);
+    await waitForCondition('the next control entry takes effect', () => keyVersion() === versionBefore + 1);
     expect(await read()).toEqual({ n: 1 });
     await write(3);
 
@@ -106,10 +106,10 @@ describe('a restore whose file is not available yet', () => {
     await write(1);
     const file = await save();
     proposeRestore('ab'.repeat(32));
-    await until('the first is committed', isPending);
+    await waitForCondition('the first is committed', isPending);
     proposeRestore(getFileId(file));
     await deliverFile(file);
-    await until('the second restore is installed', () => node.state.restored?.savedId === getFileId(file));
+    await waitForCondition('the second restore is installed', () => node.state.restored?.savedId === getFileId(file));
     await write(4);
     expect(await read()).toEqual({ n: 4 });
   });
@@ -123,7 +123,7 @@ test('repeats a restore if the state predates it but the control record is newer
   await write(2);
   const earlier = await takeSnapshot(node.state);
   proposeRestore(getFileId(file));
-  await until('the restore is installed', () => node.state.restored !== undefined && !isPending());
+  await waitForCondition('the restore is installed', () => node.state.restored !== undefined && !isPending());
   const { controlIndex, controlRecord, appliedIndex } = node.state;
   const image = node.image();
   const folder = getSnapshotsDirectory(join(directory, 'state'));
@@ -146,7 +146,7 @@ test('repeats a restore if the state predates it but the control record is newer
   await state.close();
 
   node = await openRecordedNode({ ...nodeOptions(), image });
-  await until('the log is applied', () => node.state.appliedIndex >= appliedIndex);
+  await waitForCondition('the log is applied', () => node.state.appliedIndex >= appliedIndex);
   expect(node.state.restored).toMatchObject({ index: appliedIndex });
   expect(await read()).toEqual({ n: 1 });
 });
@@ -157,7 +157,7 @@ test("advances the log time to the restore's time, also after a restart", async 
   await deliverFile(file);
   const later = node.clock.wallMs() + 3_600_000;
   proposeRestore(getFileId(file), later);
-  await until('the restore is installed', () => node.state.restored !== undefined && !isPending());
+  await waitForCondition('the restore is installed', () => node.state.restored !== undefined && !isPending());
   expect(node.machine.lastTimeMs()).toBe(later);
   await restart();
   expect(node.machine.lastTimeMs()).toBe(later);
@@ -166,7 +166,7 @@ test("advances the log time to the restore's time, also after a restart", async 
 test('drops a pending restore that a newer Raft snapshot covers', async () => {
   await startNode();
   proposeRestore('cd'.repeat(32));
-  await until('it is committed', isPending);
+  await waitForCondition('it is committed', isPending);
   const { index } = node.restores.pending ?? expect.unreachable();
   node.restores.onSnapshotInstalled(node.state.appliedIndex);
   expect(isPending()).toBe(true);

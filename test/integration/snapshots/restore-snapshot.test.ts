@@ -11,7 +11,7 @@ import { RecordSealer } from '@lockstep/seal/record-sealer';
 import { encodeSealConfiguration } from '@lockstep/seal/seal-configuration';
 import { afterEach, describe, expect, test } from 'vitest';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { until } from '../../support/recorded-node.fixture.ts';
+import { waitForCondition } from '../../support/recorded-node.fixture.ts';
 import {
   buildChunkAssociatedData,
   SavedSnapshotParser,
@@ -344,7 +344,7 @@ describe('a restore', () => {
     node.sealController.submitShare(other.shares[0]!.reveal().toString('hex'));
     node.sealController.submitShare(other.shares[2]!.reveal().toString('hex'));
     expect(node.sealController.isSealed).toBe(false);
-    await until('the state is restored', () => node.state.appliedIndex >= index);
+    await waitForCondition('the state is restored', () => node.state.appliedIndex >= index);
     expect(node.state.restored).toMatchObject({ index });
   });
 });

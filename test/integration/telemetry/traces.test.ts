@@ -9,7 +9,7 @@ import { ChannelCredentials, Client, Metadata, type ServiceError, status } from 
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
-import { parseConfig, createSectionSchema } from '@lockstep/server/config-reader';
+import { parseConfig, createConfigSectionSchema } from '@lockstep/server/config-reader';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 import { queuedTracesMax } from '@lockstep/server/telemetry/tracing/limits';
 import { parseTraceParent } from '@lockstep/server/telemetry/tracing/trace-parent';
@@ -218,7 +218,7 @@ test.each([
 describe('the configuration', () => {
   const read = (raw: unknown, env: { readonly [name: string]: string } = {}): TracesConfig | undefined =>
     parseConfig(
-      createSectionSchema({ traces: createTracesSchema('node.json', env) }),
+      createConfigSectionSchema({ traces: createTracesSchema('node.json', env) }),
       raw === undefined ? {} : { traces: raw },
       'node.json',
     ).traces;

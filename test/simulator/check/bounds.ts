@@ -1,4 +1,4 @@
-import { proposalsWaitingMax } from '@lockstep/core/limits';
+import { queuedProposalsMax } from '@lockstep/core/limits';
 import type { RaftNodeLoad } from '@lockstep/core/driver/node-load';
 import type { RaftLimits } from '@lockstep/core/raft/limits';
 import { assertInvariant } from '../violation.ts';
@@ -18,7 +18,7 @@ export function assertQueuesWithinLimits(status: RaftNodeLoad, limits: RaftLimit
   assertWithin('the in-memory log size', isTailPinned ? 0 : raft.tailBytes, limits.tailBytesMax);
   assertWithin('the uncommitted byte count', raft.uncommittedBytes, limits.uncommittedBytesMax + entryBytesMax);
   assertWithin('the pending read count', raft.readsWaiting, limits.readsWaitingMax);
-  assertWithin('the pending proposal count', proposalsWaiting, proposalsWaitingMax);
+  assertWithin('the pending proposal count', proposalsWaiting, queuedProposalsMax);
   for (const { node, inflightCount, inflightBytes } of raft.progress) {
     assertWithin(`the in-flight message count for node ${node}`, inflightCount, limits.inflightMessagesMax);
     assertWithin(

@@ -18,7 +18,7 @@ import {
 import { assertReadLeaseIsCurrent, assertNoStaleReadLeases, type ReadLease } from './leases.ts';
 import { LogMatchingChecker } from './log-matching.ts';
 import { markBatchDurable, createObservedNodeState, type ObservedNodeState } from './node-view.ts';
-import { checkLogIndexes, checkReplicationProgress, recordSnapshotAck } from './positions.ts';
+import { assertRaftStateIsConsistent, checkReplicationProgress, recordSnapshotAck } from './positions.ts';
 import { hasQuorum } from './quorums.ts';
 
 export interface InvariantCheckerOptions {
@@ -235,7 +235,7 @@ export class InvariantChecker {
     const status = load.raft;
     assertReadLeaseIsCurrent({ node: id, index: status.leaseIndex }, this.committed.lastIndex);
     assertQueuesWithinLimits(load, this.#options.limits);
-    checkLogIndexes(node, load);
+    assertRaftStateIsConsistent(node, load);
     node.last = status;
     if (status.role === 'leader') checkReplicationProgress(node, status, (peer) => this.#nodes.get(peer));
   }

@@ -5,7 +5,7 @@ import { assertInvariant } from '../violation.ts';
  * Checks that a follower commits no further than the leader's messages allow. The limit is min(leaderCommit, index of
  * last new entry), as in figure 2 of the Raft paper.
  */
-export class FollowerCommitBound {
+export class FollowerCommitIndexChecker {
   #indexMax: number;
 
   /** @param initialCommit - Commit index recovered from disk at startup. */

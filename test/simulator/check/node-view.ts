@@ -4,7 +4,7 @@ import type { PersistBatch, RaftStatus } from '@lockstep/core/raft/types';
 import { LogView } from './log-view.ts';
 import type { VotingConfig } from './membership-model.ts';
 import { ReadIndexChecker } from './read-rounds.ts';
-import { FollowerCommitBound } from './follower-commit-bound.ts';
+import { FollowerCommitIndexChecker } from './follower-commit-bound.ts';
 
 /** The checker's state for one node since its last start. */
 export interface ObservedNodeState {
@@ -18,7 +18,7 @@ export interface ObservedNodeState {
   /** `term/index` of the durable entries that were truncated since the node started. */
   readonly truncated: Set<string>;
   readonly reads: ReadIndexChecker;
-  readonly commitBound: FollowerCommitBound;
+  readonly commitBound: FollowerCommitIndexChecker;
   /** Batches written but not yet fsynced, oldest first. */
   unsynced: PersistBatch[];
   last: RaftStatus | undefined;
@@ -55,7 +55,7 @@ export function createObservedNodeState(
     durable: LogView.fromImage(image),
     truncated: new Set(),
     reads: new ReadIndexChecker(),
-    commitBound: new FollowerCommitBound(
+    commitBound: new FollowerCommitIndexChecker(
       Math.max(image.hardState.commit, params.applied, image.appliedMembershipIndex),
     ),
     unsynced: [],

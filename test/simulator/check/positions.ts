@@ -6,7 +6,7 @@ import { formatVotingConfig } from './membership-model.ts';
 import type { ObservedNodeState } from './node-view.ts';
 
 /** Checks a node's log indexes, term, vote and membership after each event loop turn. */
-export function checkLogIndexes(node: ObservedNodeState, load: RaftNodeLoad): void {
+export function assertRaftStateIsConsistent(node: ObservedNodeState, load: RaftNodeLoad): void {
   const status = load.raft;
   checkOrder(node, load);
   if (node.last !== undefined) checkMonotonic(node.last, status);

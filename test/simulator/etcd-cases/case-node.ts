@@ -35,7 +35,7 @@ export interface EtcdTestNodeOptions {
 }
 
 /** A request that a follower forwards to the leader. Unlike etcd, our Raft core leaves forwarding to the caller. */
-export type LeaderRequest =
+export type RequestForwardedToLeader =
   | { readonly kind: 'propose'; readonly data: Uint8Array }
   | { readonly kind: 'change'; readonly change: MembershipChange }
   | { readonly kind: 'transfer'; readonly transferee: number };
@@ -43,7 +43,7 @@ export type LeaderRequest =
 /** A message in transit between nodes, or a response from a node's asynchronous storage. */
 export type MessageEnvelope =
   | { readonly kind: 'raft'; readonly to: number; readonly message: Message }
-  | { readonly kind: 'request'; readonly to: number; readonly request: LeaderRequest }
+  | { readonly kind: 'request'; readonly to: number; readonly request: RequestForwardedToLeader }
   | { readonly kind: 'persisted'; readonly to: number; readonly term: number; readonly sequence: number }
   | { readonly kind: 'applied'; readonly to: number; readonly index: LogIndex; readonly bytes: number };
 
@@ -73,7 +73,7 @@ export class EtcdTestNode {
   readonly raft: Raft;
   readonly core: RaftState;
   readonly options: EtcdTestNodeOptions;
-  observation: text.NodeObservation = text.createObservation();
+  observation: text.NodeStateChanges = text.createEmptyStateChanges();
   stored: Entry[] = [];
   readonly appendWork: AppendWork[] = [];
   readonly applyWork: (readonly Entry[])[] = [];
@@ -173,7 +173,7 @@ export class EtcdTestNode {
    * Handles a request as etcd does: a leader accepts it, a follower forwards it, and a node without a leader drops it.
    * Returns the output line, if any.
    */
-  request(request: LeaderRequest): string | undefined {
+  request(request: RequestForwardedToLeader): string | undefined {
     if (this.raft.role === 'leader') return this.#handleAsLeader(request);
     if (this.raft.role === 'follower' && this.raft.leader !== 0) {
       this.#pending.messages.push({ kind: 'request', to: this.raft.leader, request });
@@ -247,7 +247,7 @@ export class EtcdTestNode {
     return [`log is empty: first index=${this.#firstStored}, last index=${this.#firstStored - 1}`];
   }
 
-  #handleAsLeader(request: LeaderRequest): string | undefined {
+  #handleAsLeader(request: RequestForwardedToLeader): string | undefined {
     switch (request.kind) {
       case 'propose':
         return formatProposalResult(this.raft.propose([request.data]));

@@ -11,7 +11,7 @@ import {
   getArgValue,
 } from './arguments.ts';
 import { EtcdTestNode, type MessageEnvelope, toMessageEnvelope } from './case-node.ts';
-import { createObservation, parseStepKind } from './observation.ts';
+import { createEmptyStateChanges, parseMembershipChangeKind } from './observation.ts';
 import { type DirectiveArg, type TestDirective, parseDirective } from './parse.ts';
 import { formatRaftState, formatProgressLines } from './status-lines.ts';
 
@@ -48,7 +48,7 @@ export class EtcdTestInterpreter {
 
   /** Runs a directive and any commands on its input lines. Each node records its state changes in its `observation`. */
   run(directive: TestDirective): OutputLines {
-    for (const node of this.nodes) node.observation = createObservation();
+    for (const node of this.nodes) node.observation = createEmptyStateChanges();
     const { command, args, input } = directive;
     const printed =
       command === 'propose-conf-change'
@@ -386,7 +386,10 @@ function parseTransition(name: string): MembershipChange['transition'] {
 export function parseMembershipSteps(input: readonly string[]): MembershipChange['steps'] {
   const tokens = input.flatMap((line) => line.split(/\s+/)).filter((token) => token !== '');
   return tokens
-    .map((token) => ({ kind: parseStepKind(token.charAt(0)), node: NodeId(parseUnsignedInteger(token.slice(1))) }))
+    .map((token) => ({
+      kind: parseMembershipChangeKind(token.charAt(0)),
+      node: NodeId(parseUnsignedInteger(token.slice(1))),
+    }))
     .filter(({ node }) => node !== 0);
 }
 

@@ -6,7 +6,7 @@ import type { Entry, HardState, Membership, MembershipStep, Role } from '@lockst
  * A node's state changes during one test command, in etcd's output format. List fields hold every change in order.
  * Other fields hold only the latest value.
  */
-export interface NodeObservation {
+export interface NodeStateChanges {
   softState: string | undefined;
   hardState: string | undefined;
   snapshot: string | undefined;
@@ -15,7 +15,7 @@ export interface NodeObservation {
   readonly configurations: string[];
 }
 
-export function createObservation(): NodeObservation {
+export function createEmptyStateChanges(): NodeStateChanges {
   return {
     softState: undefined,
     hardState: undefined,
@@ -29,12 +29,12 @@ export function createObservation(): NodeObservation {
 type Section = 'entries' | 'committed' | undefined;
 
 /** Parses each node's state changes from a directive's output. Lines before the first node header belong to `node`. */
-export function parseObservations(output: readonly string[], node: number): ReadonlyMap<number, NodeObservation> {
-  const found = new Map<number, NodeObservation>();
+export function parseNodeStateChanges(output: readonly string[], node: number): ReadonlyMap<number, NodeStateChanges> {
+  const found = new Map<number, NodeStateChanges>();
   let current = node;
   let section: Section;
-  const getObservation = (id: number): NodeObservation => {
-    const known = found.get(id) ?? createObservation();
+  const getObservation = (id: number): NodeStateChanges => {
+    const known = found.get(id) ?? createEmptyStateChanges();
     found.set(id, known);
     return known;
   };
@@ -106,7 +106,7 @@ const stepLetters: { readonly [kind in MembershipStep['kind']]: string } = {
   update: 'u',
 };
 
-export function parseStepKind(letter: string): MembershipStep['kind'] {
+export function parseMembershipChangeKind(letter: string): MembershipStep['kind'] {
   for (const kind of ['add-voter', 'add-learner', 'remove', 'update'] as const)
     if (stepLetters[kind] === letter) return kind;
   throw createCaseFileError(`unknown step "${letter}"; supported steps: v, l, r, u`);

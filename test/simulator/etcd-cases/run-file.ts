@@ -3,7 +3,7 @@ import { createCaseFileError, getArgValue } from './arguments.ts';
 import { runConfChangeDirective, createConfChangeState } from './change-cases.ts';
 import { EtcdTestInterpreter } from './interpret.ts';
 import { findFirstLineMismatch } from './line-difference.ts';
-import { createObservation, parseObservations, type NodeObservation } from './observation.ts';
+import { createEmptyStateChanges, parseNodeStateChanges, type NodeStateChanges } from './observation.ts';
 import { type TestDirective, parseDataDrivenFile } from './parse.ts';
 import { runQuorumDirective } from './quorum-cases.ts';
 
@@ -90,10 +90,10 @@ function filterStateLines(lines: readonly string[]): readonly string[] {
 }
 
 function compareObservations(interpreter: EtcdTestInterpreter, directive: TestDirective): string | undefined {
-  const expected = parseObservations(directive.expected, Number(directive.args[0]?.key));
+  const expected = parseNodeStateChanges(directive.expected, Number(directive.args[0]?.key));
   const includeConfigurations = interpreter.logsConfigurations;
   for (const node of interpreter.nodes) {
-    const wanted = formatObservation(expected.get(node.id) ?? createObservation(), includeConfigurations);
+    const wanted = formatObservation(expected.get(node.id) ?? createEmptyStateChanges(), includeConfigurations);
     const difference = findFirstLineMismatch(formatObservation(node.observation, includeConfigurations), wanted);
     if (difference !== undefined) return `node ${node.id}: ${difference}`;
   }
@@ -101,7 +101,7 @@ function compareObservations(interpreter: EtcdTestInterpreter, directive: TestDi
 }
 
 /** Formats an observation with one line per item, in a fixed order. */
-function formatObservation(observation: NodeObservation, includeConfigurations: boolean): readonly string[] {
+function formatObservation(observation: NodeStateChanges, includeConfigurations: boolean): readonly string[] {
   const { softState: soft, hardState, snapshot, entries, committed, configurations } = observation;
   return [
     ...(soft === undefined ? [] : [soft]),

@@ -96,8 +96,8 @@ export const electionMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/driver/driver-loop.ts',
-        from: '    const isLate = nowMs - this.#lastTimerMs > this.#options.tickMs * timerDelayTicksMax;',
-        to: '    const missed = Math.floor((nowMs - this.#lastTimerMs) / this.#options.tickMs); const isLate = missed > timerDelayTicksMax;',
+        from: '    const isLate = nowMs - this.#lastTimerMs > this.#options.tickMs * processPauseThresholdTicks;',
+        to: '    const missed = Math.floor((nowMs - this.#lastTimerMs) / this.#options.tickMs); const isLate = missed > processPauseThresholdTicks;',
       },
       {
         file: 'packages/core/src/driver/driver-loop.ts',

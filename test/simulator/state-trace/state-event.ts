@@ -112,7 +112,7 @@ export function toTraceMessage(
  * Builds the vote or append acknowledgement that an etcd node sends to itself. Lockstep sends no such message, but
  * etcd's trace format expects one.
  */
-export function buildSelfResponse(
+export function buildSelfAddressedRaftAck(
   node: NodeId,
   type: 'MsgAppResp' | 'MsgVoteResp',
   params: { term: number; index: number },

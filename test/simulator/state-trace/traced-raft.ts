@@ -7,7 +7,7 @@ import {
   toConfChanges,
   buildTraceEvent,
   toTraceMessage,
-  buildSelfResponse,
+  buildSelfAddressedRaftAck,
   type StateTraceEvent,
   type TracedNodeState,
   captureNodeState,
@@ -162,13 +162,13 @@ class CoreTracer {
   }
 
   #traceSelfSend(type: 'MsgAppResp' | 'MsgVoteResp', seen: TracedNodeState, index: number): void {
-    const msg = buildSelfResponse(this.#core.id, type, { term: seen.term, index });
+    const msg = buildSelfAddressedRaftAck(this.#core.id, type, { term: seen.term, index });
     this.#pendingSelfResponses.add(JSON.stringify(msg));
     this.#emit(`Send${getResponseKind(type)}`, seen, { msg });
   }
 
   #traceSelfReceive(type: 'MsgAppResp' | 'MsgVoteResp', seen: TracedNodeState, index: LogIndex): void {
-    const msg = buildSelfResponse(this.#core.id, type, { term: seen.term, index });
+    const msg = buildSelfAddressedRaftAck(this.#core.id, type, { term: seen.term, index });
     if (this.#pendingSelfResponses.delete(JSON.stringify(msg)))
       this.#emit(`Receive${getResponseKind(type)}`, seen, { msg });
   }

@@ -11,7 +11,7 @@ import { monotonicNowMs, type BenchCommand, type BenchNodeStats } from '../proto
 import type { BenchNodeConfig } from '../raft-cluster.ts';
 import { BenchStateMachine } from './bench-machine.ts';
 import { appendControlEntries } from './control-entries.ts';
-import { RaftLoad } from './load.ts';
+import { RaftLoadGenerator } from './load.ts';
 
 /** Interval between state syncs, each of which allows the log to be compacted. */
 const stateSyncMs = 1_000;
@@ -40,7 +40,7 @@ class PeerInbox implements PeerEvents {
 export class BenchNode {
   readonly #parts: Parts;
   #node: ConsensusNode | undefined;
-  #load: RaftLoad | undefined;
+  #load: RaftLoadGenerator | undefined;
   #stalledMs = Number.NEGATIVE_INFINITY;
   #stallsThatCostLeadership = 0;
 
@@ -77,7 +77,7 @@ export class BenchNode {
         return {};
       case 'load':
         this.#load?.end();
-        this.#load = new RaftLoad({ node: this.#running, machine: this.#parts.machine }, command.load);
+        this.#load = new RaftLoadGenerator({ node: this.#running, machine: this.#parts.machine }, command.load);
         return {};
       case 'end-load':
         return this.#load?.end();

@@ -16,7 +16,7 @@ const offerMs = 1;
  * Generates Raft reads or writes from inside the node's process. An operation completes when the local state machine
  * has applied the write or reached the read index.
  */
-export class RaftLoad {
+export class RaftLoadGenerator {
   readonly #parts: { readonly node: ConsensusNode; readonly machine: BenchStateMachine };
   readonly #options: RaftLoadOptions;
   readonly #payload: Uint8Array;

@@ -1,6 +1,6 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
-import { defineSink, type SinkKind } from '../sink-kind.ts';
+import { defineAuditDeviceType, type AuditDeviceType } from '../sink-kind.ts';
 import { openFileSink } from './file-sink.ts';
 import { createStdoutSink } from './standard-output.ts';
 
@@ -18,7 +18,7 @@ const mode: FieldSpec<number | undefined> = {
   },
 };
 
-export const fileDevice: SinkKind = defineSink({
+export const fileDevice: AuditDeviceType = defineAuditDeviceType({
   kind: 'file',
   options: {
     file_path: textField({ description: 'Path of the log file, or stdout', default: '' }),

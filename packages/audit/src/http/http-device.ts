@@ -4,11 +4,11 @@ import { HttpClient, type HttpHeaders } from '@lockstep/net/http-client';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { httpDeviceConcurrentRequestsMax } from '../limits.ts';
 import { QueuedSink } from '../queued-sink.ts';
-import { defineSink, type SinkKind } from '../sink-kind.ts';
+import { defineAuditDeviceType, type AuditDeviceType } from '../sink-kind.ts';
 import { writeTimeoutField } from '../write-timeout.ts';
 
 /** Audit device that sends each line in its own POST request. A 2xx response acknowledges the line. */
-export const httpDevice: SinkKind = defineSink({
+export const httpDevice: AuditDeviceType = defineAuditDeviceType({
   kind: 'http',
   options: {
     uri: textField({ description: 'URL that receives each line in a POST request', required: true }),

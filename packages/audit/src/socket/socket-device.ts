@@ -1,7 +1,7 @@
 import { textField } from '@lockstep/contract/fields';
 import { datagramLineBytesMax, socketBatchLinesMax } from '../limits.ts';
 import { QueuedSink } from '../queued-sink.ts';
-import { defineSink, type SinkKind } from '../sink-kind.ts';
+import { defineAuditDeviceType, type AuditDeviceType } from '../sink-kind.ts';
 import { writeTimeoutField } from '../write-timeout.ts';
 import {
   type SocketConnection,
@@ -13,7 +13,7 @@ import {
 /**
  * Audit device that writes lines to a socket. Delivery is not confirmed; use the `http` device for acknowledgements.
  */
-export const socketDevice: SinkKind = defineSink({
+export const socketDevice: AuditDeviceType = defineAuditDeviceType({
   kind: 'socket',
   options: {
     address: textField({ description: 'host:port, or a Unix socket path', required: true }),

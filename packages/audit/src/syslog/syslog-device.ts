@@ -3,7 +3,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { datagramLineBytesMax, socketBatchLinesMax } from '../limits.ts';
 import { QueuedSink } from '../queued-sink.ts';
-import { defineSink, type SinkKind, type SinkContext } from '../sink-kind.ts';
+import { defineAuditDeviceType, type AuditDeviceType, type SinkContext } from '../sink-kind.ts';
 import { createDatagramConnection, parseHostAndPort, createStreamConnection } from '../socket/connection.ts';
 import { writeTimeoutField } from '../write-timeout.ts';
 import { createLocalSyslogSender } from './local-syslog.ts';
@@ -57,7 +57,7 @@ const tag: FieldSpec<string> = {
 };
 
 /** Audit device that writes to the local syslog or, given an address, to a remote RFC 5424 server. */
-export const syslogDevice: SinkKind = defineSink({
+export const syslogDevice: AuditDeviceType = defineAuditDeviceType({
   kind: 'syslog',
   options: {
     facility,

@@ -2,7 +2,7 @@ import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import { roleKey } from '../roles/role-name.ts';
+import { roleStorageKey } from '../roles/role-name.ts';
 import {
   type AppRole,
   appRoleCodec,
@@ -10,7 +10,14 @@ import {
   type IssuedSecretId,
   issuedSecretIdCodec,
 } from './facts.generated.ts';
-import { accessorKey, deletedRoleKey, roleIdKey, saltStorageKey, secretIdKey, usesKey } from './keys.ts';
+import {
+  accessorIndexKey,
+  rolePurgeTimerKey,
+  roleIdIndexKey,
+  saltStorageKey,
+  secretIdStorageKey,
+  secretIdUseCountStorageKey,
+} from './keys.ts';
 
 /**
  * Applies an AppRole fact to the mount's state.
@@ -39,7 +46,7 @@ export function applyAppRoleFact(
       return consumeUse(state, fact, at);
     case 'secretIdsDeleted':
       for (const hash of fact.hashes) deleteSecretId(state, { uid: fact.uid, hash });
-      if (fact.hasMore) state.wake(deletedRoleKey(fact.uid), at.timeMs);
+      if (fact.hasMore) state.wake(rolePurgeTimerKey(fact.uid), at.timeMs);
       return undefined;
     default:
       return fact satisfies never;
@@ -47,27 +54,27 @@ export function applyAppRoleFact(
 }
 
 function writeRole(state: WritableState, role: AppRole): undefined {
-  const key = roleKey(role.name);
+  const key = roleStorageKey(role.name);
   const before = state.get(key);
-  if (before !== undefined) state.delete(roleIdKey(appRoleCodec.decode(before).roleIdHash));
+  if (before !== undefined) state.delete(roleIdIndexKey(appRoleCodec.decode(before).roleIdHash));
   state.put(key, appRoleCodec.encode(role));
-  state.put(roleIdKey(role.roleIdHash), Buffer.from(key));
+  state.put(roleIdIndexKey(role.roleIdHash), Buffer.from(key));
 }
 
 function deleteRole(state: WritableState, name: string, at: FactApplyContext): undefined {
-  const key = roleKey(name);
+  const key = roleStorageKey(name);
   const stored = state.get(key);
   if (stored === undefined) return;
   const { uid, roleIdHash } = appRoleCodec.decode(stored);
   state.delete(key);
-  state.delete(roleIdKey(roleIdHash));
-  state.wake(deletedRoleKey(uid), at.timeMs);
+  state.delete(roleIdIndexKey(roleIdHash));
+  state.wake(rolePurgeTimerKey(uid), at.timeMs);
 }
 
 function issue(state: WritableState, issued: IssuedSecretId): JsonObject {
-  const key = secretIdKey(issued);
+  const key = secretIdStorageKey(issued);
   state.put(key, issuedSecretIdCodec.encode(issued));
-  state.put(accessorKey(issued.uid, issued.accessor), Buffer.from(issued.hash));
+  state.put(accessorIndexKey(issued.uid, issued.accessor), Buffer.from(issued.hash));
   if (issued.expiresMs > 0) state.wake(key, issued.expiresMs);
   return { uid: issued.uid, hash: issued.hash };
 }
@@ -78,11 +85,11 @@ interface SecretIdRef {
 }
 
 function consumeUse(state: WritableState, ref: SecretIdRef, at: FactApplyContext): JsonObject | undefined {
-  const stored = state.get(secretIdKey(ref));
+  const stored = state.get(secretIdStorageKey(ref));
   if (stored === undefined) return undefined;
-  const uses = readCounter(state.get(usesKey(ref))) + 1;
+  const uses = readCounter(state.get(secretIdUseCountStorageKey(ref))) + 1;
   if (uses < issuedSecretIdCodec.decode(stored).numUses) {
-    state.put(usesKey(ref), Buffer.concat([encodeCounter(uses), encodeCounter(at.timeMs)]));
+    state.put(secretIdUseCountStorageKey(ref), Buffer.concat([encodeCounter(uses), encodeCounter(at.timeMs)]));
     return undefined;
   }
   deleteSecretId(state, ref);
@@ -90,12 +97,12 @@ function consumeUse(state: WritableState, ref: SecretIdRef, at: FactApplyContext
 }
 
 function deleteSecretId(state: WritableState, ref: SecretIdRef): void {
-  const key = secretIdKey(ref);
+  const key = secretIdStorageKey(ref);
   const stored = state.get(key);
   if (stored === undefined) return;
   const { uid, accessor, expiresMs } = issuedSecretIdCodec.decode(stored);
   state.delete(key);
-  state.delete(usesKey(ref));
-  state.delete(accessorKey(uid, accessor));
+  state.delete(secretIdUseCountStorageKey(ref));
+  state.delete(accessorIndexKey(uid, accessor));
   if (expiresMs > 0) state.wake(key, undefined);
 }

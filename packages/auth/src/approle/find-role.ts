@@ -3,7 +3,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { type FoundRole, type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import { type AppRole, appRoleCodec } from './facts.generated.ts';
 import { hashAppRoleCredential } from './id-hash.ts';
-import { roleIdKey } from './keys.ts';
+import { roleIdIndexKey } from './keys.ts';
 
 export const appRoles: RoleReader<AppRole> = createRoleReader(appRoleCodec);
 
@@ -11,7 +11,7 @@ export function findRoleByRoleId(
   state: ReadableState,
   { salt, roleId }: { readonly salt: Uint8Array; readonly roleId: string },
 ): FoundRole<AppRole> | undefined {
-  const key = state.get(roleIdKey(hashAppRoleCredential(salt, { scope: 'role', id: roleId })));
+  const key = state.get(roleIdIndexKey(hashAppRoleCredential(salt, { scope: 'role', id: roleId })));
   return key === undefined ? undefined : appRoles.findByKey(state, Buffer.from(key).toString('utf8'));
 }
 

@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { type AppRole, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
 import { hashAppRoleCredential } from './id-hash.ts';
-import { accessorKey, saltStorageKey, secretIdKey, usesKey } from './keys.ts';
+import { accessorIndexKey, saltStorageKey, secretIdStorageKey, secretIdUseCountStorageKey } from './keys.ts';
 
 /** A valid secret ID, with a precondition that aborts the transaction if its record changes before the commit. */
 export interface FoundSecretId {
@@ -40,16 +40,16 @@ export function findSecretIdForRetriedLogin(
   if (spent === undefined || salt === undefined || !isSecretIdLive(call, spent)) return undefined;
   const issued = decodeSecretId(spent);
   if (issued.uid !== uid || issued.hash !== hashAppRoleCredential(salt, { scope: uid, id: secretId })) return undefined;
-  return { issued, unchanged: expectUnchanged(call.state, secretIdKey(issued)) };
+  return { issued, unchanged: expectUnchanged(call.state, secretIdStorageKey(issued)) };
 }
 
 export function findSecretIdByAccessor(call: Call, { uid }: AppRole, accessor: string): FoundSecretId | undefined {
-  const hash = call.state.get(accessorKey(uid, accessor));
+  const hash = call.state.get(accessorIndexKey(uid, accessor));
   return hash === undefined ? undefined : findByHash(call, { uid, hash: Buffer.from(hash).toString('utf8') });
 }
 
 function findByHash(call: Call, name: { readonly uid: string; readonly hash: string }): FoundSecretId | undefined {
-  const { value, unchanged } = observe(call.state, secretIdKey(name));
+  const { value, unchanged } = observe(call.state, secretIdStorageKey(name));
   return isSecretIdLive(call, value) ? { issued: decodeSecretId(value), unchanged } : undefined;
 }
 
@@ -62,7 +62,7 @@ export function isSecretIdLive(call: Call, record: Uint8Array | undefined): reco
 
 /** Builds the lookup response for a secret ID. The secret ID itself is not stored, so it is omitted. */
 export function formatSecretId(call: Call, issued: IssuedSecretId): JsonObject {
-  const uses = call.state.get(usesKey(issued));
+  const uses = call.state.get(secretIdUseCountStorageKey(issued));
   const usedMs = uses === undefined ? issued.createdMs : readCounter(uses.subarray(8));
   return {
     cidr_list: issued.boundCidrs,

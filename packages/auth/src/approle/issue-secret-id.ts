@@ -6,7 +6,7 @@ import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts'
 import { requireRole } from './find-role.ts';
 import { isSecretIdLive } from './find-secret-id.ts';
 import { generateRandomId, hashAppRoleCredential } from './id-hash.ts';
-import { saltStorageKey, secretIdKey, usesKey } from './keys.ts';
+import { saltStorageKey, secretIdStorageKey, secretIdUseCountStorageKey } from './keys.ts';
 import { generatedIdBytes } from './limits.ts';
 import type { SecretIdFieldValues } from './secret-id-fields.ts';
 
@@ -49,7 +49,7 @@ export function issueSecretId(
     ),
     metadata: fields.metadata,
   };
-  const former = observe(call.state, secretIdKey(issued));
+  const former = observe(call.state, secretIdStorageKey(issued));
   const repeated = listSupersededHashes(call, role);
   if (isSecretIdLive(call, former.value) && !repeated.includes(issued.hash))
     throw new LockstepError('invalid-input', 'secret_id is already registered');
@@ -108,7 +108,10 @@ function listSupersededHashes(call: Call, { uid }: AppRole): readonly string[] {
  * retrying the request that issued the secret ID.
  */
 function requireUnused(call: Call, name: Pick<IssuedSecretId, 'uid' | 'hash'>): readonly Expectation[] {
-  const [record, uses] = [observe(call.state, secretIdKey(name)), observe(call.state, usesKey(name))];
+  const [record, uses] = [
+    observe(call.state, secretIdStorageKey(name)),
+    observe(call.state, secretIdUseCountStorageKey(name)),
+  ];
   if (!isSecretIdLive(call, record.value) || uses.value !== undefined)
     throw new LockstepError(
       'failed-precondition',

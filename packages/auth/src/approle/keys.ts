@@ -7,12 +7,12 @@
 export const saltStorageKey = 'salt';
 
 /** Returns the index key that maps a role ID hash to the role's state key. */
-export function roleIdKey(hash: string): string {
+export function roleIdIndexKey(hash: string): string {
   return `role-id/${hash}`;
 }
 
 /** Returns the storage key of a secret ID's record, which also identifies its expiry timer. */
-export function secretIdKey({ uid, hash }: { readonly uid: string; readonly hash: string }): string {
+export function secretIdStorageKey({ uid, hash }: { readonly uid: string; readonly hash: string }): string {
   return `${secretIdPrefix(uid)}${hash}`;
 }
 
@@ -25,18 +25,18 @@ export function accessorPrefix(uid: string): string {
 }
 
 /** Returns the index key that maps an accessor to its secret ID hash. */
-export function accessorKey(uid: string, accessor: string): string {
+export function accessorIndexKey(uid: string, accessor: string): string {
   return `${accessorPrefix(uid)}${accessor}`;
 }
 
 /** Returns the storage key that records how often a limited-use secret ID was used, and when it was last used. */
-export function usesKey({ uid, hash }: { readonly uid: string; readonly hash: string }): string {
+export function secretIdUseCountStorageKey({ uid, hash }: { readonly uid: string; readonly hash: string }): string {
   return `uses/${uid}/${hash}`;
 }
 
 export const deletedRolePrefix = 'gone/';
 
 /** Returns the identifier of the timer that purges a deleted role's secret IDs. No value is stored under it. */
-export function deletedRoleKey(uid: string): string {
+export function rolePurgeTimerKey(uid: string): string {
   return `${deletedRolePrefix}${uid}`;
 }

@@ -3,11 +3,11 @@ import { requireCidr } from '@lockstep/contract/cidr';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { updateTokenSettings, parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-terms';
 import { listLegacyFieldNamesInUse, resolveLegacyFields } from '../roles/legacy-token-fields.ts';
-import { roleKey } from '../roles/role-name.ts';
+import { roleStorageKey } from '../roles/role-name.ts';
 import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles, requireRole } from './find-role.ts';
 import { generateRandomId, hashAppRoleCredential } from './id-hash.ts';
-import { roleIdKey, saltStorageKey } from './keys.ts';
+import { roleIdIndexKey, saltStorageKey } from './keys.ts';
 import { generatedIdBytes, saltBytes } from './limits.ts';
 import type { AppRoleFieldValues } from './role-fields.ts';
 
@@ -45,7 +45,7 @@ export function writeRole(
   return {
     facts: [...salt.facts, { type: 'roleWritten', ...role }],
     expects: [
-      found?.unchanged ?? { kind: 'absent', key: roleKey(name) },
+      found?.unchanged ?? { kind: 'absent', key: roleStorageKey(name) },
       ...salt.expects,
       ...requireUniqueRoleId(call, { roleIdHash, before }),
     ],
@@ -82,7 +82,7 @@ function requireUniqueRoleId(
   { roleIdHash, before }: { readonly roleIdHash: string; readonly before: AppRole | undefined },
 ): readonly Expectation[] {
   if (before?.roleIdHash === roleIdHash) return [];
-  const key = roleIdKey(roleIdHash);
+  const key = roleIdIndexKey(roleIdHash);
   if (call.state.get(key) !== undefined) throw new LockstepError('invalid-input', 'role_id already in use');
   return [{ kind: 'absent', key }];
 }

@@ -3,7 +3,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type OcspQuery, type OcspStatus, readOcspResponse, writeOcspRequest } from '@lockstep/x509/ocsp-client';
 import type { Chain } from '@lockstep/x509/path/chain-builder';
-import { roleKey } from '../roles/role-name.ts';
+import { roleStorageKey } from '../roles/role-name.ts';
 import { parseSupportedCertificates } from './anchors.ts';
 import type { TrustedCertificate } from './facts.generated.ts';
 import {
@@ -31,7 +31,7 @@ export async function passesOcspCheck(
   const cache = call.keep('ocsp', () => new OcspCache());
   // Include the role's version in the cache key, because updating the role may change which OCSP responders are
   // trusted.
-  const key = [role.name, call.state.version(roleKey(role.name)), issuer.fingerprint, leaf.serial].join(' ');
+  const key = [role.name, call.state.version(roleStorageKey(role.name)), issuer.fingerprint, leaf.serial].join(' ');
   const cached = cache.find(key, call.now);
   if (cached !== undefined) return cached;
   const servers = role.ocspServers.length > 0 ? role.ocspServers : listResponderUrls(certificate);

@@ -15,7 +15,7 @@ import type { PathCertificate } from '@lockstep/x509/path/path-certificate';
 import { parsePemBlocks } from '@lockstep/x509/pem';
 import { roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type StoredCrl, storedCrlCodec } from './facts.generated.ts';
-import { crlVersionKey, crlKey, crlPrefix } from './keys.ts';
+import { crlVersionStorageKey, crlStorageKey, crlPrefix } from './keys.ts';
 import { revocationFetchTimeoutMs, crlBytesMax, crlRefreshMsMax, crlRefreshMsMin, crlsPerMountMax } from './limits.ts';
 import { verifyCrl } from './verify-crl.ts';
 
@@ -30,11 +30,11 @@ const indexCrl = memoizeParser((stored) => {
 /**
  * Loads the mount's CRLs. Returns a revocation check, and a precondition that the CRLs are unchanged at commit time.
  */
-export async function loadRevocations(
+export async function loadRevocationChecker(
   call: Call,
 ): Promise<{ readonly isRevoked: (certificate: PathCertificate) => boolean; readonly unchanged: Expectation }> {
   // Read the CRL version first, so that the login is re-evaluated if a CRL changes while the CRLs are loading.
-  const crlsUnchanged = expectUnchanged(call.state, crlVersionKey);
+  const crlsUnchanged = expectUnchanged(call.state, crlVersionStorageKey);
   const keys = await call.state.keys({ prefix: crlPrefix, limit: crlsPerMountMax });
   const lists = keys.flatMap((key) => {
     const stored = call.state.get(key);
@@ -86,7 +86,7 @@ async function writeCrl(
   const { name, url } = fields;
   if (fields.crl === '' && url === '')
     throw new LockstepError('invalid-input', "one of 'crl' or 'url' must be provided");
-  if (call.state.get(crlKey(name)) === undefined) {
+  if (call.state.get(crlStorageKey(name)) === undefined) {
     const others = await call.state.keys({ prefix: crlPrefix, limit: crlsPerMountMax });
     if (others.length >= crlsPerMountMax)
       throw new LockstepError('invalid-input', `a mount has at most ${crlsPerMountMax} CRLs`);
@@ -96,7 +96,7 @@ async function writeCrl(
   const warnings = fields.crl === '' ? await verifyCrl(call, fact.der) : [];
   return {
     facts: [fact],
-    expects: [expectUnchanged(call.state, crlKey(name))],
+    expects: [expectUnchanged(call.state, crlStorageKey(name))],
     reply: warnings.length === 0 ? {} : { warnings },
   };
 }
@@ -113,7 +113,7 @@ export async function refreshCrl(call: Call, key: string): Promise<Decision<Cert
 }
 
 function requireCrl(call: Call, name: string): StoredCrl {
-  const record = call.state.get(crlKey(name));
+  const record = call.state.get(crlStorageKey(name));
   if (record === undefined) throw new LockstepError('invalid-input', `no such CRL ${name}`);
   return storedCrlCodec.decode(record);
 }

@@ -1,8 +1,8 @@
 /** State key of the mount's configuration. A cert mount also stores CRLs and roles (see roles/role-name.ts). */
-export const configKey = 'config';
+export const configStorageKey = 'config';
 export const crlPrefix = 'crl/';
 
-export function crlKey(name: string): string {
+export function crlStorageKey(name: string): string {
   return `${crlPrefix}${name}`;
 }
 
@@ -10,4 +10,4 @@ export function crlKey(name: string): string {
  * Storage key that is rewritten whenever any CRL changes. A login compares its version to detect concurrent CRL
  * updates.
  */
-export const crlVersionKey = 'crl-edition';
+export const crlVersionStorageKey = 'crl-edition';

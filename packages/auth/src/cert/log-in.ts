@@ -9,10 +9,10 @@ import { ChainBuilder } from '@lockstep/x509/path/chain-builder';
 import { type PathCertificate, parsePathCertificate } from '@lockstep/x509/path/path-certificate';
 import { parseUntrustedCertificate } from '@lockstep/x509/untrusted-key';
 import type { FoundRole } from '../roles/find-role.ts';
-import { roleKey, rolePrefix } from '../roles/role-name.ts';
+import { roleStorageKey, rolePrefix } from '../roles/role-name.ts';
 import { loadTrustAnchors, parseSupportedCertificates } from './anchors.ts';
 import { passesOcspCheck } from './check-ocsp.ts';
-import { loadRevocations } from './crls.ts';
+import { loadRevocationChecker } from './crls.ts';
 import type { CertFact, TrustedCertificate } from './facts.generated.ts';
 import { buildExtensionMetadata, hasRequiredExtensions } from './leaf-extensions.ts';
 import { rolesTriedPerLoginMax } from './limits.ts';
@@ -40,7 +40,7 @@ export async function logIn(call: Call, fields: { readonly name: string }): Prom
   const keys =
     fields.name === ''
       ? await call.state.keys({ prefix: rolePrefix, limit: rolesTriedPerLoginMax })
-      : [roleKey(fields.name)];
+      : [roleStorageKey(fields.name)];
   const pacer = { yieldedAtMs: performance.now() };
   for (const key of keys) {
     await yieldIfTimeSliceElapsed(pacer);
@@ -74,11 +74,13 @@ async function verifyAgainstRole(
   { role, unchanged }: FoundRole<TrustedCertificate>,
   { leaf, certificate, names, chains }: PresentedChain,
 ): Promise<readonly Expectation[] | undefined> {
-  const paths = (await loadTrustAnchors(call.state, roleKey(role.name))).flatMap((anchor) => chains.build(anchor));
+  const paths = (await loadTrustAnchors(call.state, roleStorageKey(role.name))).flatMap((anchor) =>
+    chains.build(anchor),
+  );
   // Check the chain first, so that an untrusted certificate cannot trigger costly wildcard matching.
   if (paths.length === 0 || !hasAllowedNames(names, role) || !hasRequiredExtensions(leaf, role.requiredExtensions))
     return undefined;
-  const revoked = await loadRevocations(call);
+  const revoked = await loadRevocationChecker(call);
   const path = paths.find((chain) => !chain.some(revoked.isRevoked));
   if (path === undefined || !(await passesOcspCheck(call, role, certificate, path))) return undefined;
   return [unchanged, revoked.unchanged];

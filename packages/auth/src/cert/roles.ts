@@ -20,7 +20,7 @@ import {
   formatTokenSettingsWithLegacyNames,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
-import { roleKey, roleNameField } from '../roles/role-name.ts';
+import { roleStorageKey, roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type TrustedCertificate, trustedCertificateCodec } from './facts.generated.ts';
 import { validateExtensionRules, validateOids } from './leaf-extensions.ts';
 import { certificateLengthMax, extensionsPerRoleMax, allowedNamesMax, ocspServersMax } from './limits.ts';
@@ -114,7 +114,7 @@ export function writeCertRole(call: Call, fields: FieldValues<typeof certRoleFie
   };
   return {
     facts: [{ type: 'certificateTrusted', ...stored }],
-    expects: [expectUnchanged(call.state, roleKey(fields.name))],
+    expects: [expectUnchanged(call.state, roleStorageKey(fields.name))],
     reply: {},
   };
 }

@@ -3,13 +3,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField } from '@lockstep/contract/fields';
 import { memoizeParser } from '@lockstep/contract/state';
 import { type CertConfig, certConfigCodec, type CertFact } from './facts.generated.ts';
-import { configKey } from './keys.ts';
+import { configStorageKey } from './keys.ts';
 
 const route = createRouteFactory<CertFact>();
 const decode = memoizeParser((bytes) => certConfigCodec.decode(bytes));
 
 export function readConfig(call: Pick<Call, 'state'>): CertConfig {
-  const stored = call.state.get(configKey);
+  const stored = call.state.get(configStorageKey);
   return stored === undefined ? certConfigCodec.initial : decode(stored);
 }
 

@@ -13,7 +13,14 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { parseIdentityMetadata } from './validate-fields.ts';
 import type { Alias, IdentityFact } from './facts.generated.ts';
-import { aliasKey, aliasLookupKeys, aliasPrefix, groupKey, aliasNameKey, membershipsKey } from './keys.ts';
+import {
+  aliasStorageKey,
+  aliasLookupKeys,
+  aliasPrefix,
+  groupStorageKey,
+  aliasNameIndexKey,
+  groupMembershipsStorageKey,
+} from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { diffExternalGroups } from './log-in-entity.ts';
@@ -86,7 +93,7 @@ function writeAlias(call: Call, input: AliasInput, isOfGroup: boolean): Decision
       { type: 'aliasStored', ...alias },
     ],
     expects: [
-      expectUnchanged(call.state, aliasKey(alias.id)),
+      expectUnchanged(call.state, aliasStorageKey(alias.id)),
       ...aliasLookupKeys(alias).map((key) => expectUnchanged(call.state, key)),
       ...reset.expects,
     ],
@@ -106,7 +113,8 @@ interface MembershipChanges {
 function resetGroups(call: Call, before: Alias | undefined, after: Alias | undefined): MembershipChanges {
   if (before?.isGroupAlias === false) return leaveExternalGroups(call, before, after);
   const ids = [...new Set([before, after].flatMap((alias) => (alias?.isGroupAlias === true ? [alias.ownerId] : [])))];
-  const hasSameName = before !== undefined && after !== undefined && aliasNameKey(before) === aliasNameKey(after);
+  const hasSameName =
+    before !== undefined && after !== undefined && aliasNameIndexKey(before) === aliasNameIndexKey(after);
   const facts: IdentityFact[] = [];
   for (const group of ids.flatMap((id) => readGroup(call.state, id) ?? [])) {
     const isTarget = group.id === after?.ownerId;
@@ -115,7 +123,7 @@ function resetGroups(call: Call, before: Alias | undefined, after: Alias | undef
     if (call.factVersion >= 4) facts.push({ type: 'groupStored', ...group, memberEpoch: group.memberEpoch + 1 });
     if (isTarget && !keepsAlias && group.aliasId !== '') facts.push({ type: 'aliasRemoved', id: group.aliasId });
   }
-  return { facts, expects: ids.map((id) => expectUnchanged(call.state, groupKey(id))) };
+  return { facts, expects: ids.map((id) => expectUnchanged(call.state, groupStorageKey(id))) };
 }
 
 /**
@@ -127,7 +135,9 @@ function leaveExternalGroups(call: Call, before: Alias, after: Alias | undefined
   if (after?.ownerId === entityId && after.mountAccessor === mountAccessor) return { facts: [], expects: [] };
   return {
     facts: diffExternalGroups(call.state, { entityId, mountAccessor, groups: [] }),
-    expects: [aliasKey(before.id), membershipsKey(entityId)].map((key) => expectUnchanged(call.state, key)),
+    expects: [aliasStorageKey(before.id), groupMembershipsStorageKey(entityId)].map((key) =>
+      expectUnchanged(call.state, key),
+    ),
   };
 }
 

@@ -2,19 +2,19 @@ import { encodeCounter } from '@lockstep/contract/counter';
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import {
-  aliasKey,
-  entityKey,
-  entityNameKey,
+  aliasStorageKey,
+  entityStorageKey,
+  entityNameIndexKey,
   lowercaseAliasName,
   lowercaseAliasIndexKey,
-  groupKey,
-  groupNameKey,
-  aliasNameKey,
-  membershipsKey,
-  membersPrefix,
-  oidcConfigKey,
-  oidcSigningKeyKey,
-  oidcRoleKey,
+  groupStorageKey,
+  groupNameIndexKey,
+  aliasNameIndexKey,
+  groupMembershipsStorageKey,
+  groupMembersPrefix,
+  oidcConfigStorageKey,
+  oidcSigningKeyStorageKey,
+  oidcRoleStorageKey,
 } from './keys.ts';
 import {
   type Alias,
@@ -57,21 +57,21 @@ export function applyIdentityFact(
       for (const member of fact.added) join(state, member, fact.groupId);
       return undefined;
     case 'oidcKeyStored':
-      state.put(oidcSigningKeyKey(fact.name), oidcKeyCodec.encode(fact));
-      state.wake(oidcSigningKeyKey(fact.name), fact.nextRotationMs);
+      state.put(oidcSigningKeyStorageKey(fact.name), oidcKeyCodec.encode(fact));
+      state.wake(oidcSigningKeyStorageKey(fact.name), fact.nextRotationMs);
       return undefined;
     case 'oidcKeyDeleted':
-      state.delete(oidcSigningKeyKey(fact.name));
-      state.wake(oidcSigningKeyKey(fact.name), undefined);
+      state.delete(oidcSigningKeyStorageKey(fact.name));
+      state.wake(oidcSigningKeyStorageKey(fact.name), undefined);
       return undefined;
     case 'oidcRoleStored':
-      state.put(oidcRoleKey(fact.name), oidcRoleCodec.encode(fact));
+      state.put(oidcRoleStorageKey(fact.name), oidcRoleCodec.encode(fact));
       return undefined;
     case 'oidcRoleDeleted':
-      state.delete(oidcRoleKey(fact.name));
+      state.delete(oidcRoleStorageKey(fact.name));
       return undefined;
     case 'oidcConfigStored':
-      state.put(oidcConfigKey, oidcConfigCodec.encode(fact));
+      state.put(oidcConfigStorageKey, oidcConfigCodec.encode(fact));
       return undefined;
     default:
       return fact satisfies never;
@@ -88,29 +88,29 @@ function read<T>(
 }
 
 function storeEntity(state: WritableState, stored: Entity): undefined {
-  const before = read(state, entityKey(stored.id), entityCodec);
-  if (before !== undefined && before.name !== stored.name) state.delete(entityNameKey(before.name));
-  state.put(entityKey(stored.id), entityCodec.encode(stored));
-  state.put(entityNameKey(stored.name), Buffer.from(stored.id));
+  const before = read(state, entityStorageKey(stored.id), entityCodec);
+  if (before !== undefined && before.name !== stored.name) state.delete(entityNameIndexKey(before.name));
+  state.put(entityStorageKey(stored.id), entityCodec.encode(stored));
+  state.put(entityNameIndexKey(stored.name), Buffer.from(stored.id));
 }
 
 function removeEntity(state: WritableState, id: string): undefined {
-  const before = read(state, entityKey(id), entityCodec);
+  const before = read(state, entityStorageKey(id), entityCodec);
   if (before === undefined) return;
   for (const aliasId of before.aliasIds) dropAlias(state, aliasId);
   leaveAll(state, id);
-  state.delete(entityNameKey(before.name));
-  state.delete(entityKey(id));
+  state.delete(entityNameIndexKey(before.name));
+  state.delete(entityStorageKey(id));
 }
 
 function storeAlias(state: WritableState, stored: Alias): undefined {
-  const before = read(state, aliasKey(stored.id), aliasCodec);
+  const before = read(state, aliasStorageKey(stored.id), aliasCodec);
   if (before !== undefined) {
     unindexAlias(state, before);
     if (before.ownerId !== stored.ownerId) unlinkFromOwner(state, before);
   }
-  state.put(aliasKey(stored.id), aliasCodec.encode(stored));
-  state.put(aliasNameKey(stored), Buffer.from(stored.id));
+  state.put(aliasStorageKey(stored.id), aliasCodec.encode(stored));
+  state.put(aliasNameIndexKey(stored), Buffer.from(stored.id));
   linkToOwner(state, stored);
 }
 
@@ -125,7 +125,7 @@ function indexAliases(
 ): undefined {
   if (factVersion < 4) return;
   for (const id of ids) {
-    const stored = read(state, aliasKey(id), aliasCodec);
+    const stored = read(state, aliasStorageKey(id), aliasCodec);
     if (stored === undefined || stored.name === lowercaseAliasName(stored.name)) continue;
     if (state.get(lowercaseAliasIndexKey(stored)) === undefined)
       state.put(lowercaseAliasIndexKey(stored), Buffer.from(id));
@@ -133,93 +133,93 @@ function indexAliases(
 }
 
 function unindexAlias(state: WritableState, stored: Alias): void {
-  state.delete(aliasNameKey(stored));
+  state.delete(aliasNameIndexKey(stored));
   const id = state.get(lowercaseAliasIndexKey(stored));
   if (id !== undefined && Buffer.from(stored.id).equals(id)) state.delete(lowercaseAliasIndexKey(stored));
 }
 
 /** Updates an alias's metadata. Leaves the name index untouched to avoid write conflicts with concurrent logins. */
 function updateAliasMetadata(state: WritableState, update: Pick<Alias, 'id' | 'metadata' | 'updatedMs'>): undefined {
-  const before = read(state, aliasKey(update.id), aliasCodec);
+  const before = read(state, aliasStorageKey(update.id), aliasCodec);
   if (before === undefined) return;
   const { metadata, updatedMs } = update;
-  state.put(aliasKey(update.id), aliasCodec.encode({ ...before, metadata, updatedMs }));
+  state.put(aliasStorageKey(update.id), aliasCodec.encode({ ...before, metadata, updatedMs }));
 }
 
 function removeAlias(state: WritableState, id: string): undefined {
-  const before = read(state, aliasKey(id), aliasCodec);
+  const before = read(state, aliasStorageKey(id), aliasCodec);
   if (before === undefined) return;
   dropAlias(state, id);
   unlinkFromOwner(state, before);
 }
 
 function dropAlias(state: WritableState, id: string): void {
-  const before = read(state, aliasKey(id), aliasCodec);
+  const before = read(state, aliasStorageKey(id), aliasCodec);
   if (before === undefined) return;
   unindexAlias(state, before);
-  state.delete(aliasKey(id));
+  state.delete(aliasStorageKey(id));
 }
 
 function linkToOwner(state: WritableState, { id, ownerId, isGroupAlias: isOfGroup }: Alias): void {
   if (isOfGroup) {
-    const owner = read(state, groupKey(ownerId), groupCodec);
-    if (owner !== undefined) state.put(groupKey(ownerId), groupCodec.encode({ ...owner, aliasId: id }));
+    const owner = read(state, groupStorageKey(ownerId), groupCodec);
+    if (owner !== undefined) state.put(groupStorageKey(ownerId), groupCodec.encode({ ...owner, aliasId: id }));
     return;
   }
-  const owner = read(state, entityKey(ownerId), entityCodec);
+  const owner = read(state, entityStorageKey(ownerId), entityCodec);
   if (owner !== undefined && !owner.aliasIds.includes(id))
-    state.put(entityKey(ownerId), entityCodec.encode({ ...owner, aliasIds: [...owner.aliasIds, id] }));
+    state.put(entityStorageKey(ownerId), entityCodec.encode({ ...owner, aliasIds: [...owner.aliasIds, id] }));
 }
 
 function unlinkFromOwner(state: WritableState, { id, ownerId, isGroupAlias: isOfGroup }: Alias): void {
   if (isOfGroup) {
-    const owner = read(state, groupKey(ownerId), groupCodec);
-    if (owner !== undefined) state.put(groupKey(ownerId), groupCodec.encode({ ...owner, aliasId: '' }));
+    const owner = read(state, groupStorageKey(ownerId), groupCodec);
+    if (owner !== undefined) state.put(groupStorageKey(ownerId), groupCodec.encode({ ...owner, aliasId: '' }));
     return;
   }
-  const owner = read(state, entityKey(ownerId), entityCodec);
+  const owner = read(state, entityStorageKey(ownerId), entityCodec);
   if (owner === undefined) return;
   const aliasIds = owner.aliasIds.filter((aliasId) => aliasId !== id);
-  state.put(entityKey(ownerId), entityCodec.encode({ ...owner, aliasIds }));
+  state.put(entityStorageKey(ownerId), entityCodec.encode({ ...owner, aliasIds }));
 }
 
 function storeGroup(state: WritableState, stored: Group): undefined {
-  const before = read(state, groupKey(stored.id), groupCodec);
-  if (before !== undefined && before.name !== stored.name) state.delete(groupNameKey(before.name));
-  state.put(groupKey(stored.id), groupCodec.encode(stored));
-  state.put(groupNameKey(stored.name), Buffer.from(stored.id));
+  const before = read(state, groupStorageKey(stored.id), groupCodec);
+  if (before !== undefined && before.name !== stored.name) state.delete(groupNameIndexKey(before.name));
+  state.put(groupStorageKey(stored.id), groupCodec.encode(stored));
+  state.put(groupNameIndexKey(stored.name), Buffer.from(stored.id));
 }
 
 /** Deletes a group without scanning its members. Readers ignore memberships of deleted groups. */
 function removeGroup(state: WritableState, id: string): undefined {
-  const before = read(state, groupKey(id), groupCodec);
+  const before = read(state, groupStorageKey(id), groupCodec);
   if (before === undefined) return;
   if (before.aliasId !== '') dropAlias(state, before.aliasId);
   leaveAll(state, id);
-  state.delete(groupNameKey(before.name));
-  state.delete(groupKey(id));
+  state.delete(groupNameIndexKey(before.name));
+  state.delete(groupStorageKey(id));
 }
 
 function readGroupIds(state: WritableState, member: string): readonly string[] {
-  return read(state, membershipsKey(member), membershipsCodec)?.groupIds ?? [];
+  return read(state, groupMembershipsStorageKey(member), membershipsCodec)?.groupIds ?? [];
 }
 
 function join(state: WritableState, member: string, groupId: string): void {
   const groupIds = readGroupIds(state, member);
-  const epoch = read(state, groupKey(groupId), groupCodec)?.memberEpoch ?? 0;
-  state.put(membersPrefix(groupId) + member, epoch === 0 ? emptyValue : encodeCounter(epoch));
+  const epoch = read(state, groupStorageKey(groupId), groupCodec)?.memberEpoch ?? 0;
+  state.put(groupMembersPrefix(groupId) + member, epoch === 0 ? emptyValue : encodeCounter(epoch));
   if (!groupIds.includes(groupId))
-    state.put(membershipsKey(member), membershipsCodec.encode({ groupIds: [...groupIds, groupId] }));
+    state.put(groupMembershipsStorageKey(member), membershipsCodec.encode({ groupIds: [...groupIds, groupId] }));
 }
 
 function leave(state: WritableState, member: string, groupId: string): void {
   const groupIds = readGroupIds(state, member).filter((id) => id !== groupId);
-  state.delete(membersPrefix(groupId) + member);
-  if (groupIds.length === 0) state.delete(membershipsKey(member));
-  else state.put(membershipsKey(member), membershipsCodec.encode({ groupIds }));
+  state.delete(groupMembersPrefix(groupId) + member);
+  if (groupIds.length === 0) state.delete(groupMembershipsStorageKey(member));
+  else state.put(groupMembershipsStorageKey(member), membershipsCodec.encode({ groupIds }));
 }
 
 function leaveAll(state: WritableState, member: string): void {
-  for (const groupId of readGroupIds(state, member)) state.delete(membersPrefix(groupId) + member);
-  state.delete(membershipsKey(member));
+  for (const groupId of readGroupIds(state, member)) state.delete(groupMembersPrefix(groupId) + member);
+  state.delete(groupMembershipsStorageKey(member));
 }

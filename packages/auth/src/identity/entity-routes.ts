@@ -6,7 +6,7 @@ import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { parseIdentityMetadata, parseIdentityPolicyNames } from './validate-fields.ts';
 import type { Entity, IdentityFact } from './facts.generated.ts';
-import { entityKey, entityNameKey, entityPrefix } from './keys.ts';
+import { entityStorageKey, entityNameIndexKey, entityPrefix } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { mergeEntities, entityMergeFields } from './merge-entities.ts';
@@ -51,7 +51,10 @@ function writeEntity(call: Call, input: EntityInput): Decision<IdentityFact> {
   };
   return {
     facts: [{ type: 'entityStored', ...entity }],
-    expects: [expectUnchanged(call.state, entityKey(entity.id)), expectUnchanged(call.state, entityNameKey(newName))],
+    expects: [
+      expectUnchanged(call.state, entityStorageKey(entity.id)),
+      expectUnchanged(call.state, entityNameIndexKey(newName)),
+    ],
     reply: before === undefined ? { data: { id: entity.id, name: newName, aliases: null } } : {},
   };
 }
@@ -81,7 +84,7 @@ const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map
       const entities =
         by === 'id'
           ? await listRecords(call, entityPrefix, page, (id) => readEntity(call.state, id))
-          : await listRecords(call, entityNameKey(''), page, (name) => findEntityByName(call.state, name));
+          : await listRecords(call, entityNameIndexKey(''), page, (name) => findEntityByName(call.state, name));
       if (by === 'name') return { reply: { data: { keys: entities.map((entity) => entity.name) } } };
       const info = entities.map((entity) => [entity.id, summarizeEntity(call, entity)] as const);
       return { reply: { data: { keys: entities.map((entity) => entity.id), key_info: Object.fromEntries(info) } } };

@@ -8,7 +8,7 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { parseIdentityMetadata, parseIdentityPolicyNames } from './validate-fields.ts';
 import type { Group, IdentityFact } from './facts.generated.ts';
-import { groupKey, groupNameKey, groupPrefix } from './keys.ts';
+import { groupStorageKey, groupNameIndexKey, groupPrefix } from './keys.ts';
 import { groupsPerMemberMax, memberChangesPerRequestMax, nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { listDirectGroups, findGroupByName, readEntity, readGroup } from './read-identity.ts';
@@ -66,7 +66,10 @@ async function writeGroup(call: Call, input: GroupInput): Promise<Decision<Ident
   const members = await diffMembers(call, group, input);
   return {
     facts: [{ type: 'groupStored', ...group }, ...members],
-    expects: [expectUnchanged(call.state, groupKey(group.id)), expectUnchanged(call.state, groupNameKey(newName))],
+    expects: [
+      expectUnchanged(call.state, groupStorageKey(group.id)),
+      expectUnchanged(call.state, groupNameIndexKey(newName)),
+    ],
     reply: before === undefined ? { data: { id: group.id, name: newName } } : {},
   };
 }
@@ -141,7 +144,7 @@ const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map
       const groups =
         by === 'id'
           ? await listRecords(call, groupPrefix, page, (id) => readGroup(call.state, id))
-          : await listRecords(call, groupNameKey(''), page, (name) => findGroupByName(call.state, name));
+          : await listRecords(call, groupNameIndexKey(''), page, (name) => findGroupByName(call.state, name));
       if (by === 'name') return { reply: { data: { keys: groups.map((group) => group.name) } } };
       const summaries: { [id: string]: JsonObject } = {};
       for (const group of groups) {

@@ -4,30 +4,30 @@ export const entityPrefix = 'entity/';
 export const groupPrefix = 'group/';
 export const aliasPrefix = 'alias/';
 
-export function entityKey(id: string): string {
+export function entityStorageKey(id: string): string {
   return `${entityPrefix}${id}`;
 }
 
-export function groupKey(id: string): string {
+export function groupStorageKey(id: string): string {
   return `${groupPrefix}${id}`;
 }
 
-export function aliasKey(id: string): string {
+export function aliasStorageKey(id: string): string {
   return `${aliasPrefix}${id}`;
 }
 
 /** Returns the index key that maps an entity name to its ID. */
-export function entityNameKey(name: string): string {
+export function entityNameIndexKey(name: string): string {
   return `entity-name/${name.toLowerCase()}`;
 }
 
 /** Returns the index key that maps a group name to its ID. */
-export function groupNameKey(name: string): string {
+export function groupNameIndexKey(name: string): string {
   return `group-name/${name.toLowerCase()}`;
 }
 
 /** Returns the index key that maps a mount accessor and alias name to the alias ID. */
-export function aliasNameKey(alias: {
+export function aliasNameIndexKey(alias: {
   readonly mountAccessor: string;
   readonly name: string;
   readonly isGroupAlias: boolean;
@@ -36,19 +36,19 @@ export function aliasNameKey(alias: {
 }
 
 /** Returns an alias's key in the case-insensitive name index. Only names with capital letters are indexed there. */
-export function lowercaseAliasIndexKey(alias: Parameters<typeof aliasNameKey>[0]): string {
-  return `folded-${aliasNameKey({ ...alias, name: lowercaseAliasName(alias.name) })}`;
+export function lowercaseAliasIndexKey(alias: Parameters<typeof aliasNameIndexKey>[0]): string {
+  return `folded-${aliasNameIndexKey({ ...alias, name: lowercaseAliasName(alias.name) })}`;
 }
 
 /**
  * Returns the index keys to try, in order, when looking up an alias by name. An exact match takes priority, because
  * older data may contain both `Ann` and `ann`.
  */
-export function aliasLookupKeys(alias: Parameters<typeof aliasNameKey>[0]): readonly string[] {
+export function aliasLookupKeys(alias: Parameters<typeof aliasNameIndexKey>[0]): readonly string[] {
   return [
     ...new Set([
-      aliasNameKey(alias),
-      aliasNameKey({ ...alias, name: lowercaseAliasName(alias.name) }),
+      aliasNameIndexKey(alias),
+      aliasNameIndexKey({ ...alias, name: lowercaseAliasName(alias.name) }),
       lowercaseAliasIndexKey(alias),
     ]),
   ];
@@ -65,7 +65,7 @@ export function lowercaseAliasName(name: string): string {
 }
 
 /** Returns the storage key of the list of groups that an entity or group directly belongs to. */
-export function membershipsKey(memberId: string): string {
+export function groupMembershipsStorageKey(memberId: string): string {
   return `in/${memberId}`;
 }
 
@@ -73,18 +73,18 @@ export function membershipsKey(memberId: string): string {
  * Returns the storage key prefix of a group's members. Each entry stores the value of the group's `memberEpoch` counter
  * when the member joined. An empty entry means 0.
  */
-export function membersPrefix(groupId: string): string {
+export function groupMembersPrefix(groupId: string): string {
   return `members/${groupId}/`;
 }
 
-export const oidcConfigKey = 'oidc-config';
+export const oidcConfigStorageKey = 'oidc-config';
 export const oidcKeyPrefix = 'oidc-key/';
 export const oidcRolePrefix = 'oidc-role/';
 
-export function oidcSigningKeyKey(name: string): string {
+export function oidcSigningKeyStorageKey(name: string): string {
   return `${oidcKeyPrefix}${name}`;
 }
 
-export function oidcRoleKey(name: string): string {
+export function oidcRoleStorageKey(name: string): string {
   return `${oidcRolePrefix}${name}`;
 }

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { IdentityFact, Pair } from './facts.generated.ts';
-import { aliasLookupKeys, groupKey, membershipsKey } from './keys.ts';
+import { aliasLookupKeys, groupStorageKey, groupMembershipsStorageKey } from './keys.ts';
 import { groupsPerMemberMax } from './limits.ts';
 import { findAliasByName, listDirectGroups, readAlias, readEntity, readGroup } from './read-identity.ts';
 
@@ -43,11 +43,15 @@ export function resolveLoginEntity(options: {
   facts.push(...diffExternalGroups(state, { mountAccessor, groups: login.groups, entityId }));
   // Check these groups for concurrent changes at commit time. Otherwise the entity could join a group through an
   // outdated group alias.
-  const groupKeys = facts.flatMap((fact) => (fact.type === 'membersChanged' ? [groupKey(fact.groupId)] : []));
+  const groupKeys = facts.flatMap((fact) => (fact.type === 'membersChanged' ? [groupStorageKey(fact.groupId)] : []));
   return {
     entityId,
     facts,
-    keys: [...aliasLookupKeys({ mountAccessor, name, isGroupAlias: false }), membershipsKey(entityId), ...groupKeys],
+    keys: [
+      ...aliasLookupKeys({ mountAccessor, name, isGroupAlias: false }),
+      groupMembershipsStorageKey(entityId),
+      ...groupKeys,
+    ],
   };
 }
 

@@ -2,7 +2,7 @@ import { type Call, type Decision, type Expectation, expectUnchanged } from '@lo
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, listField, textField } from '@lockstep/contract/fields';
 import type { Alias, Entity, IdentityFact } from './facts.generated.ts';
-import { entityKey, groupKey, membershipsKey } from './keys.ts';
+import { entityStorageKey, groupStorageKey, groupMembershipsStorageKey } from './keys.ts';
 import { aliasesPerEntityMax } from './limits.ts';
 import { listDirectGroups, readAlias, readEntity } from './read-identity.ts';
 
@@ -47,7 +47,7 @@ export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityF
   if (retained.length > aliasesPerEntityMax)
     throw new LockstepError('invalid-input', `an entity has at most ${aliasesPerEntityMax} aliases`);
   const expects: readonly Expectation[] = all.flatMap((one) =>
-    [entityKey(one.id), membershipsKey(one.id)].map((key) => expectUnchanged(call.state, key)),
+    [entityStorageKey(one.id), groupMembershipsStorageKey(one.id)].map((key) => expectUnchanged(call.state, key)),
   );
   const mergedIds = [...new Set([...target.mergedIds, ...merged.flatMap((one) => [one.id, ...one.mergedIds])])];
   const groups = new Set(merged.flatMap((one) => listDirectGroups(call.state, one.id).map(({ id }) => id)));
@@ -61,7 +61,7 @@ export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityF
       ...[...groups].map((groupId): IdentityFact => ({ type: 'membersChanged', groupId, added: [to], removed: [] })),
       ...merged.map((one): IdentityFact => ({ type: 'entityRemoved', id: one.id })),
     ],
-    expects: [...expects, ...[...groups].map((id) => expectUnchanged(call.state, groupKey(id)))],
+    expects: [...expects, ...[...groups].map((id) => expectUnchanged(call.state, groupStorageKey(id)))],
     reply: {},
   };
 }

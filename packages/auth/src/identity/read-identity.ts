@@ -11,14 +11,14 @@ import {
   type Pair,
 } from './facts.generated.ts';
 import {
-  aliasKey,
+  aliasStorageKey,
   aliasLookupKeys,
-  entityKey,
-  entityNameKey,
-  groupKey,
-  groupNameKey,
-  membershipsKey,
-  membersPrefix,
+  entityStorageKey,
+  entityNameIndexKey,
+  groupStorageKey,
+  groupNameIndexKey,
+  groupMembershipsStorageKey,
+  groupMembersPrefix,
 } from './keys.ts';
 import { effectiveGroupsPerEntityMax } from './limits.ts';
 
@@ -38,16 +38,16 @@ const readText = (state: PointReader, key: string): string | undefined =>
   read(state, key, (bytes) => Buffer.from(bytes).toString());
 
 export function readEntity(state: PointReader, id: string): Entity | undefined {
-  return read(state, entityKey(id), decodeEntity);
+  return read(state, entityStorageKey(id), decodeEntity);
 }
 
 export function findEntityByName(state: PointReader, name: string): Entity | undefined {
-  const id = readText(state, entityNameKey(name));
+  const id = readText(state, entityNameIndexKey(name));
   return id === undefined ? undefined : readEntity(state, id);
 }
 
 export function readAlias(state: PointReader, id: string): Alias | undefined {
-  return read(state, aliasKey(id), decodeAlias);
+  return read(state, aliasStorageKey(id), decodeAlias);
 }
 
 /** Finds a mount's alias by name, ignoring case as OpenBao does. */
@@ -62,11 +62,11 @@ export function findAliasByName(
 }
 
 export function readGroup(state: PointReader, id: string): Group | undefined {
-  return read(state, groupKey(id), decodeGroup);
+  return read(state, groupStorageKey(id), decodeGroup);
 }
 
 export function findGroupByName(state: PointReader, name: string): Group | undefined {
-  const id = readText(state, groupNameKey(name));
+  const id = readText(state, groupNameIndexKey(name));
   return id === undefined ? undefined : readGroup(state, id);
 }
 
@@ -78,21 +78,21 @@ export function listDirectGroups(
   memberId: string,
   known?: ReadonlyMap<string, Group>,
 ): readonly Group[] {
-  const groupIds = read(state, membershipsKey(memberId), decodeMemberships)?.groupIds ?? [];
+  const groupIds = read(state, groupMembershipsStorageKey(memberId), decodeMemberships)?.groupIds ?? [];
   return groupIds
     .filter((id) => known?.has(id) !== true)
     .map((id) => readGroup(state, id))
     .filter((found) => found !== undefined)
-    .filter((found) => isCurrentMember(state, found, memberId));
+    .filter((found) => isCurrentGroupMember(state, found, memberId));
 }
 
 /**
  * Reports whether a stored group membership is still valid. An entity's membership in an external group ends when the
  * group's alias is changed or deleted.
  */
-export function isCurrentMember(state: PointReader, parent: Group, memberId: string): boolean {
+export function isCurrentGroupMember(state: PointReader, parent: Group, memberId: string): boolean {
   if (!parent.isExternal) return true;
-  const joined = parent.memberEpoch === 0 ? undefined : state.get(membersPrefix(parent.id) + memberId);
+  const joined = parent.memberEpoch === 0 ? undefined : state.get(groupMembersPrefix(parent.id) + memberId);
   const epoch = joined === undefined || joined.length === 0 ? 0 : readCounter(joined);
   // Subgroups are assigned by an operator, so they stay members even if the parent group's alias changes.
   return (parent.aliasId !== '' && epoch === parent.memberEpoch) || readGroup(state, memberId) !== undefined;
@@ -148,7 +148,7 @@ export function resolveIdentity(
       pending.push(parent.id);
     }
   }
-  return { entity: found, aliases, groups: [...groups.values()], keys, aliasKeys: found.aliasIds.map(aliasKey) };
+  return { entity: found, aliases, groups: [...groups.values()], keys, aliasKeys: found.aliasIds.map(aliasStorageKey) };
 }
 
 export function toMetadataMap(pairs: readonly Pair[]): ReadonlyMap<string, string> {

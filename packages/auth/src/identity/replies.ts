@@ -1,9 +1,9 @@
 import type { Call } from '@lockstep/contract/engine';
 import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
 import type { Alias, Entity, Group, Pair } from './facts.generated.ts';
-import { groupKey, membersPrefix } from './keys.ts';
+import { groupStorageKey, groupMembersPrefix } from './keys.ts';
 import { listResultsMax } from './limits.ts';
-import { listDirectGroups, resolveIdentity, isCurrentMember, readAlias, readEntity } from './read-identity.ts';
+import { listDirectGroups, resolveIdentity, isCurrentGroupMember, readAlias, readEntity } from './read-identity.ts';
 
 const formatRfc3339 = (ms: number): string => new Date(ms).toISOString();
 const formatMetadata = (pairs: readonly Pair[]): JsonObject | null =>
@@ -75,7 +75,7 @@ export async function summarizeGroup(call: Call, group: Group): Promise<JsonObje
   const alias = group.aliasId === '' ? undefined : readAlias(call.state, group.aliasId);
   return {
     name: group.name,
-    num_member_entities: members.filter((id) => call.state.version(groupKey(id)) === 0).length,
+    num_member_entities: members.filter((id) => call.state.version(groupStorageKey(id)) === 0).length,
     num_parent_groups: listDirectGroups(call.state, group.id).length,
     ...(alias === undefined ? {} : { alias: summarizeAlias(call, alias) }),
   };
@@ -83,10 +83,10 @@ export async function summarizeGroup(call: Call, group: Group): Promise<JsonObje
 
 /** Returns the IDs of a group's direct members. */
 export async function listMemberIds(call: Call, group: Group): Promise<readonly string[]> {
-  const prefix = membersPrefix(group.id);
+  const prefix = groupMembersPrefix(group.id);
   return (await call.state.keys({ prefix, limit: listResultsMax }))
     .map((key) => key.slice(prefix.length))
-    .filter((id) => isCurrentMember(call.state, group, id));
+    .filter((id) => isCurrentGroupMember(call.state, group, id));
 }
 
 export async function formatGroup(call: Call, group: Group): Promise<JsonObject> {

@@ -1,26 +1,26 @@
 import type { WritableState } from '@lockstep/contract/state';
-import { roleKey } from '../roles/role-name.ts';
+import { roleStorageKey } from '../roles/role-name.ts';
 import { confirmedLoginCodec, jwtConfigCodec, type JwtFact, jwtRoleCodec } from './facts.generated.ts';
-import { confirmedLoginKey, configKey } from './keys.ts';
+import { confirmedLoginStorageKey, configStorageKey } from './keys.ts';
 
 export function applyJwtFact(state: WritableState, fact: JwtFact): undefined {
   switch (fact.type) {
     case 'configWritten':
-      state.put(configKey, jwtConfigCodec.encode(fact));
+      state.put(configStorageKey, jwtConfigCodec.encode(fact));
       return undefined;
     case 'roleWritten':
-      state.put(roleKey(fact.name), jwtRoleCodec.encode(fact));
+      state.put(roleStorageKey(fact.name), jwtRoleCodec.encode(fact));
       return undefined;
     case 'roleDeleted':
-      state.delete(roleKey(fact.name));
+      state.delete(roleStorageKey(fact.name));
       return undefined;
     case 'loginConfirmed':
-      state.put(confirmedLoginKey(fact.id), confirmedLoginCodec.encode(fact));
-      state.wake(confirmedLoginKey(fact.id), fact.expiresMs);
+      state.put(confirmedLoginStorageKey(fact.id), confirmedLoginCodec.encode(fact));
+      state.wake(confirmedLoginStorageKey(fact.id), fact.expiresMs);
       return undefined;
     case 'confirmedLoginDeleted':
-      state.delete(confirmedLoginKey(fact.id));
-      state.wake(confirmedLoginKey(fact.id), undefined);
+      state.delete(confirmedLoginStorageKey(fact.id));
+      state.wake(confirmedLoginStorageKey(fact.id), undefined);
       return undefined;
     default:
       return fact satisfies never;

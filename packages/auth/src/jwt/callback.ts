@@ -4,12 +4,12 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { renderConfirmationPage, loginSuccessPage } from './confirmation-page.ts';
 import { requireOidcConfig } from './auth-url.ts';
 import { findConfig } from './config.ts';
-import { sanitizeErrorCode, exchangeCode } from './exchange-code.ts';
+import { sanitizeErrorCode, exchangeAuthorizationCode } from './exchange-code.ts';
 import { type JwtConfig, type JwtFact, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
 import { decodeOidcFlow, type OidcFlow, isEqualConstantTime } from './flow-state.ts';
 import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
 import { oidcLoginTimeoutMs } from './limits.ts';
-import { createInvalidTokenError, requireAudience, validateTimeClaims, requireSubject } from './validate-token.ts';
+import { createInvalidTokenError, requireAudience, validateTimeClaims, requireBoundSubject } from './validate-token.ts';
 import { jwtRoles } from './write-role.ts';
 
 interface CallbackValues {
@@ -71,7 +71,7 @@ export async function fetchVerifiedClaims(
   const { unchanged } = findConfig(call);
   const found = jwtRoles.find(call.state, authorization.flow.roleName);
   if (found?.role.kind !== 'oidc') throw loginFailedError('role could not be found');
-  const claims = await exchangeCode(call, config, authorization);
+  const claims = await exchangeAuthorizationCode(call, config, authorization);
   validateIdTokenClaims(claims, { config, flow: authorization.flow, role: found.role, nowMs: call.now });
   return { role: found.role, claims, expects: [found.unchanged, unchanged] };
 }
@@ -91,7 +91,7 @@ function validateIdTokenClaims(
   if (flow.mode !== 'device' && claims['nonce'] !== flow.nonce)
     throw createInvalidTokenError('invalid nonce claim: token was issued for another login');
   if (role.boundAudiences.length > 0) requireAudience(claims, role.boundAudiences);
-  requireSubject(claims, role.boundSubject);
+  requireBoundSubject(claims, role.boundSubject);
   if (role.maxAgeSeconds === 0) return;
   const { auth_time: authTime } = claims;
   const skewSeconds = 60;

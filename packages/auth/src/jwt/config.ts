@@ -16,7 +16,7 @@ import { pemLengthMax } from '../signed-token/limits.ts';
 import { supportedAlgorithms, parsePemKeys } from '../signed-token/verify-signature.ts';
 import { type JwtConfig, jwtConfigCodec, type JwtFact } from './facts.generated.ts';
 import { requireIssuerReachable } from './issuer.ts';
-import { configKey } from './keys.ts';
+import { configStorageKey } from './keys.ts';
 import { urlLengthMax, oidcFlowRandomBytes, nameLengthMax } from './limits.ts';
 
 export const configFields: {
@@ -142,13 +142,13 @@ function requireConsistent(config: JwtConfig): void {
 const decodeConfig = memoizeParser((bytes) => jwtConfigCodec.decode(bytes));
 
 export function findConfig(call: Call): { readonly config: JwtConfig | undefined; readonly unchanged: Expectation } {
-  const { value, unchanged } = observe(call.state, configKey);
+  const { value, unchanged } = observe(call.state, configStorageKey);
   return { config: value === undefined ? undefined : decodeConfig(value), unchanged };
 }
 
 /** Returns the mount's `default_role`, or an empty string if none is set. */
 export function readDefaultRole(state: Pick<ReadableState, 'get'>): string {
-  const stored = state.get(configKey);
+  const stored = state.get(configStorageKey);
   return stored === undefined ? '' : decodeConfig(stored).defaultRole;
 }
 

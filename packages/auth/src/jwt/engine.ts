@@ -13,7 +13,7 @@ import { type JwtFact, jwtFacts } from './facts.generated.ts';
 import { renewLogin } from './grant.ts';
 import { urlLengthMax, nameLengthMax } from './limits.ts';
 import { logIn } from './log-in.ts';
-import { expireConfirmedLogin, pollOidcLogin } from './poll.ts';
+import { expireUnclaimedOidcLogin, pollOidcLogin } from './poll.ts';
 import { roleFields } from './role-fields.ts';
 import { formatRole, jwtRoles, writeRole } from './write-role.ts';
 
@@ -67,7 +67,7 @@ const common = {
   routes,
   apply: applyJwtFact,
   renew: renewLogin,
-  due: async (_call: Call, key: string) => expireConfirmedLogin(key),
+  due: async (_call: Call, key: string) => expireUnclaimedOidcLogin(key),
 } as const;
 export const jwt: Engine = defineEngine<JwtFact>({ ...common, kind: 'jwt', description: 'Login with a signed JWT' });
 /** The JWT auth method, registered under Vault's alternative name `oidc`. */

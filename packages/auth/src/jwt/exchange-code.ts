@@ -20,7 +20,11 @@ interface Authorization {
  * Exchanges an authorization code for the user's claims. The provider accepts each code only once, so the result is
  * cached in case the request handler is retried.
  */
-export async function exchangeCode(call: Call, config: JwtConfig, authorization: Authorization): Promise<JsonObject> {
+export async function exchangeAuthorizationCode(
+  call: Call,
+  config: JwtConfig,
+  authorization: Authorization,
+): Promise<JsonObject> {
   return await call
     .keep('exchanges', () => new ExchangeCache())
     .once(`${authorization.flow.id} ${authorization.code}`, () => fetchClaims(call, config, authorization));

@@ -4,10 +4,10 @@ import { isObject } from '@lockstep/contract/fields';
 import { getConfigScopedCache } from '../roles/config-cache.ts';
 import { jwksCacheTtlMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
-import { fetchCandidateKeys, RemoteDocument, parseNonEmptyJwks } from '../signed-token/remote-document.ts';
+import { fetchMatchingPublicKeys, RemoteDocumentCache, parseNonEmptyJwks } from '../signed-token/remote-document.ts';
 import { isSignedBy, parsePemKeys, type VerificationKey } from '../signed-token/verify-signature.ts';
 import type { JwtConfig } from './facts.generated.ts';
-import { configKey } from './keys.ts';
+import { configStorageKey } from './keys.ts';
 import { createInvalidTokenError } from './validate-token.ts';
 
 /** OpenID provider metadata (OpenID Connect Discovery 1.0 §3). */
@@ -50,13 +50,17 @@ async function loadVerificationKeys(
 ): Promise<readonly VerificationKey[]> {
   if (config.publicKeys.length > 0) return parsePemKeys('jwt_validation_pubkeys', config.publicKeys);
   if (config.jwksUrl !== '')
-    return await fetchCandidateKeys(
+    return await fetchMatchingPublicKeys(
       call,
-      { url: config.jwksUrl, ca: emptyToUndefined(config.jwksCa), configKey },
+      { url: config.jwksUrl, ca: emptyToUndefined(config.jwksCa), configKey: configStorageKey },
       token,
     );
   const { jwksUrl } = await discoverProvider(call, config);
-  return await fetchCandidateKeys(call, { url: jwksUrl, ca: emptyToUndefined(config.discoveryCa), configKey }, token);
+  return await fetchMatchingPublicKeys(
+    call,
+    { url: jwksUrl, ca: emptyToUndefined(config.discoveryCa), configKey: configStorageKey },
+    token,
+  );
 }
 
 function emptyToUndefined(pem: string): string | undefined {
@@ -66,8 +70,8 @@ function emptyToUndefined(pem: string): string | undefined {
 export async function discoverProvider(call: Call, config: JwtConfig): Promise<ProviderMetadata> {
   const document = getConfigScopedCache(
     call,
-    { name: 'provider', configKey },
-    () => new RemoteDocument(parseProviderMetadata),
+    { name: 'provider', configKey: configStorageKey },
+    () => new RemoteDocumentCache(parseProviderMetadata),
   );
   const provider = await document.get(call, getDiscoverySource(config), jwksCacheTtlMs);
   requireMatchingIssuer(config, provider);
@@ -98,7 +102,7 @@ function parseProviderMetadata(json: unknown): ProviderMetadata | undefined {
 export async function requireIssuerReachable(call: Call, config: JwtConfig): Promise<void> {
   if (config.publicKeys.length > 0) return;
   if (config.jwksUrl !== '') {
-    await new RemoteDocument(parseNonEmptyJwks).get(
+    await new RemoteDocumentCache(parseNonEmptyJwks).get(
       call,
       { url: config.jwksUrl, ca: emptyToUndefined(config.jwksCa) },
       jwksCacheTtlMs,
@@ -107,7 +111,7 @@ export async function requireIssuerReachable(call: Call, config: JwtConfig): Pro
   }
   requireMatchingIssuer(
     config,
-    await new RemoteDocument(parseProviderMetadata).get(call, getDiscoverySource(config), jwksCacheTtlMs),
+    await new RemoteDocumentCache(parseProviderMetadata).get(call, getDiscoverySource(config), jwksCacheTtlMs),
   );
 }
 

@@ -1,12 +1,12 @@
 /**
  * State key of the mount's configuration. A JWT mount also stores confirmed logins and roles (see roles/role-name.ts).
  */
-export const configKey = 'config';
+export const configStorageKey = 'config';
 
 /**
  * Returns the storage key of an OIDC login that the user has confirmed. The login is stored until the client polls for
  * it.
  */
-export function confirmedLoginKey(id: string): string {
+export function confirmedLoginStorageKey(id: string): string {
   return `agreed/${id}`;
 }

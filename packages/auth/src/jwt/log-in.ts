@@ -4,7 +4,7 @@ import { findConfig } from './config.ts';
 import type { JwtFact } from './facts.generated.ts';
 import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
 import { verifyToken } from './issuer.ts';
-import { requireAudience, validateTimeClaims, requireSubject, defaultLeeways } from './validate-token.ts';
+import { requireAudience, validateTimeClaims, requireBoundSubject, defaultLeeways } from './validate-token.ts';
 import { jwtRoles } from './write-role.ts';
 
 /**
@@ -26,7 +26,7 @@ export async function logIn(
   if (found === undefined) throw new LockstepError('invalid-input', `role "${name}" could not be found`);
   const { role } = found;
   if (role.kind !== 'jwt') throw new LockstepError('invalid-input', 'role with oidc role_type is not allowed');
-  requireSubject(claims, role.boundSubject);
+  requireBoundSubject(claims, role.boundSubject);
   requireAudience(claims, role.boundAudiences);
   return {
     expects: [found.unchanged, unchanged],

@@ -1,10 +1,10 @@
 import { type Call, type Decision, observe } from '@lockstep/contract/engine';
-import { predatesRollback } from '@lockstep/contract/rollback';
+import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { fetchVerifiedClaims, requireOidcFlow, createInvalidOAuthStateError } from './callback.ts';
 import { createAuthorizationPendingError } from './exchange-code.ts';
 import { confirmedLoginCodec, type JwtFact, jwtLoginCodec } from './facts.generated.ts';
 import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
-import { confirmedLoginKey } from './keys.ts';
+import { confirmedLoginStorageKey } from './keys.ts';
 import { jwtRoles } from './write-role.ts';
 
 /** Polls a direct or device login. Throws `authorization_pending` until the user has approved it. */
@@ -18,9 +18,9 @@ export async function pollOidcLogin(
     const { role, claims, expects } = await fetchVerifiedClaims(call, config, { flow, code: '' });
     return { expects, reply: {}, login: buildLoginGrant(role, buildLoginFromClaims(role, claims)) };
   }
-  const { value, unchanged } = observe(call.state, confirmedLoginKey(flow.id));
+  const { value, unchanged } = observe(call.state, confirmedLoginStorageKey(flow.id));
   if (value === undefined) throw createAuthorizationPendingError();
-  if (predatesRollback(call, confirmedLoginKey(flow.id))) throw createInvalidOAuthStateError();
+  if (wasWrittenBeforeRollback(call, confirmedLoginStorageKey(flow.id))) throw createInvalidOAuthStateError();
   const found = jwtRoles.find(call.state, flow.roleName);
   if (found === undefined) throw createInvalidOAuthStateError();
   return {
@@ -32,6 +32,6 @@ export async function pollOidcLogin(
 }
 
 /** Deletes a confirmed login that its client did not collect in time. */
-export function expireConfirmedLogin(key: string): Decision<JwtFact> {
-  return { facts: [{ type: 'confirmedLoginDeleted', id: key.slice(confirmedLoginKey('').length) }], reply: {} };
+export function expireUnclaimedOidcLogin(key: string): Decision<JwtFact> {
+  return { facts: [{ type: 'confirmedLoginDeleted', id: key.slice(confirmedLoginStorageKey('').length) }], reply: {} };
 }

@@ -55,7 +55,7 @@ export function requireAudience(claims: JsonObject, bound: readonly string[]): v
     throw createInvalidTokenError('invalid audience (aud) claim: audience claim does not match any expected audience');
 }
 
-export function requireSubject(claims: JsonObject, bound: string): void {
+export function requireBoundSubject(claims: JsonObject, bound: string): void {
   if (bound !== '' && claims['sub'] !== bound) throw createInvalidTokenError('invalid subject (sub) claim');
 }
 

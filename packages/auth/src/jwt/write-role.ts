@@ -9,12 +9,12 @@ import {
   formatTokenSettingsWithLegacyNames,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
-import { roleKey } from '../roles/role-name.ts';
+import { roleStorageKey } from '../roles/role-name.ts';
 import { type ClaimMapping, type JwtFact, type JwtRole, jwtRoleCodec } from './facts.generated.ts';
 import { getCallbackMode } from './flow-state.ts';
 import { boundClaimsLengthMax, claimMappingsMax } from './limits.ts';
 import { validatePolicyTemplates } from './policy-names.ts';
-import { formatLeeway, type roleFields, leewayDisabled } from './role-fields.ts';
+import { formatLeeway, type roleFields, disabledLeewayValue } from './role-fields.ts';
 
 export const jwtRoles: RoleReader<JwtRole> = createRoleReader(jwtRoleCodec);
 
@@ -25,7 +25,7 @@ export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
   const found = jwtRoles.find(call.state, fields.name);
   const before = found?.role ?? roleDefaults;
   const leeway = (given: number | undefined, former: number | undefined): number | undefined =>
-    given === undefined ? former : given === leewayDisabled ? undefined : given;
+    given === undefined ? former : given === disabledLeewayValue ? undefined : given;
   const fillsInPolicies = fields.token_policies_template_claims ?? before.usesPolicyTemplates;
   const role: JwtRole = {
     name: found?.role.name ?? fields.name,
@@ -54,7 +54,7 @@ export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
   validateConstraints(role);
   return {
     facts: [{ type: 'roleWritten', ...role }],
-    expects: [found?.unchanged ?? { kind: 'absent', key: roleKey(role.name) }],
+    expects: [found?.unchanged ?? { kind: 'absent', key: roleStorageKey(role.name) }],
     reply: {},
   };
 }

@@ -1,18 +1,18 @@
 import type { WritableState } from '@lockstep/contract/state';
-import { roleKey } from '../roles/role-name.ts';
+import { roleStorageKey } from '../roles/role-name.ts';
 import { kubernetesConfigCodec, type KubernetesFact, kubernetesRoleCodec } from './facts.generated.ts';
-import { configKey } from './keys.ts';
+import { configStorageKey } from './keys.ts';
 
 export function applyKubernetesFact(state: WritableState, fact: KubernetesFact): undefined {
   switch (fact.type) {
     case 'configWritten':
-      state.put(configKey, kubernetesConfigCodec.encode(fact));
+      state.put(configStorageKey, kubernetesConfigCodec.encode(fact));
       return undefined;
     case 'roleWritten':
-      state.put(roleKey(fact.name), kubernetesRoleCodec.encode(fact));
+      state.put(roleStorageKey(fact.name), kubernetesRoleCodec.encode(fact));
       return undefined;
     case 'roleDeleted':
-      state.delete(roleKey(fact.name));
+      state.delete(roleStorageKey(fact.name));
       return undefined;
     default:
       return fact satisfies never;

@@ -3,10 +3,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
-import { fetchCandidateKeys } from '../signed-token/remote-document.ts';
+import { fetchMatchingPublicKeys } from '../signed-token/remote-document.ts';
 import { isSignedBy, parsePemKeys } from '../signed-token/verify-signature.ts';
 import type { KubernetesCluster } from './cluster.ts';
-import { configKey } from './keys.ts';
+import { configStorageKey } from './keys.ts';
 import { apiServerResponseBytesMax, concurrentTokenReviewsMax } from './limits.ts';
 
 /** An authenticated Kubernetes service account. */
@@ -43,7 +43,10 @@ export async function authenticateServiceAccount(
   if (!verifiesLocally) return await reviewToken(call, cluster, { token, audience });
   if (publicKeys.length === 0) {
     const source = { url: `${cluster.url}/openid/v1/jwks`, ca: cluster.ca, bearer: cluster.reviewerToken ?? jwt };
-    if (!(await isSignedBy(await fetchCandidateKeys(call, { ...source, configKey }, token), token))) return undefined;
+    if (
+      !(await isSignedBy(await fetchMatchingPublicKeys(call, { ...source, configKey: configStorageKey }, token), token))
+    )
+      return undefined;
   }
   return readAccountFromClaims(token, call.now, audience);
 }

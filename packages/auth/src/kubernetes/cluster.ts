@@ -7,7 +7,7 @@ import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { pemLengthMax, tokenLengthMax } from '../signed-token/limits.ts';
 import { parsePemKeys } from '../signed-token/verify-signature.ts';
 import { type KubernetesConfig, kubernetesConfigCodec, type KubernetesFact } from './facts.generated.ts';
-import { configKey } from './keys.ts';
+import { configStorageKey } from './keys.ts';
 import { resolveApiServerConnection } from './pod.ts';
 
 /** Resolved API server connection and token validation settings. */
@@ -92,7 +92,7 @@ const podTokenWithheld =
   "this node does not send its pod's token to kubernetes_host, so each client's token must review itself; set token_reviewer_jwt, or list the host in the node's pod_token_hosts";
 
 export function readConfig(call: Call): Decision<KubernetesFact> {
-  const stored = call.state.get(configKey);
+  const stored = call.state.get(configStorageKey);
   if (stored === undefined) throw new LockstepError('not-found', '');
   return { reply: { data: formatConfig(decodeConfig(stored)) } };
 }
@@ -115,7 +115,7 @@ const defaultConfig: KubernetesConfig = { ...kubernetesConfigCodec.initial, igno
 
 /** Resolves the mount's cluster connection, taking any missing settings from this node's pod. */
 export async function resolveKubernetesCluster(call: Call): Promise<KubernetesCluster> {
-  const { value, unchanged } = observe(call.state, configKey);
+  const { value, unchanged } = observe(call.state, configStorageKey);
   const config = value === undefined ? defaultConfig : decodeConfig(value);
   const { url, ca, token } = await resolveApiServerConnection(call.environment, config);
   if (url === undefined || ca === undefined)

@@ -1,2 +1,2 @@
 /** State key of the mount's configuration. For role keys, see roles/role-name.ts. */
-export const configKey = 'config';
+export const configStorageKey = 'config';

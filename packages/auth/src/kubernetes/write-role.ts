@@ -10,7 +10,7 @@ import {
   formatTokenSettingsWithLegacyNames,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
-import { roleKey, roleNameField } from '../roles/role-name.ts';
+import { roleStorageKey, roleNameField } from '../roles/role-name.ts';
 import { type KubernetesFact, type KubernetesRole, kubernetesRoleCodec } from './facts.generated.ts';
 import { boundNamesPerRoleMax, labelSelectorLengthMax } from './limits.ts';
 import { parseLabelSelector } from './namespace-selector.ts';
@@ -67,7 +67,7 @@ export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): D
   validateConstraints(role);
   return {
     facts: [{ type: 'roleWritten', ...role }],
-    expects: [found?.unchanged ?? { kind: 'absent', key: roleKey(role.name) }],
+    expects: [found?.unchanged ?? { kind: 'absent', key: roleStorageKey(role.name) }],
     reply: {},
   };
 }

@@ -1,12 +1,12 @@
 import type { WritableState } from '@lockstep/contract/state';
-import { recordFailedLogin, failuresKey } from '../lockout/failures.ts';
+import { recordFailedLogin, failedLoginsStorageKey } from '../lockout/failures.ts';
 import { ldapConfigCodec, type LdapFact, ldapGroupCodec, ldapUserCodec } from './facts.generated.ts';
-import { configKey, groupPrefix, userPrefix } from './keys.ts';
+import { configStorageKey, groupPrefix, userPrefix } from './keys.ts';
 
 export function applyLdapFact(state: WritableState, fact: LdapFact): undefined {
   switch (fact.type) {
     case 'configWritten':
-      state.put(configKey, ldapConfigCodec.encode(fact));
+      state.put(configStorageKey, ldapConfigCodec.encode(fact));
       return undefined;
     case 'userWritten':
       state.put(userPrefix + fact.name, ldapUserCodec.encode(fact));
@@ -24,11 +24,11 @@ export function applyLdapFact(state: WritableState, fact: LdapFact): undefined {
       recordFailedLogin(state, fact);
       // Schedule deletion of the failed-login record for when it expires. Otherwise clients could fill storage by
       // trying arbitrary usernames.
-      state.wake(failuresKey(fact.name), fact.atMs + Math.max(fact.lockedMs, fact.resetMs));
+      state.wake(failedLoginsStorageKey(fact.name), fact.atMs + Math.max(fact.lockedMs, fact.resetMs));
       return undefined;
     case 'failuresReset':
-      state.delete(failuresKey(fact.name));
-      state.wake(failuresKey(fact.name), undefined);
+      state.delete(failedLoginsStorageKey(fact.name));
+      state.wake(failedLoginsStorageKey(fact.name), undefined);
       return undefined;
     default:
       return fact satisfies never;

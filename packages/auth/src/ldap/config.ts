@@ -3,11 +3,11 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { updateTokenSettings, parseStoredTokenSettings, formatTokenSettings } from '@lockstep/contract/token-terms';
-import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
+import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import type { LdapConfigInput } from './config-fields.ts';
 import { type LdapConfig, ldapConfigCodec, type LdapFact } from './facts.generated.ts';
 import { defaultUserFilter, validateFilterTemplate } from './filter.ts';
-import { configKey } from './keys.ts';
+import { configStorageKey } from './keys.ts';
 import { defaultConnectTimeoutSeconds, defaultRequestTimeoutSeconds, timeoutSecondsMax } from './limits.ts';
 
 /** Default LDAP configuration, matching Vault's. */
@@ -31,7 +31,7 @@ export function findConfig(call: Pick<Call, 'state'>): {
   readonly config: LdapConfig;
   readonly unchanged: Expectation;
 } {
-  const stored = observe(call.state, configKey);
+  const stored = observe(call.state, configStorageKey);
   return { config: stored.value === undefined ? defaultConfig : decode(stored.value), unchanged: stored.unchanged };
 }
 
@@ -71,7 +71,7 @@ export function writeConfig(call: Call, input: LdapConfigInput): Decision<LdapFa
   requireConsistent(config);
   return {
     facts: [{ type: 'configWritten', ...config }],
-    expects: [expectUnchanged(call.state, configKey)],
+    expects: [expectUnchanged(call.state, configStorageKey)],
     reply: usesPlaintextRemote(config)
       ? { warnings: ['passwords travel unencrypted: set starttls, or use ldaps://'] }
       : {},
@@ -96,7 +96,7 @@ function requireConsistent(config: LdapConfig): void {
     if (seconds < 1 || seconds > timeoutSecondsMax) throw fieldError(name, `must be from 1s to ${timeoutSecondsMax}s`);
   checkTlsCertificates(config.caCertificate, 'certificate');
   checkTlsCertificates(config.clientCertificate, 'client_tls_cert');
-  checkTlsKey(config.clientKey, 'client_tls_key');
+  checkTlsPrivateKey(config.clientKey, 'client_tls_key');
   if ((config.clientCertificate === '') !== (config.clientKey === ''))
     throw new LockstepError('invalid-input', 'both client_tls_cert and client_tls_key must be set');
 }

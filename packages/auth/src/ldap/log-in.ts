@@ -8,7 +8,7 @@ import {
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import { embed, message, type MessageCodec, repeatedText, text } from '@lockstep/contract/wire';
-import { buildFailedLogin, failuresKey, hasFailedLogins, isLockedOut } from '../lockout/failures.ts';
+import { buildFailedLoginRecord, failedLoginsStorageKey, hasFailedLogins, isLockedOut } from '../lockout/failures.ts';
 import { findConfig } from './config.ts';
 import { withLdapConnection } from './directory.ts';
 import type { LdapConfig, LdapFact } from './facts.generated.ts';
@@ -48,11 +48,11 @@ export async function logIn(
   );
   if (isLockedOut(call, name)) return { refusal, reply: {} };
   if (person === undefined)
-    return { facts: [{ type: 'loginFailed', ...buildFailedLogin(call, name) }], refusal, reply: {} };
+    return { facts: [{ type: 'loginFailed', ...buildFailedLoginRecord(call, name) }], refusal, reply: {} };
   const { login, expects } = buildGrant(call, config, { name: username, person });
   return {
     facts: hasFailedLogins(call.state, name) ? [{ type: 'failuresReset', name }] : [],
-    expects: [sameConfig, expectUnchanged(call.state, failuresKey(name)), ...expects],
+    expects: [sameConfig, expectUnchanged(call.state, failedLoginsStorageKey(name)), ...expects],
     reply: {},
     login,
   };

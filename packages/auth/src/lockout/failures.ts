@@ -6,7 +6,7 @@ import { type FailedLogin, type Failures, failuresCodec } from './facts.generate
 export const failedLoginsPrefix = 'failures/';
 
 /** Returns the storage key of a user's failed-login counter. Usernames are case-insensitive. */
-export function failuresKey(name: string): string {
+export function failedLoginsStorageKey(name: string): string {
   return `${failedLoginsPrefix}${name.toLowerCase()}`;
 }
 
@@ -16,24 +16,24 @@ function readFailures(state: Pick<ReadableState, 'get'>, key: string): Failures 
 }
 
 export function hasFailedLogins(state: Pick<ReadableState, 'get'>, name: string): boolean {
-  return state.get(failuresKey(name)) !== undefined;
+  return state.get(failedLoginsStorageKey(name)) !== undefined;
 }
 
 /** Reports whether the user is locked out under the mount's current settings. */
 export function isLockedOut(call: Pick<Call, 'mount' | 'now'> & Pick<Call, 'state'>, name: string): boolean {
   const { isOff, threshold, lockedMs } = call.mount.lockout ?? defaultLockout;
-  const failed = readFailures(call.state, failuresKey(name));
+  const failed = readFailures(call.state, failedLoginsStorageKey(name));
   return !isOff && failed !== undefined && failed.count >= threshold && call.now - failed.lastMs < lockedMs;
 }
 
-export function buildFailedLogin(call: Pick<Call, 'mount' | 'now'>, name: string): FailedLogin {
+export function buildFailedLoginRecord(call: Pick<Call, 'mount' | 'now'>, name: string): FailedLogin {
   const { threshold, lockedMs, resetMs } = call.mount.lockout ?? defaultLockout;
   return { name, atMs: call.now, threshold, lockedMs, resetMs };
 }
 
 /** Increments a user's failed-login count. The count restarts after a lockout expires. */
 export function recordFailedLogin(state: WritableState, failed: FailedLogin): void {
-  const key = failuresKey(failed.name);
+  const key = failedLoginsStorageKey(failed.name);
   const before = readFailures(state, key);
   const threshold = failed.threshold || defaultLockout.threshold;
   const windowMs =

@@ -1,2 +1,2 @@
 /** Maximum failure records scanned when listing locked users. A mount under attack can have thousands. */
-export const lockedUsersListedMax = 10_000;
+export const scannedLockoutRecordsMax = 10_000;

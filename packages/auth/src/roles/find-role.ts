@@ -2,7 +2,7 @@ import { type Expectation, observe } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import type { Codec } from '@lockstep/contract/wire';
-import { roleKey } from './role-name.ts';
+import { roleStorageKey } from './role-name.ts';
 
 /** A role, with a precondition that aborts the transaction if the role changes before the commit. */
 export interface FoundRole<R> {
@@ -25,7 +25,7 @@ export function createRoleReader<R extends object & { readonly name: string }>(c
     const { value, unchanged } = observe(state, key);
     return value === undefined ? undefined : { role: decode(value), unchanged };
   };
-  const find: RoleReader<R>['find'] = (state, name) => findByKey(state, roleKey(name));
+  const find: RoleReader<R>['find'] = (state, name) => findByKey(state, roleStorageKey(name));
   return {
     findByKey,
     find,

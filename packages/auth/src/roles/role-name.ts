@@ -28,6 +28,6 @@ function withNameValidation(spec: FieldSpec<string>): FieldSpec<string> {
 export const rolePrefix = 'role/';
 
 /** Returns a role's state key. As in Vault, `MyApp` and `myapp` are the same role. */
-export function roleKey(name: string): string {
+export function roleStorageKey(name: string): string {
   return `${rolePrefix}${name.toLowerCase()}`;
 }

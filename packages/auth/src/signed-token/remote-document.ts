@@ -4,7 +4,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { getConfigScopedCache } from '../roles/config-cache.ts';
 import { issuerRequestTimeoutMs, jwksCacheTtlMs, jwksRefetchIntervalMsMin, staleJwksAgeMsMax } from './limits.ts';
 import type { ParsedToken } from './parse-token.ts';
-import { parseJwks, selectCandidateKeys, type VerificationKey } from './verify-signature.ts';
+import { parseJwks, selectMatchingPublicKeys, type VerificationKey } from './verify-signature.ts';
 
 /** Location of an issuer's JWKS or discovery document. */
 export interface DocumentSource {
@@ -21,7 +21,7 @@ interface CacheEntry<T> {
 }
 
 /** Per-node cache of an issuer's JSON document. It is fetched on demand, and concurrent callers share one request. */
-export class RemoteDocument<T> {
+export class RemoteDocumentCache<T> {
   readonly #read: (json: unknown) => T | undefined;
   #sourceKey = '';
   #fetched: CacheEntry<T> | undefined;
@@ -88,16 +88,16 @@ export class RemoteDocument<T> {
 }
 
 /** Returns the issuer's keys that could have signed the token. Refetches the JWKS if no cached key matches. */
-export async function fetchCandidateKeys(
+export async function fetchMatchingPublicKeys(
   call: Call,
   { configKey, ...source }: DocumentSource & { readonly configKey: string },
   token: ParsedToken,
 ): Promise<readonly VerificationKey[]> {
-  const document = getConfigScopedCache(call, { name: 'keys', configKey }, () => new RemoteDocument(readKeySet));
-  const cached = selectCandidateKeys(await document.get(call, source, jwksCacheTtlMs), token);
+  const document = getConfigScopedCache(call, { name: 'keys', configKey }, () => new RemoteDocumentCache(readKeySet));
+  const cached = selectMatchingPublicKeys(await document.get(call, source, jwksCacheTtlMs), token);
   return cached.length > 0
     ? cached
-    : selectCandidateKeys(await document.get(call, source, jwksRefetchIntervalMsMin), token);
+    : selectMatchingPublicKeys(await document.get(call, source, jwksRefetchIntervalMsMin), token);
 }
 
 /**

@@ -34,14 +34,17 @@ export async function isSignedBy(
   allowed: readonly string[] = supportedAlgorithms,
 ): Promise<boolean> {
   if (!allowed.includes(token.algorithm)) return false;
-  for (const { key } of selectCandidateKeys(keys, token)) {
+  for (const { key } of selectMatchingPublicKeys(keys, token)) {
     const verified = await compactVerify(token.text, key, { algorithms: [token.algorithm] }).catch(() => undefined);
     if (verified !== undefined) return true;
   }
   return false;
 }
 
-export function selectCandidateKeys(keys: readonly VerificationKey[], token: ParsedToken): readonly VerificationKey[] {
+export function selectMatchingPublicKeys(
+  keys: readonly VerificationKey[],
+  token: ParsedToken,
+): readonly VerificationKey[] {
   return keys.filter(
     ({ id, algorithm }) =>
       (id === undefined || token.keyId === undefined || id === token.keyId) &&

@@ -3,18 +3,18 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { type TokenFact, tokenRoleCodec } from './facts.generated.ts';
 import {
-  accessorKey,
+  accessorIndexKey,
   childTokensPrefix,
   expiryIndexKey,
-  pendingCleanupKey,
-  hasDependentsKey,
+  tokenCleanupStorageKey,
+  dependentsFlagStorageKey,
   tokensByAuthMountPrefix,
-  roleKey,
+  tokenRoleStorageKey,
   saltStorageKey,
-  tokenKey,
-  usesKey,
+  tokenStorageKey,
+  tokenUseCountStorageKey,
 } from './keys.ts';
-import { decodeTokenRecord, encodeTokenRecord, buildTombstone, type TokenRecord } from './token-record.ts';
+import { decodeTokenRecord, encodeTokenRecord, buildTokenTombstone, type TokenRecord } from './token-record.ts';
 
 /**
  * Applies a token fact. Returns the ID and accessor of a newly issued token. If the client retries the request, they
@@ -35,16 +35,16 @@ export function applyTokenFact(state: WritableState, fact: TokenFact): JsonObjec
     case 'tokenUsed':
       return consumeUse(state, fact.id);
     case 'tokenDependentAdded':
-      if (readUnrevokedRecord(state, fact.id) !== undefined) state.put(hasDependentsKey(fact.id), emptyValue);
+      if (readUnrevokedRecord(state, fact.id) !== undefined) state.put(dependentsFlagStorageKey(fact.id), emptyValue);
       return undefined;
     case 'dependentsCleanedUp':
-      for (const id of fact.ids) state.delete(pendingCleanupKey(id));
+      for (const id of fact.ids) state.delete(tokenCleanupStorageKey(id));
       return undefined;
     case 'roleStored':
-      state.put(roleKey(fact.name), tokenRoleCodec.encode(fact));
+      state.put(tokenRoleStorageKey(fact.name), tokenRoleCodec.encode(fact));
       return undefined;
     case 'roleRemoved':
-      state.delete(roleKey(fact.name));
+      state.delete(tokenRoleStorageKey(fact.name));
       return undefined;
     default:
       return fact satisfies never;
@@ -52,8 +52,8 @@ export function applyTokenFact(state: WritableState, fact: TokenFact): JsonObjec
 }
 
 function issue(state: WritableState, record: TokenRecord): JsonObject {
-  state.put(tokenKey(record.id), encodeTokenRecord(record));
-  state.put(accessorKey(record.accessor), Buffer.from(record.id));
+  state.put(tokenStorageKey(record.id), encodeTokenRecord(record));
+  state.put(accessorIndexKey(record.accessor), Buffer.from(record.id));
   if (record.expiresMs > 0) state.put(expiryIndexKey(record.expiresMs, record.id), emptyValue);
   if (record.isIndexed) index(state, record);
   return { issuedTokenId: record.id, accessor: record.accessor };
@@ -63,7 +63,7 @@ function index(state: WritableState, { id, parentId, loginMount }: TokenRecord):
   if (loginMount !== '') state.put(tokensByAuthMountPrefix(loginMount) + id, emptyValue);
   if (parentId === '') return;
   state.put(childTokensPrefix(parentId) + id, emptyValue);
-  state.put(hasDependentsKey(parentId), emptyValue);
+  state.put(dependentsFlagStorageKey(parentId), emptyValue);
 }
 
 function renew(
@@ -75,7 +75,7 @@ function renew(
   if (record.expiresMs > 0) state.delete(expiryIndexKey(record.expiresMs, record.id));
   state.put(expiryIndexKey(renewed.expiresMs, record.id), emptyValue);
   state.put(
-    tokenKey(record.id),
+    tokenStorageKey(record.id),
     encodeTokenRecord({ ...record, expiresMs: renewed.expiresMs, renewedMs: renewed.renewedMs }),
   );
 }
@@ -83,14 +83,14 @@ function renew(
 function revoke(state: WritableState, revoked: { readonly id: string; readonly orphansChildren: boolean }): undefined {
   const record = readUnrevokedRecord(state, revoked.id);
   if (record === undefined) return;
-  state.delete(accessorKey(record.accessor));
-  state.delete(usesKey(record.id));
+  state.delete(accessorIndexKey(record.accessor));
+  state.delete(tokenUseCountStorageKey(record.id));
   if (record.expiresMs > 0) state.delete(expiryIndexKey(record.expiresMs, record.id));
   if (record.isIndexed) unindex(state, record, revoked);
   // Deleting a token's record invalidates all its descendants. To keep them valid, `revoke-orphan` stores a tombstone
   // instead. The tombstone is permanent, because child tokens may never expire.
-  if (revoked.orphansChildren) state.put(tokenKey(record.id), encodeTokenRecord(buildTombstone(record)));
-  else state.delete(tokenKey(record.id));
+  if (revoked.orphansChildren) state.put(tokenStorageKey(record.id), encodeTokenRecord(buildTokenTombstone(record)));
+  else state.delete(tokenStorageKey(record.id));
 }
 
 function unindex(
@@ -100,21 +100,21 @@ function unindex(
 ): void {
   if (loginMount !== '') state.delete(tokensByAuthMountPrefix(loginMount) + id);
   if (parentId !== '') state.delete(childTokensPrefix(parentId) + id);
-  if (state.get(hasDependentsKey(id)) === undefined) return;
-  state.delete(hasDependentsKey(id));
-  state.put(pendingCleanupKey(id), releasesChildren ? Buffer.from('releasesChildren') : emptyValue);
+  if (state.get(dependentsFlagStorageKey(id)) === undefined) return;
+  state.delete(dependentsFlagStorageKey(id));
+  state.put(tokenCleanupStorageKey(id), releasesChildren ? Buffer.from('releasesChildren') : emptyValue);
 }
 
 function consumeUse(state: WritableState, id: string): undefined {
   // Skip the use counter if the token is gone, for example because this request revoked it.
   if (readUnrevokedRecord(state, id) === undefined) return;
-  const key = usesKey(id);
+  const key = tokenUseCountStorageKey(id);
   // Increment the use counter. Do not delete a used-up token here, because a deleted counter would read as zero uses.
   state.put(key, encodeCounter(readCounter(state.get(key)) + 1));
 }
 
 function readUnrevokedRecord(state: WritableState, id: string): TokenRecord | undefined {
-  const stored = state.get(tokenKey(id));
+  const stored = state.get(tokenStorageKey(id));
   const record = stored === undefined ? undefined : decodeTokenRecord(stored);
   return record?.isReleased === true ? undefined : record;
 }

@@ -3,7 +3,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { type IssuedToken, issuedTokenCodec } from './facts.generated.ts';
 import { batchTokenLengthMax } from './limits.ts';
 import { lookupToken, type Token } from './lookup.ts';
-import type { TokenHost } from './token-host.ts';
+import type { TokenEngineHost } from './token-host.ts';
 
 /** Batch token prefix that Vault clients and secret scanners recognize. */
 const batchTokenPrefix = 'hvb.';
@@ -22,7 +22,7 @@ export function generateBatchTokenId(random: (size: number) => Buffer): string {
   return `${batchIdPrefix}${random(12).toString('hex')}`;
 }
 
-export function sealBatchToken(host: Pick<TokenHost, 'sealToken'>, issued: IssuedToken): Secret {
+export function sealBatchToken(host: Pick<TokenEngineHost, 'sealToken'>, issued: IssuedToken): Secret {
   const text = batchTokenPrefix + Buffer.from(host.sealToken(issuedTokenCodec.encode(issued))).toString('base64url');
   if (text.length > batchTokenLengthMax)
     throw new LockstepError(
@@ -37,7 +37,7 @@ export function sealBatchToken(host: Pick<TokenHost, 'sealToken'>, issued: Issue
  * parent.
  */
 export function openBatchToken(
-  host: Pick<TokenHost, 'openToken'>,
+  host: Pick<TokenEngineHost, 'openToken'>,
   state: Parameters<typeof lookupToken>[0],
   { presented, nowMs }: { readonly presented: Secret; readonly nowMs: number },
 ): Token | undefined {

@@ -12,10 +12,10 @@ import { generateBatchTokenId, isBatchToken, sealBatchToken } from './batch-toke
 import { tokenDefaults } from './facts.ts';
 import type { IssuedToken, TokenFact, TokenRole } from './facts.generated.ts';
 import { hasPolicyRestrictions, resolveRolePolicies } from './role-policies.ts';
-import type { TokenHost } from './token-host.ts';
-import { tokenKey } from './keys.ts';
+import type { TokenEngineHost } from './token-host.ts';
+import { tokenStorageKey } from './keys.ts';
 import { tokenAncestorsMax, displayNameLengthMax } from './limits.ts';
-import { toMetaPairs } from './token-metadata.ts';
+import { toTokenMetadataPairs } from './token-metadata.ts';
 import type { Token } from './lookup.ts';
 import { requireCallerToken } from './require-token.ts';
 import { buildAuthReply, formatTtlWarnings, withIdentityPolicies } from './replies.ts';
@@ -39,7 +39,7 @@ interface CreationMode {
 export async function createToken(
   call: Call,
   request: CreateRequest,
-  options: { readonly mode: CreationMode; readonly host: TokenHost },
+  options: { readonly mode: CreationMode; readonly host: TokenEngineHost },
 ): Promise<Decision<TokenFact>> {
   const { mode, host } = options;
   const parent = requireCallerToken(call, host);
@@ -65,7 +65,7 @@ export async function createToken(
  * Adds identity policies to the reply. Also adds a warning for unknown policies, which are allowed because they may be
  * created later.
  */
-function annotateReply(decision: Decision<TokenFact>, host: TokenHost): Decision<TokenFact> {
+function annotateReply(decision: Decision<TokenFact>, host: TokenEngineHost): Decision<TokenFact> {
   const { reply } = decision;
   if (typeof reply === 'function') return decision;
   const { auth } = reply;
@@ -108,7 +108,7 @@ function createService(
     accessor: generateAccessor(call.random),
     policies,
     displayName: formatDisplayName(request.display_name),
-    meta: toMetaPairs(request.meta),
+    meta: toTokenMetadataPairs(request.meta),
     createdMs: call.now,
     expiresMs: ttl === undefined ? 0 : call.now + ttl.seconds * 1000,
     ttlSeconds: ttl?.seconds ?? 0,
@@ -131,7 +131,7 @@ function createService(
       ...superseded.map((old): TokenFact => ({ type: 'tokenRevoked', id: old, orphansChildren: false })),
       { type: 'tokenIssued', ...issued },
     ],
-    expects: superseded.includes(id) ? [] : [{ kind: 'absent', key: tokenKey(id) }],
+    expects: superseded.includes(id) ? [] : [{ kind: 'absent', key: tokenStorageKey(id) }],
     reply: {
       auth: buildAuthReply(issued, {
         token: token.revealText(),
@@ -198,7 +198,7 @@ function restrictToParentCidrs({ boundCidrs }: Token, requested: readonly string
 function createBatch(
   call: Call,
   request: CreateRequest,
-  { parent, mode, host, aliasEntityId }: CreationContext & { readonly host: TokenHost },
+  { parent, mode, host, aliasEntityId }: CreationContext & { readonly host: TokenEngineHost },
 ): Decision<TokenFact> {
   const unsupported = (['period', 'num_uses', 'explicit_max_ttl'] as const).find((field) => request[field] > 0);
   if (unsupported !== undefined)
@@ -212,7 +212,7 @@ function createBatch(
     accessor: '',
     policies,
     displayName: formatDisplayName(request.display_name),
-    meta: toMetaPairs(request.meta),
+    meta: toTokenMetadataPairs(request.meta),
     createdMs: call.now,
     expiresMs: call.now + ttl.seconds * 1000,
     ttlSeconds: ttl.seconds,
@@ -259,7 +259,7 @@ function parseCustomToken(id: string): Secret {
 }
 
 function requireUnusedId(call: Call, params: { readonly id: string; readonly superseded: readonly string[] }): void {
-  if (call.state.get(tokenKey(params.id)) !== undefined && !params.superseded.includes(params.id))
+  if (call.state.get(tokenStorageKey(params.id)) !== undefined && !params.superseded.includes(params.id))
     throw new LockstepError('invalid-input', 'cannot create a token with a duplicate ID');
 }
 

@@ -22,7 +22,7 @@ import {
   tokenLengthMax,
   tokenUsesMax,
 } from './limits.ts';
-import { authenticate, isTokenAlive, lookupToken, type Token, buildTokenUsedFact } from './lookup.ts';
+import { authenticateToken, isTokenAlive, lookupToken, type Token, buildTokenUsedFact } from './lookup.ts';
 import { deriveTokenId } from './token-id.ts';
 
 /** A token engine without auth methods, so login tokens cannot be renewed. */
@@ -57,7 +57,7 @@ class TokenFixture {
   }
 
   find(token: string): Token | undefined {
-    return authenticate(this.harness.state.readable, Secret.fromText(token), this.harness.nowMs());
+    return authenticateToken(this.harness.state.readable, Secret.fromText(token), this.harness.nowMs());
   }
 
   authenticateAs(token: string): void {

@@ -27,7 +27,7 @@ import {
 } from './require-token.ts';
 import { roleRoutes } from './roles.ts';
 import { revokeToken } from './revoke-token.ts';
-import type { TokenHost } from './token-host.ts';
+import type { TokenEngineHost } from './token-host.ts';
 
 const token = textField({ description: 'The token', default: '', max: batchTokenLengthMax });
 const accessor = textField({ description: "The token's accessor", default: '', max: tokenLengthMax });
@@ -37,7 +37,7 @@ const route = createRouteFactory<TokenFact>();
 function lookup(
   call: Call,
   found: Token | undefined,
-  { presentedToken, host }: { readonly presentedToken: string; readonly host: TokenHost },
+  { presentedToken, host }: { readonly presentedToken: string; readonly host: TokenEngineHost },
 ): Decision<TokenFact> {
   if (found === undefined) throw new LockstepError('denied', 'bad token');
   // Omit the identity fields if empty: clients distinguish a missing list from an empty one.
@@ -46,13 +46,13 @@ function lookup(
   return { reply: { data: { ...formatTokenLookup(call, found, presentedToken), ...identityFields } } };
 }
 
-function requireByValue(call: Call, value: string, host: TokenHost): Token {
+function requireByValue(call: Call, value: string, host: TokenEngineHost): Token {
   const found = findTokenByValue(call, value, host);
   if (found === undefined) throw new LockstepError('invalid-input', 'token not found');
   return found;
 }
 
-const createRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
+const createRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'create',
@@ -72,7 +72,7 @@ const createRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
   }),
 ];
 
-const lookupRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
+const lookupRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   // The Go client uses GET; older clients use POST.
   ...(['read', 'write'] as const).map((operation) =>
     route({
@@ -119,7 +119,7 @@ const lookupRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
   }),
 ];
 
-const renewRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
+const renewRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'renew-self',
@@ -173,7 +173,7 @@ const renewRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
   }),
 ];
 
-const revokeRoutes = (host: TokenHost): readonly Route<TokenFact>[] => [
+const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'revoke-self',
@@ -229,7 +229,7 @@ const tidyRoute = route({
 });
 
 /** Creates the token engine, using the node services in `host`. */
-export function createTokenEngine(host: TokenHost): Engine {
+export function createTokenEngine(host: TokenEngineHost): Engine {
   return defineEngine<TokenFact>({
     class: 'auth',
     kind: 'token',
@@ -247,7 +247,7 @@ export function createTokenEngine(host: TokenHost): Engine {
   });
 }
 
-/** Applies token facts without requiring a `TokenHost`. */
+/** Applies token facts without requiring a `TokenEngineHost`. */
 export const tokenFactApplier: Pick<Engine, 'apply'> = {
   apply: (state, fact) => applyTokenFact(state, tokenFacts.decode(fact)),
 };

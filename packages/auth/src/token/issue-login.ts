@@ -7,11 +7,11 @@ import { generateBatchTokenId, sealBatchToken } from './batch-token.ts';
 import { generateAccessor, generateToken } from './generate-token.ts';
 import { tokenDefaults } from './facts.ts';
 import { type IssuedToken, tokenFacts } from './facts.generated.ts';
-import { tokenKey } from './keys.ts';
+import { tokenStorageKey } from './keys.ts';
 import { displayNameLengthMax, policiesPerTokenMax } from './limits.ts';
 import { buildAuthReply } from './replies.ts';
-import { toMetaPairs } from './token-metadata.ts';
-import type { TokenHost } from './token-host.ts';
+import { toTokenMetadataPairs } from './token-metadata.ts';
+import type { TokenEngineHost } from './token-host.ts';
 import { readSalt, deriveTokenId } from './token-id.ts';
 
 /** A token issued for a login: the record to commit to the token store, and the response for the client. */
@@ -30,7 +30,7 @@ export interface LoginToken {
  */
 export function issueLoginToken(options: {
   readonly tokens: Pick<ReadableState, 'get'>;
-  readonly host: Pick<TokenHost, 'sealToken'>;
+  readonly host: Pick<TokenEngineHost, 'sealToken'>;
   readonly mount: MountView;
   /** Login path, such as `auth/approle/login`. */
   readonly path: string;
@@ -58,7 +58,7 @@ export function issueLoginToken(options: {
       .filter((part) => part !== '')
       .join('-')
       .slice(0, displayNameLengthMax),
-    meta: toMetaPairs(login.metadata),
+    meta: toTokenMetadataPairs(login.metadata),
     createdMs: now,
     expiresMs: now + ttl.seconds * 1_000,
     ttlSeconds: ttl.seconds,
@@ -83,7 +83,7 @@ export function issueLoginToken(options: {
       ? undefined
       : {
           fact: tokenFacts.encode({ type: 'tokenIssued', ...issued }),
-          expect: { kind: 'absent', key: tokenKey(issued.id) },
+          expect: { kind: 'absent', key: tokenStorageKey(issued.id) },
         },
     auth: buildAuthReply(issued, { token: clientToken.revealText(), ttlSeconds: ttl.seconds, isOrphan: true }),
     warnings: ttl.warnings,

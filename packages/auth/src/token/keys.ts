@@ -8,17 +8,17 @@ export const accessorPrefix = 'accessor/';
 export const tokenPrefix = 'token/';
 
 /** Returns the storage key of a token's record. */
-export function tokenKey(id: string): string {
+export function tokenStorageKey(id: string): string {
   return `${tokenPrefix}${id}`;
 }
 
 /** Returns the index key that maps an accessor to its token ID. */
-export function accessorKey(accessor: string): string {
+export function accessorIndexKey(accessor: string): string {
   return `${accessorPrefix}${accessor}`;
 }
 
 /** Returns the storage key of a limited-use token's use counter. */
-export function usesKey(id: string): string {
+export function tokenUseCountStorageKey(id: string): string {
   return `uses/${id}`;
 }
 
@@ -33,7 +33,7 @@ export function tokensByAuthMountPrefix(mount: string): string {
 }
 
 /** Returns the storage key whose presence indicates that a token has child tokens, leases or cubbyhole data. */
-export function hasDependentsKey(id: string): string {
+export function dependentsFlagStorageKey(id: string): string {
   return `held/${id}`;
 }
 
@@ -43,13 +43,13 @@ export const pendingCleanupPrefix = 'ended/';
  * Returns the storage key of a revoked token's cleanup task. The task covers child tokens, leases and the cubbyhole.
  * The stored value `releasesChildren` means that child tokens are kept.
  */
-export function pendingCleanupKey(id: string): string {
+export function tokenCleanupStorageKey(id: string): string {
   return `${pendingCleanupPrefix}${id}`;
 }
 
 export const rolePrefix = 'role/';
 
-export function roleKey(name: string): string {
+export function tokenRoleStorageKey(name: string): string {
   return `${rolePrefix}${name}`;
 }
 

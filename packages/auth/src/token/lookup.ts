@@ -3,7 +3,7 @@ import type { Expectation } from '@lockstep/contract/engine';
 import type { Secret } from '@lockstep/contract/secret';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { tokenFacts } from './facts.generated.ts';
-import { accessorKey, saltStorageKey, tokenKey, usesKey } from './keys.ts';
+import { accessorIndexKey, saltStorageKey, tokenStorageKey, tokenUseCountStorageKey } from './keys.ts';
 import { tokenAncestorsMax, tokenLengthMax } from './limits.ts';
 import { deriveTokenId } from './token-id.ts';
 import { decodeTokenRecord, type TokenRecord } from './token-record.ts';
@@ -22,7 +22,7 @@ type TokenState = Pick<ReadableState, 'get'>;
  * Returns the presented service token's record if it is valid at `nowMs`. The reason for a failure is deliberately not
  * reported.
  */
-export function authenticate(state: TokenState, presented: Secret, nowMs: number): Token | undefined {
+export function authenticateToken(state: TokenState, presented: Secret, nowMs: number): Token | undefined {
   const salt = state.get(saltStorageKey);
   const bytes = presented.reveal();
   if (salt === undefined || bytes.length === 0 || bytes.length > tokenLengthMax) return undefined;
@@ -32,7 +32,7 @@ export function authenticate(state: TokenState, presented: Secret, nowMs: number
 
 /** Returns the accessor's token if it is valid at `nowMs`. */
 export function findTokenByAccessor(state: TokenState, accessor: string, nowMs: number): Token | undefined {
-  const id = state.get(accessorKey(accessor));
+  const id = state.get(accessorIndexKey(accessor));
   const found = id === undefined ? undefined : lookupToken(state, Buffer.from(id).toString('utf8'), nowMs);
   return found?.kind === 'alive' ? found.token : undefined;
 }
@@ -83,7 +83,7 @@ export function getTokenLineage(state: TokenState, token: Token): readonly Token
  * Reports whether a limited-use token predates the snapshot restore or recovery at `rollbackMs`. Its use count may have
  * been rolled back, so it must be treated as used up.
  */
-export function mayHaveRolledBackUseCount({ numUses, createdMs }: Token, rollbackMs: number): boolean {
+export function isUseCountUnreliable({ numUses, createdMs }: Token, rollbackMs: number): boolean {
   return numUses > 0 && createdMs < rollbackMs;
 }
 
@@ -95,7 +95,7 @@ function getInvalidReason(state: TokenState, token: Token, nowMs: number): 'expi
 const decodeRecord = memoizeParser(decodeTokenRecord);
 
 function readRecord(state: TokenState, id: string): TokenRecord | undefined {
-  const bytes = state.get(tokenKey(id));
+  const bytes = state.get(tokenStorageKey(id));
   return bytes === undefined ? undefined : decodeRecord(bytes);
 }
 
@@ -107,7 +107,7 @@ export function readTokenRecord(state: TokenState, id: string): Token | undefine
 
 /** Returns the number of remaining uses. Also returns 0 for an unlimited token, so check `numUses` first. */
 export function getRemainingUses(state: TokenState, token: Token): number {
-  return Math.max(0, token.numUses - readCounter(state.get(usesKey(token.id))));
+  return Math.max(0, token.numUses - readCounter(state.get(tokenUseCountStorageKey(token.id))));
 }
 
 /**
@@ -120,7 +120,7 @@ export function buildTokenUsedFact(token: Token): { readonly fact: Buffer; reado
   if (token.numUses === 0) return undefined;
   return {
     fact: tokenFacts.encode({ type: 'tokenUsed', id: token.id }),
-    expect: { kind: 'below', key: usesKey(token.id), limit: token.numUses },
+    expect: { kind: 'below', key: tokenUseCountStorageKey(token.id), limit: token.numUses },
   };
 }
 

@@ -4,12 +4,12 @@ import { parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract
 import { isBatchToken } from './batch-token.ts';
 import type { TokenFact } from './facts.generated.ts';
 import { getTtlBounds } from './issue-login.ts';
-import { tokenKey } from './keys.ts';
+import { tokenStorageKey } from './keys.ts';
 import { hasParent, type Token } from './lookup.ts';
 import { buildAuthReply, formatTtlWarnings, withIdentityPolicies } from './replies.ts';
 import { hasPolicyRestrictions, resolveRolePolicies } from './role-policies.ts';
 import { readRole } from './roles.ts';
-import type { TokenHost } from './token-host.ts';
+import type { TokenEngineHost } from './token-host.ts';
 import { calculateTtl } from '@lockstep/contract/ttl';
 
 /**
@@ -19,11 +19,11 @@ import { calculateTtl } from '@lockstep/contract/ttl';
 export async function renewToken(
   call: Call,
   renewal: { readonly token: Token; readonly incrementSeconds: number; readonly presentedToken: string },
-  services: TokenHost,
+  services: TokenEngineHost,
 ): Promise<Decision<TokenFact>> {
   const { token } = renewal;
   if (isBatchToken(token)) throw new LockstepError('invalid-input', 'batch tokens cannot be renewed');
-  const record = expectUnchanged(call.state, tokenKey(token.id));
+  const record = expectUnchanged(call.state, tokenStorageKey(token.id));
   if (!token.isRenewable) throw new LockstepError('failed-precondition', 'lease not found or lease is not renewable');
   const { mount, bounds, warnings = [] } = await resolveRenewalBounds(call, token, services, renewal.incrementSeconds);
   // A role can lower the token's `explicit_max_ttl`, but cannot raise it.
@@ -54,7 +54,7 @@ export async function renewToken(
 async function resolveRenewalBounds(
   call: Call,
   token: Token,
-  services: TokenHost,
+  services: TokenEngineHost,
   incrementSeconds: number,
 ): Promise<{
   readonly mount: MountView;

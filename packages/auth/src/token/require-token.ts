@@ -3,11 +3,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { openBatchToken } from './batch-token.ts';
 import { lookupToken, findTokenByAccessor, type Token } from './lookup.ts';
-import type { TokenHost } from './token-host.ts';
+import type { TokenEngineHost } from './token-host.ts';
 import { readSalt, deriveTokenId } from './token-id.ts';
 
 /** Returns the caller's token. Throws `denied` if it is invalid. */
-export function requireCallerToken(call: Call, host: Pick<TokenHost, 'openToken'>): Token {
+export function requireCallerToken(call: Call, host: Pick<TokenEngineHost, 'openToken'>): Token {
   const batch =
     call.presentedToken && openBatchToken(host, call.state, { presented: call.presentedToken, nowMs: call.now });
   if (batch !== undefined) return batch;
@@ -17,7 +17,11 @@ export function requireCallerToken(call: Call, host: Pick<TokenHost, 'openToken'
 }
 
 /** Looks up a token by its secret value. Returns undefined if the token is invalid. */
-export function findTokenByValue(call: Call, value: string, host: Pick<TokenHost, 'openToken'>): Token | undefined {
+export function findTokenByValue(
+  call: Call,
+  value: string,
+  host: Pick<TokenEngineHost, 'openToken'>,
+): Token | undefined {
   if (value === '') throw new LockstepError('invalid-input', 'missing token ID');
   const batch = openBatchToken(host, call.state, { presented: Secret.fromText(value), nowMs: call.now });
   if (batch !== undefined) return batch;

@@ -12,9 +12,9 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
 import { type TokenFact, type TokenRole, tokenRoleCodec } from './facts.generated.ts';
-import { roleKey, rolePrefix } from './keys.ts';
+import { tokenRoleStorageKey, rolePrefix } from './keys.ts';
 import { roleNameLengthMax, rolesListedMax } from './limits.ts';
-import type { TokenHost } from './token-host.ts';
+import type { TokenEngineHost } from './token-host.ts';
 
 const route = createRouteFactory<TokenFact>();
 const name = textField({ description: 'Name of the role', required: true, max: roleNameLengthMax });
@@ -42,7 +42,7 @@ const fields = {
 
 /** Returns the named token role, or undefined if it does not exist. */
 export function readRole(call: Pick<Call, 'state'>, role: string): TokenRole | undefined {
-  const stored = call.state.get(roleKey(role));
+  const stored = call.state.get(tokenRoleStorageKey(role));
   return stored === undefined ? undefined : withLowerCasePolicies(tokenRoleCodec.decode(stored));
 }
 
@@ -88,7 +88,7 @@ function writeRole(call: Call, input: FieldValues<typeof fields>): Decision<Toke
   validateRole(role);
   return {
     facts: [{ type: 'roleStored', ...role }],
-    expects: [expectUnchanged(call.state, roleKey(role.name))],
+    expects: [expectUnchanged(call.state, tokenRoleStorageKey(role.name))],
     reply: {},
   };
 }
@@ -135,7 +135,7 @@ function formatRole(role: TokenRole): JsonObject {
 }
 
 /** Returns the routes that manage token roles and create tokens from them. */
-export function roleRoutes(host: TokenHost): readonly Route<TokenFact>[] {
+export function roleRoutes(host: TokenEngineHost): readonly Route<TokenFact>[] {
   return [
     route({
       operation: 'write',

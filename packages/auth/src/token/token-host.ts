@@ -2,7 +2,7 @@ import type { Call, LoginGrant, MountView } from '@lockstep/contract/engine';
 import type { Token } from './lookup.ts';
 
 /** Node services that the token engine needs in addition to the standard engine interface. */
-export interface TokenHost {
+export interface TokenEngineHost {
   /** Encrypts a batch token's record. Only this cluster's unsealed nodes can decrypt it. */
   readonly sealToken: (record: Uint8Array) => Uint8Array;
   /** Decrypts a batch token's record. Returns undefined if this cluster did not encrypt it. */
@@ -20,11 +20,11 @@ export interface TokenHost {
    * Revalidates a token with the auth method that issued it. Rejects if the method denies the renewal or no longer
    * exists.
    */
-  readonly renewLogin: (call: Call, token: Token, incrementSeconds: number) => Promise<RenewedLogin>;
+  readonly renewLogin: (call: Call, token: Token, incrementSeconds: number) => Promise<LoginRenewalResult>;
 }
 
 /** The auth method's current token settings, returned when it approves a token renewal. */
-export interface RenewedLogin {
+export interface LoginRenewalResult {
   readonly mount: MountView;
   readonly login: Pick<LoginGrant, 'terms'>;
   readonly warnings: readonly string[];

@@ -7,7 +7,7 @@ export function getTokenMetadata(token: IssuedToken): { readonly [key: string]: 
 }
 
 /** Converts token metadata to entries sorted by key. Throws if the metadata exceeds the size limits. */
-export function toMetaPairs(meta: { readonly [key: string]: string }): readonly MetaPair[] {
+export function toTokenMetadataPairs(meta: { readonly [key: string]: string }): readonly MetaPair[] {
   const pairs = Object.entries(meta).map(([key, value]) => ({ key, value }));
   if (pairs.length > metaKeysMax)
     throw new LockstepError('invalid-input', `meta must have at most ${metaKeysMax} keys`);

@@ -19,6 +19,6 @@ export function decodeTokenRecord(bytes: Uint8Array): TokenRecord {
 }
 
 /** Returns the tombstone that replaces a token after `revoke-orphan`. */
-export function buildTombstone(token: TokenRecord): TokenRecord {
+export function buildTokenTombstone(token: TokenRecord): TokenRecord {
   return { ...issuedTokenCodec.initial, id: token.id, accessor: token.accessor, renewedMs: 0, isReleased: true };
 }

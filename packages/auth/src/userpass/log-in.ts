@@ -7,7 +7,7 @@ import {
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
-import { buildFailedLogin, failuresKey, hasFailedLogins, isLockedOut } from '../lockout/failures.ts';
+import { buildFailedLoginRecord, failedLoginsStorageKey, hasFailedLogins, isLockedOut } from '../lockout/failures.ts';
 import type { User, UserpassFact } from './facts.generated.ts';
 import { users, passwordWorkerUrl } from './users.ts';
 
@@ -24,7 +24,7 @@ export async function logIn(
 ): Promise<Decision<UserpassFact>> {
   if (fields.password === '') throw new LockstepError('invalid-input', 'missing password');
   const found = users.find(call.state, fields.username);
-  const failures = expectUnchanged(call.state, failuresKey(fields.username));
+  const failures = expectUnchanged(call.state, failedLoginsStorageKey(fields.username));
   const isLocked = isLockedOut(call, fields.username);
   const hadFailed = hasFailedLogins(call.state, fields.username);
   const argument = { password: fields.password, hash: found?.role.passwordHash ?? dummyHash };
@@ -35,7 +35,7 @@ export async function logIn(
     return { facts: [{ type: 'failuresReset', name: '' }], refusal: invalidCredentialsError(), reply: {} };
   if (!isCorrect)
     return {
-      facts: [{ type: 'loginFailed', ...buildFailedLogin(call, found.role.name) }],
+      facts: [{ type: 'loginFailed', ...buildFailedLoginRecord(call, found.role.name) }],
       refusal: invalidCredentialsError(),
       reply: {},
     };

@@ -11,7 +11,7 @@ import {
   formatTokenSettingsWithLegacyNames,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
-import { roleKey, roleNameField } from '../roles/role-name.ts';
+import { roleStorageKey, roleNameField } from '../roles/role-name.ts';
 import { type User, userCodec, type UserpassFact } from './facts.generated.ts';
 import { bcryptCostMax, passwordBytesMax, saltBytes } from './limits.ts';
 
@@ -65,7 +65,7 @@ export async function writeUser(call: Call, fields: UserInput): Promise<Decision
   };
   return {
     facts: [{ type: 'userStored', ...stored }],
-    expects: [expectUnchanged(call.state, roleKey(fields.username))],
+    expects: [expectUnchanged(call.state, roleStorageKey(fields.username))],
     reply: {},
   };
 }

@@ -18,7 +18,7 @@ const leaderPollMs = 1_000;
  * Every node calls this function, but only the leader makes changes. Setup therefore finishes even if the first node is
  * lost.
  */
-export async function applyOnFirstStart(
+export async function applyClusterFileOnFirstStart(
   file: string,
   { address, rootToken, log }: FirstStartContext,
   terminal: Terminal,

@@ -3,7 +3,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { type Command, Option } from 'commander';
 import { command } from '../command.ts';
 import { CliError, createLocalError } from '../failure.ts';
-import { applyOnFirstStart } from '../bootstrap/first-start.ts';
+import { applyClusterFileOnFirstStart } from '../bootstrap/first-start.ts';
 import { readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
 import { formatJson } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
@@ -38,7 +38,9 @@ export function buildServerCommand(terminal: Terminal): Command {
       const running = runServer(source, {
         joinTokenFile,
         firstStart:
-          file === undefined ? undefined : async (cluster) => await applyOnFirstStart(file, cluster, terminal),
+          file === undefined
+            ? undefined
+            : async (cluster) => await applyClusterFileOnFirstStart(file, cluster, terminal),
       });
       await running.catch((error: unknown) => {
         const { message, exitCode } = describeStartFailure(error);

@@ -6,7 +6,7 @@ import { formatValue } from '../output.ts';
 import { identityResourceHandler } from './kinds/identity.ts';
 import { readIfExists } from './kinds/resource-handler.ts';
 import { genericResourceHandler } from './kinds/objects.ts';
-import { builtInPolicies, listLeafNames, listUserMounts } from './list-resources.ts';
+import { builtInPolicies, listResourceNames, listUserMounts } from './list-resources.ts';
 import { isSensitiveField } from './sensitive.ts';
 import { type WritablePath, listWritablePaths } from './writable-paths.ts';
 
@@ -65,7 +65,7 @@ function omitEmpty(fields: JsonObject, empty: readonly Json[] = []): JsonObject 
 
 async function exportPolicies(api: ApiClient): Promise<JsonObject> {
   const texts: [string, Json][] = [];
-  for (const name of await listLeafNames(api, 'sys/policies/acl')) {
+  for (const name of await listResourceNames(api, 'sys/policies/acl')) {
     if (builtInPolicies.has(name)) continue;
     texts.push([name, (await readIfExists(api, `sys/policies/acl/${name}`))?.['policy'] ?? '']);
   }
@@ -114,7 +114,7 @@ async function exportObjects(api: ApiClient): Promise<JsonObject> {
   const all: [string, JsonObject][] = [];
   for (const path of await listWritablePaths(api)) {
     const { folder, isFolder } = path;
-    const names = isFolder ? (await listLeafNames(api, folder)).map((name) => `${folder}/${name}`) : [folder];
+    const names = isFolder ? (await listResourceNames(api, folder)).map((name) => `${folder}/${name}`) : [folder];
     for (const name of names) {
       const current = await genericResourceHandler.read(api, emptyResource(name));
       const fields = current === undefined ? {} : getWritableFields(current, path);
@@ -148,7 +148,7 @@ async function exportGroups(api: ApiClient): Promise<JsonObject> {
   const all: { [name: string]: JsonObject } = {};
   const read = async (path: string): Promise<JsonObject> =>
     (await identityResourceHandler.read(api, { ...emptyResource(path), data: { members: [] } })) ?? {};
-  for (const name of await listLeafNames(api, 'identity/group/name')) {
+  for (const name of await listResourceNames(api, 'identity/group/name')) {
     const { type, policies: allowed, metadata, aliases, members } = await read(`identity/group/name/${name}`);
     all[`groups/${name}`] = omitEmpty({ type, policies: allowed, metadata, aliases, members });
     for (const member of Array.isArray(members) ? members.map(formatValue) : []) {

@@ -21,12 +21,12 @@ export async function listUserMounts(api: ApiClient, table: string): Promise<{ r
 }
 
 /** Lists the names under a path, excluding subfolders. */
-export async function listLeafNames(api: ApiClient, folder: string): Promise<readonly string[]> {
-  return (await listEntries(api, folder)).filter((name) => !name.endsWith('/'));
+export async function listResourceNames(api: ApiClient, folder: string): Promise<readonly string[]> {
+  return (await listFolderEntries(api, folder)).filter((name) => !name.endsWith('/'));
 }
 
 /** Lists the names and subfolders under a path. Returns an empty list if the path is missing or cannot be listed. */
-export async function listEntries(api: ApiClient, folder: string): Promise<readonly string[]> {
+export async function listFolderEntries(api: ApiClient, folder: string): Promise<readonly string[]> {
   try {
     const keys = (await api.call('list', folder)).data?.['keys'];
     return Array.isArray(keys) ? keys.map(formatValue) : [];

@@ -5,7 +5,7 @@ import { isMap, isScalar, type Node } from 'yaml';
 import { isObject } from '../api.ts';
 import { createLocalError } from '../failure.ts';
 import { parseStrictYaml } from './strict-yaml.ts';
-import { type ValueReferenceSources, resolveFieldValues } from './values.ts';
+import { type EnvAndFileSources, resolveFieldValues } from './values.ts';
 
 /** A resource declared in a cluster file, with its API path and desired fields. */
 export interface DeclaredResource {
@@ -36,7 +36,7 @@ type Section = keyof typeof clusterFileSections;
 /** Parses a cluster file into resources in dependency order. Throws with the line number if the content is invalid. */
 export function readClusterFile(
   file: string,
-  environment: ValueReferenceSources['environment'],
+  environment: EnvAndFileSources['environment'],
 ): readonly DeclaredResource[] {
   const { document, placeOf } = parseStrictYaml(file, readTextFile(file));
   if (!isMap(document.contents))
@@ -118,7 +118,7 @@ interface Item {
   readonly name: string;
   readonly given: unknown;
   readonly place: string;
-  readonly references: ValueReferenceSources;
+  readonly references: EnvAndFileSources;
 }
 
 function parseResource(section: Section, { name, given: input, place, references }: Item): DeclaredResource {

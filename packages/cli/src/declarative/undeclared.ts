@@ -1,6 +1,6 @@
 import type { ApiClient } from '../api.ts';
 import { formatValue } from '../output.ts';
-import { builtInPolicies, listEntries, listLeafNames, listUserMounts } from './list-resources.ts';
+import { builtInPolicies, listFolderEntries, listResourceNames, listUserMounts } from './list-resources.ts';
 import type { DeclaredResource } from './read-file.ts';
 
 /** Mount types that store secrets, which `--prune` never deletes. */
@@ -64,7 +64,7 @@ async function listPrunable(api: ApiClient, folder: string): Promise<readonly st
   if (folder === 'sys/mounts') return await mountsWithoutSecrets(api);
   if (isMountTable(folder)) return Object.keys(await listUserMounts(api, folder));
   if (!(await isPrunableFolder(api, folder))) return [];
-  const names = await listLeafNames(api, folder);
+  const names = await listResourceNames(api, folder);
   return folder === 'sys/policies/acl' ? names.filter((name) => !builtInPolicies.has(name)) : names;
 }
 
@@ -72,7 +72,7 @@ async function mountsWithoutSecrets(api: ApiClient): Promise<readonly string[]> 
   const found: string[] = [];
   for (const [path, { type }] of Object.entries(await listUserMounts(api, 'sys/mounts'))) {
     const lists = await Promise.all(
-      (irreplaceable[formatValue(type)] ?? []).map((list) => listEntries(api, `${path}/${list}`)),
+      (irreplaceable[formatValue(type)] ?? []).map((list) => listFolderEntries(api, `${path}/${list}`)),
     );
     if (lists.flat().length === 0) found.push(path);
   }

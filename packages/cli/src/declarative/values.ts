@@ -4,14 +4,14 @@ import { isObject } from '../api.ts';
 import { createLocalError } from '../failure.ts';
 
 /** Sources for the `env` and `file` references in a cluster file. */
-export interface ValueReferenceSources {
+export interface EnvAndFileSources {
   readonly environment: { readonly [name: string]: string | undefined };
   readonly readText: (file: string) => string;
 }
 
 interface ValueContext {
   readonly place: string;
-  readonly references: ValueReferenceSources;
+  readonly references: EnvAndFileSources;
   /**
    * Whether the resource is a KV secret. In a secret, a map value must be an `env`, `file` or `generate` reference;
    * other resources may also contain plain maps.

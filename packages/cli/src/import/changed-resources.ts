@@ -7,7 +7,7 @@ import { importObject } from './objects.ts';
 import type { MigrationClient } from './migration-client.ts';
 
 /** A secret, role, key or configuration that can be copied independently. */
-export interface CopyableResource {
+export interface ImportableResource {
   /** The path shown in the import report. */
   readonly path: string;
   readonly copy: (migration: MigrationContext) => Promise<void>;
@@ -17,7 +17,7 @@ export interface CopyableResource {
  * Returns the resource that a write to the path `written` modifies. Returns undefined for requests that leave nothing
  * to copy, such as a transit decrypt.
  */
-export function findChangedResource(mount: Mount, written: string): CopyableResource | undefined {
+export function findChangedResource(mount: Mount, written: string): ImportableResource | undefined {
   if (mount.type === 'kv') return secretResource(mount, written);
   if (mount.type === 'pki' && /^issuer\/[^/]+\/revoke$|acme\/revoke-cert$/.test(written)) return issuersResource(mount);
   if (/^users\/[^/]+\/password$|^rotate-root\//.test(written)) return changedPassword(`${mount.path}${written}`);
@@ -39,11 +39,11 @@ export function findChangedResource(mount: Mount, written: string): CopyableReso
 }
 
 /** Returns a resource that covers a mount's issuers and their revocations. */
-function issuersResource({ path }: Mount): CopyableResource {
+function issuersResource({ path }: Mount): ImportableResource {
   return { path: `${path}issuers`, copy: (migration) => importIssuers(migration, path) };
 }
 
-function changedPassword(path: string): CopyableResource {
+function changedPassword(path: string): ImportableResource {
   const reason = 'a password changed during the switch, and Vault does not return it: set it here, then switch again';
   return { path, copy: async ({ report }) => report.addFinding(path, 'cannot-move', reason) };
 }
@@ -57,7 +57,7 @@ async function importKeyIfNew(migration: MigrationContext, mount: string, name: 
     await importTransitKey(migration, mount, name);
 }
 
-function secretResource(mount: Mount, written: string): CopyableResource {
+function secretResource(mount: Mount, written: string): ImportableResource {
   const at = mount.path;
   if (getKvVersion(mount) !== '2')
     return { path: `${at}${written}`, copy: (migration) => importKvV1Secret(migration, at, written) };

@@ -14,7 +14,7 @@ export const importResponseTimeoutMs = 60_000;
  * Time to wait, after pausing new writes to a mount, for writes already forwarded to the source Vault to finish. A
  * write that finishes after Lockstep takes over the mount fails with HTTP 409.
  */
-export const inFlightWriteDrainMs = 1_500;
+export const waitForInFlightWritesMs = 1_500;
 /**
  * Maximum time that client writes are paused while Lockstep takes over a mount from the source Vault. A paused write
  * times out after 20 s. The pause expires before that, even if the importer crashes.
@@ -29,7 +29,7 @@ export const writeJournalPollIntervalMs = 200;
  * Maximum number of changed paths to leave for the importer's final copy. Once this few remain, the importer pauses
  * client writes and copies them.
  */
-export const pendingPathsBeforeWritePauseMax = 64;
+export const finalCopyPathsMax = 64;
 /**
  * Maximum number of times the importer recopies paths that clients changed during the import. Applies separately before
  * and after client writes are paused.

@@ -6,9 +6,9 @@ import { findChangedResource, listResourcePaths } from './changed-resources.ts';
 import { ForwardedWriteJournalReader } from './journal-reader.ts';
 import {
   importCatchUpRoundsMax,
-  pendingPathsBeforeWritePauseMax,
+  finalCopyPathsMax,
   switchoverWritePauseSeconds,
-  inFlightWriteDrainMs,
+  waitForInFlightWritesMs,
 } from './limits.ts';
 import { type Mount, listSourceMounts, importMounts } from './mounts.ts';
 import { forEachConcurrently, type MigrationContext } from './migration.ts';
@@ -57,7 +57,7 @@ export async function switchOverMount(
     for (let round = 1; round <= importCatchUpRoundsMax; round++) {
       const paths = await journal.take();
       await journal.pollDuring(copyChanges(context, paths));
-      if (paths.length <= pendingPathsBeforeWritePauseMax) break;
+      if (paths.length <= finalCopyPathsMax) break;
     }
     await pauseWritesAndSwitch(context);
   } catch (error) {
@@ -145,7 +145,7 @@ async function pauseWritesAndSwitch(context: SwitchContext): Promise<void> {
   const { migration, mount, journal, entry, logProgress } = context;
   const heldMs = performance.now();
   await migration.to.request('POST', entry, { hold: true, hold_for: switchoverWritePauseSeconds });
-  await Promise.all([setTimeout(inFlightWriteDrainMs), copyChanges(context, await journal.take())]);
+  await Promise.all([setTimeout(waitForInFlightWritesMs), copyChanges(context, await journal.take())]);
   for (let round = 1; ; round++) {
     await copyChanges(context, await journal.take());
     requireComplete(context);

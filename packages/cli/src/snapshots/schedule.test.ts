@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { s3Servers, startS3 } from '@lockstep/server/features/snapshots/stores/s3-server.fixture';
+import { formatBackupName } from '@lockstep/server/features/snapshots/stores/retention';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { run } from '../program.ts';
 
@@ -71,6 +72,8 @@ test('the documented commands for a bucket save, list and restore', async (conte
   for (const line of commands.filter((item) => item.includes('s3://'))) {
     const [saved = ''] = all(out, /^saved (.*)$/gm);
     const local = line.replace(/https:\S+/, server.options.endpoint).replace(/s3:\S+\.snapshot/, saved);
+    // Backup names have a resolution of one second, and a backup is never overwritten.
+    await vi.waitUntil(() => !out.includes(formatBackupName(new Date())), { timeout: 5_000 });
     out += await lockstep(local, node.rootToken);
   }
   expect(out).toMatch(/saved .*\d+ bytes.*snapshot_index/s);

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-export interface MemberIndicator {
+export interface ClusterLogoMember {
   readonly name: string;
   readonly state: 'leader' | 'follower' | 'unreachable';
 }
@@ -9,8 +9,8 @@ const width = 5;
 const gap = 4;
 
 /** Logo with one bar per cluster member. The leader's bar is raised, and unreachable members are hollow. */
-export function ClusterLogo({ members }: { readonly members: readonly MemberIndicator[] }): JSX.Element {
-  const shown: readonly MemberIndicator[] =
+export function ClusterLogo({ members }: { readonly members: readonly ClusterLogoMember[] }): JSX.Element {
+  const shown: readonly ClusterLogoMember[] =
     members.length > 0 ? members : Array.from({ length: 3 }, () => ({ name: '', state: 'follower' }));
   const label = members.map(({ name, state }) => `${name}: ${state}`).join(', ');
   return (

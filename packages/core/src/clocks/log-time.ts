@@ -4,7 +4,7 @@ import { TimeMs } from '@lockstep/contract/ids';
  * The leader's source of log timestamps. It follows the voters' median clock (`MemberClocks`), but never returns a time
  * earlier than one that this node has already issued or applied.
  */
-export class LogTimestampSource {
+export class RaftLogTimestampSource {
   readonly #wallMs: () => number;
   readonly #appliedMs: () => number;
   #lastMs = 0;

@@ -1,6 +1,6 @@
 import type { NodeId, Term } from '@lockstep/contract/ids';
 import { findMostUpToDateVoter } from '../driver/leadership.ts';
-import { clockPollIntervalMs, leaderClockSkewMsMax, clockReadingTtlMs, clockRoundTripMsMax } from '../limits.ts';
+import { clockPollIntervalMs, leaderClockSkewMsMax, clockReadingTtlMs, clockPollRoundTripMsMax } from '../limits.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { isVoter, tallyVotes, type Voters } from '../raft/quorum.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -55,7 +55,8 @@ export class MemberClocks {
     if (this.#term !== core.term) this.#begin(core.term);
     else if (nowMs - this.#lastPollMs < clockPollIntervalMs) return;
     this.#checkSkew();
-    for (const [id, sentMs] of this.#pollSentMs) if (nowMs - sentMs > clockRoundTripMsMax) this.#pollSentMs.delete(id);
+    for (const [id, sentMs] of this.#pollSentMs)
+      if (nowMs - sentMs > clockPollRoundTripMsMax) this.#pollSentMs.delete(id);
     const id = this.#lastId + 1;
     this.#lastId = id;
     this.#lastPollMs = nowMs;
@@ -73,7 +74,7 @@ export class MemberClocks {
     const { clock } = this.#options;
     const nowMs = clock.nowMs();
     const sentMs = this.#pollSentMs.get(id);
-    if (this.#term === undefined || sentMs === undefined || nowMs - sentMs > clockRoundTripMsMax) return;
+    if (this.#term === undefined || sentMs === undefined || nowMs - sentMs > clockPollRoundTripMsMax) return;
     const tripMs = nowMs - sentMs;
     this.#readings.set(from, { aheadMs: wallMs - (nowMs - tripMs / 2), readMs: nowMs });
   }

@@ -4,7 +4,7 @@ import { DurableTerm } from './durable-term.ts';
 import { findMostUpToDateVoter } from '../driver/leadership.ts';
 import { type PeerHighWaterMark, StatusReportExchange, type MemberStatusReport } from '../members/member-reports.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
-import type { DriverStatus, NodeOptions } from '../node-options.ts';
+import type { NodeStatusWithMetrics, NodeOptions } from '../node-options.ts';
 import type { NodeStatusReport } from '../peers/node-report.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { getVoters } from '../raft/core.ts';
@@ -160,7 +160,7 @@ export class DiskHealthMonitor {
     return message.type !== 'snapshot' && (message.type !== 'append' || message.entries.length === 0);
   }
 
-  status(): Pick<DriverStatus, 'isDiskStalled' | 'diskStalls' | 'diskSpace' | 'reports'> {
+  status(): Pick<NodeStatusWithMetrics, 'isDiskStalled' | 'diskStalls' | 'diskSpace' | 'reports'> {
     return {
       isDiskStalled: this.#stall.isStalled,
       diskStalls: this.#stall.count,

@@ -1,4 +1,4 @@
-import { electionTimeoutsAfterDiskStall } from '../limits.ts';
+import { diskStallCooldownElectionTimeouts } from '../limits.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
@@ -32,7 +32,7 @@ export class DiskStallDetector {
   /** Whether the disk has had no recent stall. While this is false, the node delays starting elections. */
   get isStable(): boolean {
     const { clock } = this.#options;
-    return !this.#isStalled && clock.nowMs() - this.#stalledMs >= this.#timeoutMs * electionTimeoutsAfterDiskStall;
+    return !this.#isStalled && clock.nowMs() - this.#stalledMs >= this.#timeoutMs * diskStallCooldownElectionTimeouts;
   }
 
   /** Checks the age of the oldest pending write. Call once per tick. */

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import {
-  diskExhaustedRatio,
+  criticalFreeSpaceRatio,
   leaderTransferRetryMs,
   statusReportIntervalMs,
-  electionTimeoutsAfterDiskStall,
+  diskStallCooldownElectionTimeouts,
 } from '../limits.ts';
 import type { MemoryLogImage } from '../log/memory-log.fixture.ts';
 import type { PeerHighWaterMark, PeerHighWaterMarkStore } from '../members/member-reports.ts';
@@ -134,7 +134,7 @@ describe('a full disk', () => {
 
 describe('an exhausted disk', () => {
   test('starts below a quarter of stopBytes', () => {
-    expect(diskExhaustedRatio).toBe(0.25);
+    expect(criticalFreeSpaceRatio).toBe(0.25);
   });
 
   test('on the leader blocks deletions too', () => {
@@ -250,7 +250,7 @@ describe('a stalled disk', () => {
       return nodes.get(1).node.status().raft.role;
     };
     expect(roleAfterCampaign()).toBe('follower');
-    nodes.time.pass(electionTimeoutsAfterDiskStall * electionMs);
+    nodes.time.pass(diskStallCooldownElectionTimeouts * electionMs);
     expect(roleAfterCampaign()).toBe('pre-candidate');
   });
 });

@@ -1,4 +1,4 @@
-import { freeSpaceHysteresisFactor, diskExhaustedRatio, freeSpaceCheckIntervalMs } from '../limits.ts';
+import { freeSpaceHysteresisFactor, criticalFreeSpaceRatio, freeSpaceCheckIntervalMs } from '../limits.ts';
 import type { FreeSpaceLevel } from '../peers/node-report.ts';
 import type { Clock } from '../clocks/timings.ts';
 
@@ -93,7 +93,7 @@ function nextLevel(before: FreeSpaceLevel, freeBytes: number, thresholds: Thresh
 }
 
 function classifyFreeSpace(freeBytes: number, { warnBytes, stopBytes }: Thresholds): FreeSpaceLevel {
-  if (freeBytes < stopBytes * diskExhaustedRatio) return 'exhausted';
+  if (freeBytes < stopBytes * criticalFreeSpaceRatio) return 'exhausted';
   if (freeBytes < stopBytes) return 'full';
   return freeBytes < warnBytes ? 'low' : 'ok';
 }

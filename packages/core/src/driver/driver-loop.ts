@@ -1,4 +1,4 @@
-import { timerDelayTicksMax } from '../limits.ts';
+import { processPauseThresholdTicks } from '../limits.ts';
 import type { Clock } from '../clocks/timings.ts';
 
 export interface RaftDriverLoopOptions {
@@ -85,7 +85,7 @@ export class RaftDriverLoop {
   #timerFired(): void {
     if (this.#isStopped) return;
     const nowMs = this.#options.clock.nowMs();
-    const isLate = nowMs - this.#lastTimerMs > this.#options.tickMs * timerDelayTicksMax;
+    const isLate = nowMs - this.#lastTimerMs > this.#options.tickMs * processPauseThresholdTicks;
     this.#lastTimerMs = nowMs;
     this.#armTimer();
     if (!isLate) return this.#tickDue();

@@ -8,15 +8,15 @@ import { CampaignPolicy, type CampaignConditions } from './electability.ts';
 import { type DurableWrite, GroupCommit } from '../proposals/group-commit.ts';
 import { LeaderRequestService } from '../proposals/leader-requests.ts';
 import { LeaderReadiness } from './leadership.ts';
-import { readyBatchesPerIterationMax } from '../limits.ts';
-import { LogTimestampSource } from '../clocks/log-time.ts';
+import { raftReadyBatchesPerLoopMax } from '../limits.ts';
+import { RaftLogTimestampSource } from '../clocks/log-time.ts';
 import { MemberClocks } from '../clocks/member-clocks.ts';
 import { buildBootstrapMembership } from '../members/bootstrap.ts';
 import { MemberListAnnouncer } from '../members/roster-announcer.ts';
 import { LocalMembership } from '../members/local-membership.ts';
 import type { PeerEvents, PeerMessage, PeerTransport } from '../peers/peers.ts';
-import { collectDriverCounters } from './node-load.ts';
-import type { DriverStatus, NodeOptions } from '../node-options.ts';
+import { collectRaftDriverCounters } from './node-load.ts';
+import type { NodeStatusWithMetrics, NodeOptions } from '../node-options.ts';
 import { PeerMessenger } from './peer-messenger.ts';
 import { createSnapshotPuller } from '../snapshot/create-snapshot-puller.ts';
 import { generateFirstRequestId, ProposalQueue } from '../proposals/proposals.ts';
@@ -94,7 +94,7 @@ export class Driver {
         appliedIndex: () => this.feed.applied,
         isTimeKnown: () => this.#clocks.isKnown(),
       }),
-      time: new LogTimestampSource(
+      time: new RaftLogTimestampSource(
         () => this.#clocks.nowMs(),
         () => machine.lastTimeMs(),
       ),
@@ -154,7 +154,7 @@ export class Driver {
     return this.membership.isFenced || this.#disk.quarantine.isFenced;
   }
 
-  status(): DriverStatus {
+  status(): NodeStatusWithMetrics {
     const { id, store } = this.#options;
     return {
       raft: this.core.status(),
@@ -170,7 +170,7 @@ export class Driver {
       snapshotsTaken: this.#offers.takenCount,
       snapshotsInstalled: this.#install.installedCount,
       ...this.#disk.status(),
-      ...collectDriverCounters(this),
+      ...collectRaftDriverCounters(this),
       clockOffsetMs: this.#clocks.offsetMs,
       clusterHealth: this.leaderRequests.clusterHealth,
     };
@@ -295,7 +295,7 @@ export class Driver {
 
   #drainReady(): number {
     let rounds = 0;
-    for (; rounds < readyBatchesPerIterationMax && this.core.hasReady(); rounds++) this.#handleReady(this.core.ready());
+    for (; rounds < raftReadyBatchesPerLoopMax && this.core.hasReady(); rounds++) this.#handleReady(this.core.ready());
     return rounds;
   }
 

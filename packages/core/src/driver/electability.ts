@@ -1,4 +1,4 @@
-import { electionTimeoutsBeforeCampaign } from '../limits.ts';
+import { campaignDelayInElectionTimeouts } from '../limits.ts';
 
 /** Local conditions that determine whether a node may campaign. */
 export interface CampaignConditions {
@@ -44,6 +44,6 @@ export class CampaignPolicy {
     if (isDiskStalled || isInstalling || !isMember) return false;
     if (isDiskFit && (!isSealed || isLogEmpty)) return true;
     this.#leaderlessTimeouts++;
-    return this.#leaderlessTimeouts >= electionTimeoutsBeforeCampaign;
+    return this.#leaderlessTimeouts >= campaignDelayInElectionTimeouts;
   }
 }

@@ -3,7 +3,7 @@ import { forgedMessageLogIntervalMs } from '../limits.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 /** Counts and logs forged messages sent with a member's TLS key. They can indicate a stolen disk. */
-export class ForgeryCounter {
+export class ForgedMessageCounter {
   count = 0;
   readonly #options: Pick<NodeOptions, 'clock' | 'log'>;
   readonly #loggedMs = new Map<string, number>();

@@ -1,6 +1,6 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { suppressedHeartbeatsMax } from '../limits.ts';
+import { consecutiveSkippedHeartbeatsMax } from '../limits.ts';
 import { HeartbeatFilter } from './heartbeat-filter.ts';
 import type { Message } from '../raft/types.ts';
 
@@ -80,13 +80,13 @@ test.each(unanswered)('sends a heartbeat to a peer that responds with %s', (_wha
 
 test('limits consecutive suppressed heartbeats', () => {
   const filter = createActiveFilter();
-  const sent = Array.from({ length: suppressedHeartbeatsMax + 2 }, (_, round) => {
+  const sent = Array.from({ length: consecutiveSkippedHeartbeatsMax + 2 }, (_, round) => {
     const isSent = filter.shouldSend(n2, heartbeat());
     filter.shouldSend(n2, entries());
     filter.recordReceived(n2, appendReply(round + 2));
     return isSent;
   });
-  expect(sent).toEqual([...Array.from({ length: suppressedHeartbeatsMax }, () => false), true, false]);
+  expect(sent).toEqual([...Array.from({ length: consecutiveSkippedHeartbeatsMax }, () => false), true, false]);
 });
 
 test('passes all other message types', () => {

@@ -1,5 +1,5 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { suppressedHeartbeatsMax } from '../limits.ts';
+import { consecutiveSkippedHeartbeatsMax } from '../limits.ts';
 import type { Message } from '../raft/types.ts';
 
 /** Replication activity with one peer in one term. */
@@ -32,7 +32,8 @@ export class HeartbeatFilter {
     const isRedundant = activity.isSent && activity.isAcknowledged && message.readPosition <= activity.echoed;
     activity.isSent = false;
     activity.isAcknowledged = false;
-    activity.suppressed = isRedundant && activity.suppressed < suppressedHeartbeatsMax ? activity.suppressed + 1 : 0;
+    activity.suppressed =
+      isRedundant && activity.suppressed < consecutiveSkippedHeartbeatsMax ? activity.suppressed + 1 : 0;
     return activity.suppressed === 0;
   }
 

@@ -1,4 +1,4 @@
-import type { DriverStatus } from '../node-options.ts';
+import type { NodeStatusWithMetrics } from '../node-options.ts';
 import type { ProposalQueue } from '../proposals/proposals.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { EntryApplier } from '../state/apply-feed.ts';
@@ -7,7 +7,7 @@ import type { StateHealthMonitor } from '../state/state-health-monitor.ts';
 import type { RaftDriverLoop } from './driver-loop.ts';
 
 /** Subset of the node status that is cheap enough to read on every loop iteration. */
-export interface RaftNodeLoad extends Pick<DriverStatus, 'raft' | 'proposalsWaiting'> {
+export interface RaftNodeLoad extends Pick<NodeStatusWithMetrics, 'raft' | 'proposalsWaiting'> {
   /** Whether the Raft core still has output to process because the last loop iteration reached its batch limit. */
   readonly hasMore: boolean;
 }
@@ -31,14 +31,14 @@ interface CounterSources {
 }
 
 /** Collects the counters of the driver's components. */
-export function collectDriverCounters({
+export function collectRaftDriverCounters({
   loop,
   feed,
   proposals,
   compaction,
   state,
 }: CounterSources): Pick<
-  DriverStatus,
+  NodeStatusWithMetrics,
   | 'turns'
   | 'lateTicks'
   | 'appliedIndex'

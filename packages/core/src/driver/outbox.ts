@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { AppendMessage, PeerMessage, PeerTransport } from '../peers/peers.ts';
-import { CommitUpdateTracker } from './commit-update-tracker.ts';
+import { CommitIndexUpdateTracker } from './commit-update-tracker.ts';
 import { HeartbeatFilter } from './heartbeat-filter.ts';
 import type { Message } from '../raft/types.ts';
 
@@ -19,7 +19,7 @@ export class PeerOutbox {
   /** Duplicate append acknowledgements, held back until the next batch of messages to each peer. */
   readonly #deferredAcks = new Map<NodeId, PeerMessage>();
   readonly #deferredCommits = new Map<NodeId, { readonly kind: 'raft'; readonly message: AppendMessage }>();
-  readonly #commitTracker = new CommitUpdateTracker();
+  readonly #commitTracker = new CommitIndexUpdateTracker();
   readonly #heartbeats = new HeartbeatFilter();
 
   add(to: NodeId, message: PeerMessage): void {

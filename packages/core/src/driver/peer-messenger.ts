@@ -3,11 +3,11 @@ import type { NodeOptions } from '../node-options.ts';
 import type { PeerMessage, PeerTransport } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Member, Message } from '../raft/types.ts';
-import { type PeerReportSource, EncryptedPeerChannel } from '../proposals/encrypted-channel.ts';
+import { type PeerStatusLookup, EncryptedPeerChannel } from '../proposals/encrypted-channel.ts';
 import type { DiskRollbackClaimVerdict } from '../disk/quarantine.ts';
 import { dispatchPeerMessage, type PeerMessageHandlers } from './dispatch.ts';
-import { ForgeryCounter } from './forgery-counter.ts';
-import { computeTermLimit, findProtocolViolation } from './validate-raft-message.ts';
+import { ForgedMessageCounter } from './forgery-counter.ts';
+import { computeHighestAcceptedRaftTerm, findProtocolViolation } from './validate-raft-message.ts';
 import { PeerInbox } from './inbox.ts';
 import { PeerOutbox } from './outbox.ts';
 import { checkUnauthenticatedLeaderMessage } from './unproven-leader.ts';
@@ -18,7 +18,7 @@ export interface PeerMessengerOptions extends Pick<NodeOptions, 'id' | 'machine'
   readonly members: () => readonly Member[];
   readonly peers: () => PeerTransport;
   readonly receivers: () => PeerMessageHandlers;
-  readonly reports: () => PeerReportSource;
+  readonly reports: () => PeerStatusLookup;
   readonly enter: (run: () => void) => void;
 }
 
@@ -29,15 +29,15 @@ export interface PeerMessengerOptions extends Pick<NodeOptions, 'id' | 'machine'
 export class PeerMessenger {
   readonly outbox: PeerOutbox = new PeerOutbox();
   readonly inbox: PeerInbox = new PeerInbox();
-  readonly forgeries: ForgeryCounter;
+  readonly forgeries: ForgedMessageCounter;
   readonly #options: PeerMessengerOptions;
   readonly #sealed: EncryptedPeerChannel;
   readonly #termLimit: number;
 
   constructor(options: PeerMessengerOptions) {
     this.#options = options;
-    this.#termLimit = computeTermLimit(options.stored.hardState.term);
-    this.forgeries = new ForgeryCounter(options);
+    this.#termLimit = computeHighestAcceptedRaftTerm(options.stored.hardState.term);
+    this.forgeries = new ForgedMessageCounter(options);
     this.#sealed = new EncryptedPeerChannel({
       ...options,
       forgeries: this.forgeries,

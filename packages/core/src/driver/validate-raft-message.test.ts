@@ -4,7 +4,7 @@ import { raftTermIncreaseMax, raftTermMax } from '../limits.ts';
 import { createBatch, createHardState } from '../log/log-samples.fixture.ts';
 import type { Entry, Message } from '../raft/types.ts';
 import { TestNodes } from '../test-nodes.fixture.ts';
-import { computeTermLimit, findProtocolViolation } from './validate-raft-message.ts';
+import { computeHighestAcceptedRaftTerm, findProtocolViolation } from './validate-raft-message.ts';
 
 const [member, leader, self] = [NodeId(3), NodeId(2), NodeId(1)];
 const index = LogIndex(0);
@@ -34,7 +34,7 @@ const append = (prevTerm: number, terms: readonly number[]): Message => ({
 
 const core = { term: Term(5), leader };
 const validate = (from: NodeId, message: Message): string | undefined =>
-  findProtocolViolation({ from, to: self, message }, core, computeTermLimit(5));
+  findProtocolViolation({ from, to: self, message }, core, computeHighestAcceptedRaftTerm(5));
 
 test.each<readonly [string, NodeId, Message]>([
   ['an implausibly high term', leader, heartbeat(leader, 5 + raftTermIncreaseMax + 1)],
@@ -57,11 +57,11 @@ test.each<readonly [string, NodeId, Message]>([
 });
 
 test('a new node accepts any term up to raftTermMax', () => {
-  expect([computeTermLimit(0), computeTermLimit(1), computeTermLimit(raftTermMax)]).toEqual([
-    raftTermMax,
-    1 + raftTermIncreaseMax,
-    raftTermMax,
-  ]);
+  expect([
+    computeHighestAcceptedRaftTerm(0),
+    computeHighestAcceptedRaftTerm(1),
+    computeHighestAcceptedRaftTerm(raftTermMax),
+  ]).toEqual([raftTermMax, 1 + raftTermIncreaseMax, raftTermMax]);
 });
 
 describe('with a stolen TLS key', () => {

@@ -7,7 +7,7 @@ import type { Entry, Message } from '../raft/types.ts';
  * Returns the highest Raft term to accept from peers, given this node's term at startup. A new node (term 0) does not
  * know the cluster's term yet, so it accepts up to `raftTermMax`.
  */
-export function computeTermLimit(startTerm: number): number {
+export function computeHighestAcceptedRaftTerm(startTerm: number): number {
   return startTerm === 0 ? raftTermMax : Math.min(raftTermMax, startTerm + raftTermIncreaseMax);
 }
 

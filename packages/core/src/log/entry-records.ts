@@ -71,11 +71,11 @@ export function decodeLogRecord(first: LogIndex, value: Uint8Array): LogEntryRec
     bytes.readUInt8(8) === multiEntryTag
       ? readMultipleEntries(first, bytes, subject)
       : [readSingleEntry(first, bytes, subject)];
-  return { entries, checksum, chain: readPreviousChecksum(bytes) };
+  return { entries, checksum, chain: readPreviousRecordChecksum(bytes) };
 }
 
 /** Returns the checksum of the preceding record, as stored in this record's `chain` field. */
-export function readPreviousChecksum(value: Uint8Array): number {
+export function readPreviousRecordChecksum(value: Uint8Array): number {
   return asBuffer(value).readUInt32LE(4);
 }
 

@@ -9,17 +9,17 @@ import {
   openLogDatabase,
   readLogHeader,
   requireMatchingLogIdentity,
-  addCorruptionAdvice,
+  addRecoveryHintIfCorrupt,
 } from './level-log.ts';
 import { logRecordBytesMax } from './limits.ts';
-import { type LogDatabase, readEntries, recoverLog, type RecoveredLog } from './log-recovery.ts';
+import { type LogDatabase, forEachLogEntryAfter, recoverLog, type RecoveredLog } from './log-recovery.ts';
 import {
   createCorruptionError,
   encodeHardState,
   encodeLogMeta,
-  hardStateKey,
+  hardStateStorageKey,
   type LogMeta,
-  logMetadataKey,
+  logMetadataStorageKey,
 } from './log-records.ts';
 import type { StoredLog } from './log-store.ts';
 import { SyncedLogStateFile } from './marker.ts';
@@ -58,7 +58,7 @@ export async function forceSingleNodeMembership(options: ForceMembershipOptions)
   try {
     return await validateAndForce(options);
   } catch (error) {
-    throw addCorruptionAdvice(error, options.directory);
+    throw addRecoveryHintIfCorrupt(error, options.directory);
   }
 }
 
@@ -103,7 +103,7 @@ async function buildPlan(
   const stored = { ...rest, snapshot, appliedMembershipIndex: at, membership };
   const controls: Entry[] = [];
   const changes: Entry[] = [];
-  await readEntries(database, snapshot.index, (entry) => {
+  await forEachLogEntryAfter(database, snapshot.index, (entry) => {
     if (entry.type === 'control') controls.push({ ...entry, data: Uint8Array.from(entry.data) });
     if (entry.type === 'membership' && entry.index > at) changes.push(entry);
   });
@@ -128,7 +128,7 @@ async function writeForcedMembership(
   const batch = database.batch();
   records.append({ ...place, type: 'control', data });
   records.flush(batch);
-  batch.put(logMetadataKey, encodeLogMeta(meta)).put(hardStateKey, encodeHardState(hardState));
+  batch.put(logMetadataStorageKey, encodeLogMeta(meta)).put(hardStateStorageKey, encodeHardState(hardState));
   // When resetting a forged term, lower the term in the MARKER file before lowering it in the log. In the opposite
   // order, a crash in between would make the log look corrupt.
   if (impossibleTerm !== undefined) await marker.write({ ...hardState, lastIndex: recovered.stored.lastIndex });

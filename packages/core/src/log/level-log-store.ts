@@ -1,16 +1,16 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
-import { deletesPerBatchMax, syncedIndexSaveIntervalMs, queuedStoreCallsMax } from './limits.ts';
+import { deletesPerBatchMax, syncedIndexSaveIntervalMs, logStoreQueueLengthMax } from './limits.ts';
 import type { SpaceReclaimer } from './space-reclaimer.ts';
 import type { LogDatabase, RecoveredLog } from './log-recovery.ts';
 import {
   encodeHardState,
   encodeLogMeta,
   LogEntryKeyEncoder,
-  hardStateKey,
+  hardStateStorageKey,
   type LogMeta,
-  logMetadataKey,
+  logMetadataStorageKey,
 } from './log-records.ts';
 import type { LogStore, LogStoreStats } from './log-store.ts';
 import type { SyncedLogState, SyncedLogStateFile } from './marker.ts';
@@ -126,7 +126,7 @@ export class LevelDbLogStore implements LogStore {
           ? this.#meta
           : { membership: snapshot.membership, appliedMembershipIndex: snapshot.index };
         this.#meta = { ...this.#meta, snapshot, chain, membership, appliedMembershipIndex };
-        await this.#commit(this.#database.batch().put(logMetadataKey, encodeLogMeta(this.#meta)), true);
+        await this.#commit(this.#database.batch().put(logMetadataStorageKey, encodeLogMeta(this.#meta)), true);
         this.#scheduleDeletes(dropped);
       }
       return done;
@@ -136,7 +136,7 @@ export class LevelDbLogStore implements LogStore {
   saveMembership(membership: Membership, index: LogIndex, done: () => void): void {
     this.#enqueue('change', async () => {
       this.#meta = { ...this.#meta, membership, appliedMembershipIndex: index };
-      await this.#commit(this.#database.batch().put(logMetadataKey, encodeLogMeta(this.#meta)), true);
+      await this.#commit(this.#database.batch().put(logMetadataStorageKey, encodeLogMeta(this.#meta)), true);
       return done;
     });
   }
@@ -166,7 +166,10 @@ export class LevelDbLogStore implements LogStore {
   #enqueue(kind: QueuedCall['kind'], run: QueuedCall['run']): void {
     if (this.#state !== 'open') return;
     if (kind !== 'maintenance') {
-      assert(this.#waiting < queuedStoreCallsMax, `at most ${queuedStoreCallsMax} calls may wait in the log store`);
+      assert(
+        this.#waiting < logStoreQueueLengthMax,
+        `at most ${logStoreQueueLengthMax} calls may wait in the log store`,
+      );
       this.#waiting++;
     }
     this.#calls.push({ kind, enqueuedMs: this.#now(), run });
@@ -215,7 +218,7 @@ export class LevelDbLogStore implements LogStore {
     for (const entry of batch.entries) this.#log.append(entry);
     if (batch.hardState === undefined) return;
     this.#hardState = batch.hardState;
-    operations.put(hardStateKey, encodeHardState(batch.hardState));
+    operations.put(hardStateStorageKey, encodeHardState(batch.hardState));
   }
 
   #resetToSnapshot(operations: WriteBatch, snapshot: SnapshotMeta): void {
@@ -223,7 +226,7 @@ export class LevelDbLogStore implements LogStore {
     const { identity } = this.#meta;
     const { membership, index } = snapshot;
     this.#meta = { identity, snapshot, chain: 0, membership, appliedMembershipIndex: index };
-    operations.put(logMetadataKey, encodeLogMeta(this.#meta));
+    operations.put(logMetadataStorageKey, encodeLogMeta(this.#meta));
   }
 
   #scheduleDeletes(starts: readonly number[]): void {

@@ -23,11 +23,11 @@ import {
   encodeHardState,
   encodeLogMeta,
   readLogFormat,
-  hardStateKey,
+  hardStateStorageKey,
   logFormatVersion,
   type LogIdentity,
   type LogMeta,
-  logMetadataKey,
+  logMetadataStorageKey,
 } from './log-records.ts';
 import type { LogStore, StoredLog } from './log-store.ts';
 import { type SyncedLogState, SyncedLogStateFile } from './marker.ts';
@@ -103,7 +103,7 @@ export async function openLevelLog(options: LevelLogOptions): Promise<OpenedLog>
   try {
     return await validateAndOpen(options);
   } catch (error) {
-    throw addCorruptionAdvice(error, directory);
+    throw addRecoveryHintIfCorrupt(error, directory);
   }
 }
 
@@ -128,7 +128,7 @@ async function validateAndOpen(options: LevelLogOptions): Promise<OpenedLog> {
     // Store the current format version before writing any new records. Otherwise, an older Lockstep release would
     // report the new records as corrupt.
     if (header.format !== logFormatVersion)
-      await database.put(logMetadataKey, encodeLogMeta(header.meta), { sync: true });
+      await database.put(logMetadataStorageKey, encodeLogMeta(header.meta), { sync: true });
     marker ??= await createInitialMarker(directory, recovered.stored);
     const recordSize = { entriesMax: layout.recordEntriesMax, bytesMax: logRecordBytesMax };
     const reclaimer = new SpaceReclaimer(database, layout.reclaimBytesMin);
@@ -146,7 +146,7 @@ async function validateAndOpen(options: LevelLogOptions): Promise<OpenedLog> {
  * Adds recovery instructions to a corruption error, and returns other errors unchanged. A node with a corrupt log must
  * rejoin, because it may have lost a vote or an acknowledged entry.
  */
-export function addCorruptionAdvice(error: unknown, directory: string): unknown {
+export function addRecoveryHintIfCorrupt(error: unknown, directory: string): unknown {
   const isLevelDbError = !(error instanceof LockstepError) && isLevelDbCorruption(error);
   const found = isLevelDbError
     ? createCorruptionError(`log in ${directory}`, getRootCauseMessage(error), error)
@@ -188,7 +188,7 @@ export async function openLogDatabase(
 
 /** Reads the log's metadata and hard state. Returns undefined if the database is empty. */
 export async function readLogHeader(database: LogDatabase): Promise<LogHeader | undefined> {
-  const [meta, hardState] = await database.getMany([logMetadataKey, hardStateKey]);
+  const [meta, hardState] = await database.getMany([logMetadataStorageKey, hardStateStorageKey]);
   if (meta !== undefined && hardState !== undefined) {
     return { meta: decodeLogMeta(meta), hardState: decodeHardState(hardState), format: readLogFormat(meta) };
   }
@@ -210,7 +210,10 @@ async function formatLog(
   const identity = { clusterId, node, incarnation };
   const meta = { identity, snapshot, chain: 0, membership, appliedMembershipIndex: LogIndex(0) };
   const hardState = { term: Term(0), vote: NodeId(0), commit: LogIndex(0) };
-  const batch = database.batch().put(logMetadataKey, encodeLogMeta(meta)).put(hardStateKey, encodeHardState(hardState));
+  const batch = database
+    .batch()
+    .put(logMetadataStorageKey, encodeLogMeta(meta))
+    .put(hardStateStorageKey, encodeHardState(hardState));
   await batch.write({ sync: true });
   await syncDirectory(directory);
   await syncDirectory(dirname(directory));

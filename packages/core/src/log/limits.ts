@@ -9,7 +9,7 @@ export const cachedLogTailBytesMax: number = 8 * MiB;
 /**
  * Maximum queued calls in a log store. The driver has one write and a few reads in flight, so exceeding this is a bug.
  */
-export const queuedStoreCallsMax = 1024;
+export const logStoreQueueLengthMax = 1024;
 
 /** Maximum size of one entry. It must fit in a peer frame together with its header. */
 export const storedEntryBytesMax: number = 4 * MiB;

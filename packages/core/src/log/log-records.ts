@@ -21,8 +21,8 @@ import { clusterIdBytesMax, snapshotIdBytesMax, storedMembersMax } from './limit
 export const logFormatVersion = 2;
 export const logFormatVersionMin = 1;
 
-export const hardStateKey: Uint8Array = Buffer.from('h');
-export const logMetadataKey: Uint8Array = Buffer.from('m');
+export const hardStateStorageKey: Uint8Array = Buffer.from('h');
+export const logMetadataStorageKey: Uint8Array = Buffer.from('m');
 const entryKeyBytes = 9;
 const hardStateBytes = 28;
 
@@ -61,7 +61,7 @@ export class LogEntryKeyEncoder {
   }
 }
 
-export function decodeEntryKey(key: Uint8Array): LogIndex {
+export function decodeLogIndexFromKey(key: Uint8Array): LogIndex {
   const view = new DataView(key.buffer, key.byteOffset, key.byteLength);
   if (key.length !== entryKeyBytes)
     throw createCorruptionError('log entry key', `is ${key.length} bytes, not ${entryKeyBytes}`);
@@ -76,11 +76,11 @@ export function encodeHardState(state: HardState): Uint8Array {
   writeUint53(value, state.term, 4);
   writeUint53(value, state.vote, 12);
   writeUint53(value, state.commit, 20);
-  return writeChecksum(hardStateKey, value);
+  return writeChecksum(hardStateStorageKey, value);
 }
 
 export function decodeHardState(value: Uint8Array): HardState {
-  const bytes = verifyChecksum(hardStateKey, value, 'hard state');
+  const bytes = verifyChecksum(hardStateStorageKey, value, 'hard state');
   if (bytes.length !== hardStateBytes)
     throw createCorruptionError('hard state', `is ${bytes.length} bytes, not ${hardStateBytes}`);
   return {
@@ -103,7 +103,7 @@ export function encodeLogMeta(meta: LogMeta): Uint8Array {
   value.writeUInt8(logFormatVersion, 4);
   value.set(json, 5);
   // Verify that the value can be decoded before it is written.
-  decodeLogMeta(writeChecksum(logMetadataKey, value));
+  decodeLogMeta(writeChecksum(logMetadataStorageKey, value));
   return value;
 }
 
@@ -113,7 +113,7 @@ export function readLogFormat(value: Uint8Array): number | undefined {
 }
 
 export function decodeLogMeta(value: Uint8Array): LogMeta {
-  const bytes = verifyChecksum(logMetadataKey, value, 'log meta');
+  const bytes = verifyChecksum(logMetadataStorageKey, value, 'log meta');
   const format = readLogFormat(bytes);
   if (format === undefined || format < logFormatVersionMin || format > logFormatVersion) {
     throw new LockstepError(

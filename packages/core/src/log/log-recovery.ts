@@ -3,7 +3,7 @@ import type { Level } from 'level';
 import type { Entry, HardState } from '../raft/types.ts';
 import { logRecoveryBytesPerRead, logRecoveryRecordsPerRead, cachedLogTailBytesMax } from './limits.ts';
 import { decodeLogRecord } from './entry-records.ts';
-import { createCorruptionError, LogEntryKeyEncoder, decodeEntryKey, type LogMeta } from './log-records.ts';
+import { createCorruptionError, LogEntryKeyEncoder, decodeLogIndexFromKey, type LogMeta } from './log-records.ts';
 import type { StoredLog } from './log-store.ts';
 import type { SyncedLogState } from './marker.ts';
 
@@ -37,7 +37,7 @@ export async function recoverLog(
   const { meta, hardState, mark } = found;
   const scan = new LogScan(meta);
   const from = await findFirstRecord(database, meta.snapshot.index);
-  await forEachRecord(database, from, (key, value) => scan.addRecord(decodeEntryKey(key), value));
+  await forEachRecord(database, from, (key, value) => scan.addRecord(decodeLogIndexFromKey(key), value));
   if (hardState.commit > scan.lastIndex) {
     throw createCorruptionError(
       'log',
@@ -68,13 +68,14 @@ export async function recoverLog(
  * Calls `visit` in order for each log entry whose index is above `through`. The log must already be validated. `visit`
  * must copy any entry that it keeps.
  */
-export async function readEntries(
+export async function forEachLogEntryAfter(
   database: LogDatabase,
   through: LogIndex,
   visit: (entry: Entry) => void,
 ): Promise<void> {
   await forEachRecord(database, await findFirstRecord(database, through), (key, value) => {
-    for (const entry of decodeLogRecord(decodeEntryKey(key), value).entries) if (entry.index > through) visit(entry);
+    for (const entry of decodeLogRecord(decodeLogIndexFromKey(key), value).entries)
+      if (entry.index > through) visit(entry);
   });
 }
 
@@ -187,13 +188,13 @@ async function findFirstRecord(database: LogDatabase, through: number): Promise<
     .iterator({ gte: encodeKey(0), lte: encodeKey(next), reverse: true, limit: 1, fillCache: false })
     .all();
   if (found === undefined) return next;
-  const start = decodeEntryKey(found[0]);
+  const start = decodeLogIndexFromKey(found[0]);
   return start + decodeLogRecord(start, found[1]).entries.length > next ? start : next;
 }
 
 async function listRecordsBefore(database: LogDatabase, start: number): Promise<readonly number[]> {
   const keys = await database.keys({ gte: encodeKey(0), lt: encodeKey(start) }).all();
-  return keys.map(decodeEntryKey);
+  return keys.map(decodeLogIndexFromKey);
 }
 
 function encodeKey(index: number): Uint8Array {

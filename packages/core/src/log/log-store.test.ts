@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { NodeId } from '@lockstep/contract/ids';
 import { afterEach, describe, expect, test } from 'vitest';
 import { openLevelLog } from './level-log.ts';
-import { queuedStoreCallsMax } from './limits.ts';
+import { logStoreQueueLengthMax } from './limits.ts';
 import {
   createBatch,
   compactLog,
@@ -241,7 +241,7 @@ describe.each([
         () => void completions++,
       );
     await writeBatches(store, createBatch({ entries: createEntries(1, 1) }));
-    for (let call = 0; call < queuedStoreCallsMax; call++) startRead();
+    for (let call = 0; call < logStoreQueueLengthMax; call++) startRead();
     expect(startRead).toThrow(/at most 1024 calls/);
     await readRange(store, { from: 1, until: 2 }).catch(() => undefined);
   });

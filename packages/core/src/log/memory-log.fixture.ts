@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
-import { cachedLogTailBytesMax, queuedStoreCallsMax } from './limits.ts';
+import { cachedLogTailBytesMax, logStoreQueueLengthMax } from './limits.ts';
 import type { LogStore, LogStoreStats, StoredLog } from './log-store.ts';
 
 /** The contents of a simulated disk. The entries start at `snapshot.index + 1`. */
@@ -148,7 +148,10 @@ export class MemoryLog implements LogStore {
 
   #enqueue(work: MemoryLogOperation, start: () => void, finish: () => void): void {
     if (this.#isPoisoned) return;
-    assert(this.#calls.length < queuedStoreCallsMax, `at most ${queuedStoreCallsMax} calls may wait in the log store`);
+    assert(
+      this.#calls.length < logStoreQueueLengthMax,
+      `at most ${logStoreQueueLengthMax} calls may wait in the log store`,
+    );
     this.#calls.push({ work, start, finish, enqueuedMs: this.#now() });
     this.#next();
   }

@@ -1,10 +1,10 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex, type Term } from '@lockstep/contract/ids';
 import type { Entry, SnapshotMeta } from '../raft/types.ts';
-import { readPreviousChecksum, decodeLogRecord, type LogEntryRecord, LogRecordEncoder } from './entry-records.ts';
+import { readPreviousRecordChecksum, decodeLogRecord, type LogEntryRecord, LogRecordEncoder } from './entry-records.ts';
 import { logBytesPerRead, logRecordsPerRead } from './limits.ts';
 import type { LogDatabase, RecoveredLog } from './log-recovery.ts';
-import { createCorruptionError, LogEntryKeyEncoder, decodeEntryKey } from './log-records.ts';
+import { createCorruptionError, LogEntryKeyEncoder, decodeLogIndexFromKey } from './log-records.ts';
 import { RecordStartIndexes } from './record-starts.ts';
 
 export type WriteBatch = ReturnType<LogDatabase['batch']>;
@@ -122,7 +122,7 @@ export class RecordLog {
     const found = this.#termAt(index);
     assert(found === term, `compaction to ${index} names term ${term}, not ${found}`);
     const next = index < this.#lastIndex ? this.#starts.findStart(index + 1) : undefined;
-    const chain = next === undefined ? this.#lastChecksum : readPreviousChecksum(this.#readValue(next));
+    const chain = next === undefined ? this.#lastChecksum : readPreviousRecordChecksum(this.#readValue(next));
     this.#base = { index, term, chain };
     return { chain, dropped: this.#starts.dropBefore(next ?? Number.POSITIVE_INFINITY) };
   }
@@ -143,7 +143,7 @@ export class RecordLog {
         const page = await iterator.nextv(logRecordsPerRead);
         if (page.length === 0) throw createCorruptionError('log', `entry ${range.from + entries.length} is missing`);
         for (const [key, value] of page) {
-          for (const entry of decodeLogRecord(decodeEntryKey(key), value).entries) {
+          for (const entry of decodeLogRecord(decodeLogIndexFromKey(key), value).entries) {
             if (entry.index < range.from || entry.index >= until) continue;
             if (entry.index !== range.from + entries.length)
               throw createCorruptionError('log', `an entry before ${entry.index} is missing`);

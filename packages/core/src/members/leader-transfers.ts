@@ -1,6 +1,6 @@
 import type { NodeId, Term } from '@lockstep/contract/ids';
 import { findMostUpToDateVoter } from '../driver/leadership.ts';
-import { pendingLeaderRequestsMax } from '../limits.ts';
+import { pendingAdminRequestsMax } from '../limits.ts';
 import type { LeaderResponse } from '../peers/leader-messages.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
@@ -37,7 +37,7 @@ export class LeaderTransfers {
     if (to === id) return done(refusal('no-change', `node ${id} is already the leader`));
     if (to !== 0 && !voters.includes(to)) return done(refusal('not-member', `node ${to} is not a voter`));
     if (to === 0 && voters.every((voter) => voter === id)) return done(noTargetRefusal());
-    if (this.#pending.length >= pendingLeaderRequestsMax)
+    if (this.#pending.length >= pendingAdminRequestsMax)
       return done(refusal('busy', 'too many leadership transfers are pending'));
     const target = to === 0 ? this.#findSuccessor() : to;
     if (target !== undefined) core.transferLeader(target);

@@ -1,6 +1,6 @@
 import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
 import { findMostUpToDateVoter } from '../driver/leadership.ts';
-import { pendingLeaderRequestsMax } from '../limits.ts';
+import { pendingAdminRequestsMax } from '../limits.ts';
 import type { LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
 import { isJointConfiguration } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -100,7 +100,7 @@ export class MembershipChanges {
   /** Appends a change without the checks of `planMembershipChange`. */
   append(change: MembershipChange, done: Done): void {
     const { core, clock, timings, log } = this.#options;
-    if (this.#pending.length >= pendingLeaderRequestsMax)
+    if (this.#pending.length >= pendingAdminRequestsMax)
       return done({ kind: 'refused', reason: 'busy', text: 'too many membership changes are pending' });
     const proposed = core.proposeMembership(change);
     if (proposed.kind === 'dropped') return done(toRefusal(describeDroppedProposal(proposed)));

@@ -1,6 +1,6 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { promotionLagEntriesMax } from '../limits.ts';
+import { learnerLagForPromotionMax } from '../limits.ts';
 import { stepsPerMembershipChangeMax } from '../raft/limits.ts';
 import type { LeaderTransferOutcome, ApplicationRequestOutcome } from '../port.ts';
 import { TestNodes } from '../test-nodes.fixture.ts';
@@ -76,12 +76,12 @@ describe('refuses a membership change', () => {
     const leader = nodes.leader();
     joinAsLearner(nodes, 2);
     nodes.partitioned.add(NodeId(2));
-    for (let entry = 0; entry <= promotionLagEntriesMax; entry++) {
+    for (let entry = 0; entry <= learnerLagForPromotionMax; entry++) {
       leader.node.proposeControl(Buffer.from('x'), () => undefined);
     }
     expect(runMembershipChange(nodes, leader, { steps: [buildPromoteStep(2)] })).toMatchObject({
       reason: 'not-caught-up',
-      text: `node 2 is ${promotionLagEntriesMax + 1} entries behind, at most ${promotionLagEntriesMax} are allowed`,
+      text: `node 2 is ${learnerLagForPromotionMax + 1} entries behind, at most ${learnerLagForPromotionMax} are allowed`,
     });
     nodes.time.pass(5_000);
     expect(runMembershipChange(nodes, leader, { steps: [buildPromoteStep(2)] })).toMatchObject({

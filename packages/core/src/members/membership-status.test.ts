@@ -4,7 +4,7 @@ import type { Membership, MemberList } from '../raft/types.ts';
 import {
   isBarredFromVoting,
   markExcludedByForcedRecovery,
-  getStatusAfterRefusal,
+  rejectionToMembershipStatus,
   getMembershipStatus,
 } from './membership-status.ts';
 import { buildMember } from './test-members.fixture.ts';
@@ -35,13 +35,15 @@ test('derives a node’s status from the membership', () => {
 
 describe('a peer’s refusal', () => {
   test('is ignored from an earlier epoch, means removed in the same epoch and excluded in a later one', () => {
-    const statuses = [1, 2, 3].map((epoch) => getStatusAfterRefusal({ kind: 'removed', epoch, index: 9 }, roster));
+    const statuses = [1, 2, 3].map((epoch) =>
+      rejectionToMembershipStatus({ kind: 'removed', epoch, index: 9 }, roster),
+    );
     expect(statuses).toEqual([undefined, 'removed', 'excluded']);
-    expect(getStatusAfterRefusal({ kind: 'removed', epoch: 0, index: 9 }, undefined)).toBe('removed');
+    expect(rejectionToMembershipStatus({ kind: 'removed', epoch: 0, index: 9 }, undefined)).toBe('removed');
   });
 
   test('fences a node with a different disk', () => {
-    expect(getStatusAfterRefusal({ kind: 'other-disk', incarnation: 7 }, roster)).toBe('disk-mismatch');
+    expect(rejectionToMembershipStatus({ kind: 'other-disk', incarnation: 7 }, roster)).toBe('disk-mismatch');
     expect((['joining', 'member', 'removed', 'excluded', 'disk-mismatch'] as const).filter(isBarredFromVoting)).toEqual(
       ['excluded', 'disk-mismatch'],
     );
@@ -54,7 +56,7 @@ describe('a peer’s refusal', () => {
       voters: [1, 2],
       roster: { index: 5, epoch: 3, removed: [{ node: 2, pin: 'pin2' }, { node: 3 }] },
     });
-    expect(getStatusAfterRefusal({ kind: 'removed', epoch: 2, index: 9 }, stored.roster)).toBeUndefined();
+    expect(rejectionToMembershipStatus({ kind: 'removed', epoch: 2, index: 9 }, stored.roster)).toBeUndefined();
   });
 
   test('persists on a node with an empty membership', () => {

@@ -1,7 +1,7 @@
 import { LogIndex, Term } from '@lockstep/contract/ids';
 import type { LeaderRequestOutcome } from '../proposals/leader-client.ts';
 import type { LeaderRefusalReason } from '../peers/leader-messages.ts';
-import type { RefusedReason } from '../peers/peers.ts';
+import type { RequestRefusalReason } from '../peers/peers.ts';
 import type {
   AutopilotQueryOutcome,
   LeaderTransferOutcome,
@@ -48,6 +48,6 @@ export function toProposeOutcome(response: LeaderRequestOutcome): ProposeOutcome
   }
 }
 
-function toRefusedReason(reason: LeaderRefusalReason): RefusedReason {
+function toRefusedReason(reason: LeaderRefusalReason): RequestRefusalReason {
   return reason === 'busy' || reason === 'too-large' || reason === 'disk-full' ? reason : 'no-leader';
 }

@@ -1,5 +1,5 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import { promotionLagEntriesMax } from '../limits.ts';
+import { learnerLagForPromotionMax } from '../limits.ts';
 import { changeMembership, isJointConfiguration, listMemberIds } from '../raft/membership.ts';
 import { encodeMembers } from '../raft/roster-codec.ts';
 import { isRemovedMember } from '../raft/roster.ts';
@@ -129,7 +129,7 @@ export function getDefaultMembershipChangeRules({
   return {
     ifMembershipIndex: undefined,
     votersMin: 1,
-    lagEntriesMax: promotionLagEntriesMax,
+    lagEntriesMax: learnerLagForPromotionMax,
     silentMsMax: 2 * tickMs * electionTicks,
   };
 }

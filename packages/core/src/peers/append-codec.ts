@@ -2,7 +2,7 @@ import type { LogIndex } from '@lockstep/contract/ids';
 import type { Entry, Message } from '../raft/types.ts';
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
-import { appendEntriesMax } from './limits.ts';
+import { entriesPerAppendMax } from './limits.ts';
 import { copySmallEntriesFromFrame } from './detach-small-entries.ts';
 
 /* Codec for append messages. See peer-codec.ts for the format. */
@@ -13,7 +13,7 @@ export function writeAppend(writer: FrameWriter, message: Extract<Message, { typ
   writer.u53('previous index', message.prevIndex);
   writer.u53('previous term', message.prevTerm);
   writer.u53('commit', message.commit);
-  writer.count('entries', message.entries.length, appendEntriesMax);
+  writer.count('entries', message.entries.length, entriesPerAppendMax);
   let index: number = message.prevIndex;
   for (const entry of message.entries) {
     index++;
@@ -28,7 +28,7 @@ export function readAppend(reader: FrameReader, head: Pick<Message, 'from' | 'to
   const prevIndex = reader.index('previous index');
   const prevTerm = reader.term('previous term');
   const commit = reader.index('commit');
-  const count = reader.count('entries', appendEntriesMax);
+  const count = reader.count('entries', entriesPerAppendMax);
   const start = reader.offset;
   const entries: Entry[] = [];
   for (let i = 1; i <= count; i++) entries.push(readEntry(reader, reader.indexAfter(prevIndex, i)));

@@ -1,15 +1,15 @@
 import { Metadata } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { FencingRefusal } from './peers.ts';
+import type { NodeRejection } from './peers.ts';
 
 /**
  * Thrown when a connecting node was removed from the cluster or its disk was replaced. `refusal` holds the reason to
  * send to that node.
  */
-export class FencingError extends LockstepError {
-  readonly refusal: FencingRefusal;
+export class NodeRejectedError extends LockstepError {
+  readonly refusal: NodeRejection;
 
-  constructor(refusal: FencingRefusal, message: string) {
+  constructor(refusal: NodeRejection, message: string) {
     super('denied', message);
     this.refusal = refusal;
   }
@@ -21,7 +21,7 @@ const indexKey = 'lockstep-membership-index';
 const incarnationKey = 'lockstep-incarnation';
 const proofKey = 'lockstep-proof-bin';
 
-export function encodeFencingMetadata(refusal: FencingRefusal, proof: Uint8Array | undefined): Metadata {
+export function rejectionToGrpcMetadata(refusal: NodeRejection, proof: Uint8Array | undefined): Metadata {
   const metadata = new Metadata();
   metadata.set(kindKey, refusal.kind);
   if (refusal.kind === 'removed') {
@@ -36,7 +36,7 @@ export function encodeFencingMetadata(refusal: FencingRefusal, proof: Uint8Array
  * Reads from gRPC metadata that the peer refused this node because it was removed or its disk was replaced. Returns
  * undefined if the call ended for another reason.
  */
-export function parseFencingRefusal(metadata: Metadata | undefined): FencingRefusal | undefined {
+export function parseNodeRejection(metadata: Metadata | undefined): NodeRejection | undefined {
   const [kind] = metadata?.get(kindKey) ?? [];
   if (kind === 'other-disk') return { kind, incarnation: readNumber(metadata, incarnationKey) ?? 0 };
   const epoch = readNumber(metadata, epochKey);
@@ -45,7 +45,7 @@ export function parseFencingRefusal(metadata: Metadata | undefined): FencingRefu
 }
 
 /** Returns the MAC that authenticates a peer's connection refusal. Sealed nodes and older versions send none. */
-export function readFencingMac(metadata: Metadata | undefined): Uint8Array | undefined {
+export function readMacFromGrpcMetadata(metadata: Metadata | undefined): Uint8Array | undefined {
   const [proof] = metadata?.get(proofKey) ?? [];
   return typeof proof === 'string' ? undefined : proof;
 }

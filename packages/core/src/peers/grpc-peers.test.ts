@@ -15,7 +15,7 @@ import { type GrpcPeers, type GrpcPeersOptions, openGrpcPeers } from './grpc-pee
 import { buildHelloFrame } from './handshake.ts';
 import {
   appendQueueBytesMax,
-  connectionStreamsMax,
+  streamsPerConnectionMax,
   frameBytesMax,
   keepaliveTimeMs,
   keepaliveTimeoutMs,
@@ -28,7 +28,7 @@ import { encodeMessages } from './peer-codec.ts';
 import type { PeerLogEvent } from './peer-log.ts';
 import { passThroughBuffer, pullSnapshotMethodPath, receiveMethodPath, toBuffer } from './peer-method.ts';
 import { computeKeyPin } from './peer-pin.ts';
-import type { PeerAddress, PeerMessage, FencingRefusal } from './peers.ts';
+import type { PeerAddress, PeerMessage, NodeRejection } from './peers.ts';
 import type { SnapshotSource } from './snapshot-transfer.ts';
 import { generateTestCertificates, hasOpenssl, type TestTls } from './test-certificates.fixture.ts';
 
@@ -42,7 +42,7 @@ interface TestNode extends GrpcPeers {
   readonly disconnected: NodeId[];
   readonly incarnations: Map<NodeId, number>;
   /** Connection refusals that this node received because it was removed or its disk was replaced. */
-  readonly fencingRefusals: { by: NodeId; refusal: FencingRefusal; proof: Uint8Array | undefined }[];
+  readonly fencingRefusals: { by: NodeId; refusal: NodeRejection; proof: Uint8Array | undefined }[];
   readonly log: PeerLogEvent[];
 }
 
@@ -333,7 +333,7 @@ describe('gRPC peers refuse', () => {
     const session = connectHttp2(`https://127.0.0.1:${a.port}`, identity);
     cleanups.push(() => session.destroy());
     const settings = await new Promise<Settings>((resolve) => session.on('remoteSettings', resolve));
-    expect(settings.maxConcurrentStreams).toBe(connectionStreamsMax);
+    expect(settings.maxConcurrentStreams).toBe(streamsPerConnectionMax);
     await expectConnectivity(a, b);
   });
 });

@@ -12,7 +12,7 @@ import { ReceivingStream } from './receiving-stream.ts';
 import { type FrameStream, SendingStream } from './sending-stream.ts';
 import { pullSnapshotFromPeer, serveSnapshot } from './snapshot-call.ts';
 import type { SnapshotPullHandlers, SnapshotDownloader, SnapshotSource } from './snapshot-transfer.ts';
-import { FencingError } from './fencing-refusal.ts';
+import { NodeRejectedError } from './fencing-refusal.ts';
 
 export interface GrpcPeersOptions {
   readonly self: PeerIdentity;
@@ -124,7 +124,7 @@ class PeerConnections {
     if (!this.#removedNodes.removed.some((removed) => removed.node === node))
       throw new LockstepError('denied', `node ${node} is not a member of this cluster`);
     const { epoch, index } = this.#removedNodes;
-    throw new FencingError(
+    throw new NodeRejectedError(
       { kind: 'removed', epoch, index },
       `node ${node} was removed from this cluster: it must join under a new id`,
     );
@@ -181,7 +181,7 @@ class PeerConnections {
       reason: error instanceof Error ? error.message : String(error),
     });
     const { proveRefusal } = this.#options.events;
-    refuseCall(call, error, error instanceof FencingError ? proveRefusal?.(node, error.refusal) : undefined);
+    refuseCall(call, error, error instanceof NodeRejectedError ? proveRefusal?.(node, error.refusal) : undefined);
   }
 
   pull(

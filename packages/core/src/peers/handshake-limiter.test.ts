@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest';
 import {
-  busyEventLoopUtilization,
+  eventLoopBusyThreshold,
   handshakesPerWindowMax,
   handshakesWhenBusyMax,
   handshakeRateLimitWindowMs,
-  handshakeRateLimitExemptionMs,
+  rateLimitExemptionTtlMs,
   rateLimitExemptNetworksMax,
 } from './limits.ts';
 import { HandshakeLimiter } from './handshake-limiter.ts';
 
 test('lowers the per-network limit while the node is busy', () => {
   let nowMs = handshakeRateLimitWindowMs;
-  let utilization = busyEventLoopUtilization + 0.01;
+  let utilization = eventLoopBusyThreshold + 0.01;
   const limiter = new HandshakeLimiter({ nowMs: () => nowMs, utilization: () => utilization });
   const countAdmitted = (network: string): number =>
     Array.from({ length: handshakesPerWindowMax + 5 }, () => limiter.tryAdmit(network)).filter(Boolean).length;
@@ -19,7 +19,7 @@ test('lowers the per-network limit while the node is busy', () => {
   nowMs += handshakeRateLimitWindowMs;
   expect(countAdmitted('a')).toBe(handshakesWhenBusyMax);
   nowMs += handshakeRateLimitWindowMs;
-  utilization = busyEventLoopUtilization;
+  utilization = eventLoopBusyThreshold;
   expect(countAdmitted('a')).toBe(handshakesPerWindowMax);
 });
 
@@ -33,7 +33,7 @@ test('exempts a bounded number of recently authenticated networks', () => {
     handshakesPerWindowMax + 5,
     handshakesWhenBusyMax,
   ]);
-  nowMs += handshakeRateLimitExemptionMs;
+  nowMs += rateLimitExemptionTtlMs;
   expect(countAdmitted('office')).toBe(handshakesWhenBusyMax);
   limiter.exempt('office');
   for (let n = 0; n < rateLimitExemptNetworksMax; n++) limiter.exempt(`network ${n}`);

@@ -1,10 +1,10 @@
 import { performance } from 'node:perf_hooks';
 import {
-  busyEventLoopUtilization,
+  eventLoopBusyThreshold,
   handshakesPerWindowMax,
   handshakesWhenBusyMax,
   handshakeRateLimitWindowMs,
-  handshakeRateLimitExemptionMs,
+  rateLimitExemptionTtlMs,
   rateLimitExemptNetworksMax,
 } from './limits.ts';
 
@@ -37,7 +37,7 @@ export class HandshakeLimiter {
     const nowMs = this.#loop.nowMs();
     if (nowMs - this.#windowStartMs >= handshakeRateLimitWindowMs) {
       this.#windowStartMs = nowMs;
-      this.#isBusy = this.#loop.utilization() > busyEventLoopUtilization;
+      this.#isBusy = this.#loop.utilization() > eventLoopBusyThreshold;
       this.#attempts.clear();
     }
     const attempts = (this.#attempts.get(network) ?? 0) + 1;
@@ -49,7 +49,7 @@ export class HandshakeLimiter {
   /** Temporarily exempts a network after one of its clients authenticates. */
   exempt(network: string): void {
     this.#exemptUntilMs.delete(network);
-    this.#exemptUntilMs.set(network, this.#loop.nowMs() + handshakeRateLimitExemptionMs);
+    this.#exemptUntilMs.set(network, this.#loop.nowMs() + rateLimitExemptionTtlMs);
     const [oldest] = this.#exemptUntilMs.keys();
     if (this.#exemptUntilMs.size > rateLimitExemptNetworksMax && oldest !== undefined)
       this.#exemptUntilMs.delete(oldest);

@@ -1,6 +1,6 @@
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
-import { frameClusterIdBytesMax } from './limits.ts';
+import { encodedClusterIdBytesMax } from './limits.ts';
 
 /*
  * Wire format of the handshake message. `incarnation` is the sender's disk ID.
@@ -36,7 +36,7 @@ export function decodeHello(frame: Uint8Array): PeerHello {
   if (reader.u32('magic') !== helloMagic) throw reader.refusal('is not from a Lockstep node');
   const versionMin = reader.u16('version range');
   const versionMax = reader.u16('version range');
-  const clusterId = reader.text('cluster id', frameClusterIdBytesMax);
+  const clusterId = reader.text('cluster id', encodedClusterIdBytesMax);
   const hello = { clusterId, node: reader.u53('node'), incarnation: reader.u53('incarnation'), versionMin, versionMax };
   reader.end();
   return hello;
@@ -47,7 +47,7 @@ function writeHello(writer: FrameWriter, hello: PeerHello): void {
   writer.u32(helloMagic);
   writer.u16(hello.versionMin);
   writer.u16(hello.versionMax);
-  writer.text('cluster id', hello.clusterId, frameClusterIdBytesMax);
+  writer.text('cluster id', hello.clusterId, encodedClusterIdBytesMax);
   writer.u53('node', hello.node);
   writer.u53('incarnation', hello.incarnation);
 }

@@ -5,7 +5,7 @@ import type { MembersView } from '../members/members-view.ts';
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import type { LeaderRefusalReason, LeaderResponse, LeaderRequest } from './leader-messages.ts';
-import { nodeIdsPerMemberListMax, refusalTextBytesMax } from './limits.ts';
+import { nodeIdsPerMemberListMax, leaderErrorMessageBytesMax } from './limits.ts';
 import { readMembership, writeMembership } from './snapshot-meta-codec.ts';
 
 /*
@@ -120,7 +120,7 @@ export function writeLeaderResponse(writer: FrameWriter, response: LeaderRespons
     case 'refused':
       writer.u8(5);
       writer.u8(refusals.indexOf(response.reason));
-      writer.text('refusal', response.text, refusalTextBytesMax);
+      writer.text('refusal', response.text, leaderErrorMessageBytesMax);
       return;
     case 'autopilot':
       writer.u8(6);
@@ -149,7 +149,7 @@ export function readLeaderResponse(reader: FrameReader): LeaderResponse {
       return { kind: 'members', view: readView(reader) };
     case 5: {
       const reason: LeaderRefusalReason = reader.oneOf('refusal', refusals, 0);
-      return { kind: 'refused', reason, text: reader.text('refusal', refusalTextBytesMax) };
+      return { kind: 'refused', reason, text: reader.text('refusal', leaderErrorMessageBytesMax) };
     }
     case 6:
       return { kind: 'autopilot', view: readView(reader), condition: readAutopilotReport(reader) };
@@ -200,11 +200,11 @@ function readView(reader: FrameReader): MembersView {
 }
 
 function writeAutopilotReport(writer: FrameWriter, { pauseReason, members }: AutopilotReport): void {
-  writer.text('pause reason', pauseReason, refusalTextBytesMax);
+  writer.text('pause reason', pauseReason, leaderErrorMessageBytesMax);
   writer.shortCount('members', members.length, nodeIdsPerMemberListMax);
   for (const { node, unhealthyReason, term, stableMs, sinceContactMs } of members) {
     writer.u53('member', node);
-    writer.text('unhealthy reason', unhealthyReason, refusalTextBytesMax);
+    writer.text('unhealthy reason', unhealthyReason, leaderErrorMessageBytesMax);
     writer.u53('term', term);
     writer.flag(stableMs !== undefined);
     if (stableMs !== undefined) writer.u53('stable', stableMs);
@@ -213,10 +213,10 @@ function writeAutopilotReport(writer: FrameWriter, { pauseReason, members }: Aut
 }
 
 function readAutopilotReport(reader: FrameReader): AutopilotReport {
-  const pauseReason = reader.text('pause reason', refusalTextBytesMax);
+  const pauseReason = reader.text('pause reason', leaderErrorMessageBytesMax);
   const members = Array.from({ length: reader.shortCount('members', nodeIdsPerMemberListMax) }, () => ({
     node: reader.node('member'),
-    unhealthyReason: reader.text('unhealthy reason', refusalTextBytesMax),
+    unhealthyReason: reader.text('unhealthy reason', leaderErrorMessageBytesMax),
     term: reader.u53('term'),
     stableMs: reader.flag('is stable') ? reader.u53('stable') : undefined,
     sinceContactMs: reader.u53('silence'),

@@ -17,7 +17,7 @@ export const frameEncodeBufferBytesMax: number = 1 * MiB;
 export const frameMessagesMax = 4096;
 
 /** Maximum log entries in one Raft append message. This is twice as many as the message's size limit allows. */
-export const appendEntriesMax = 65_536;
+export const entriesPerAppendMax = 65_536;
 
 /** Maximum transactions per `propose` message, far above a follower's largest batch. */
 export const transactionsPerProposalMax = 16_384;
@@ -26,19 +26,19 @@ export const transactionsPerProposalMax = 16_384;
 export const nodeIdsPerMemberListMax = 256;
 
 /** Maximum length of a snapshot id. */
-export const frameSnapshotIdBytesMax = 256;
+export const encodedSnapshotIdBytesMax = 256;
 
 /** Maximum length of a leader's refusal message. */
-export const refusalTextBytesMax = 512;
+export const leaderErrorMessageBytesMax = 512;
 
 /** Maximum length of a cluster id. */
-export const frameClusterIdBytesMax = 64;
+export const encodedClusterIdBytesMax = 64;
 
 /**
  * Log entries are copied out of a received buffer if they occupy less than this fraction of it. Otherwise a few small
  * cached entries would keep a large buffer in memory.
  */
-export const sharedFrameFillRatioMin = 0.25;
+export const entryCopyThresholdRatio = 0.25;
 
 /** Oldest supported peer protocol version. Earlier versions let an attacker write data with only a stolen TLS key. */
 export const peerProtocolVersionMin = 3;
@@ -60,7 +60,7 @@ export const peerQueueBytesMax: number = 32 * MiB;
 export const peerRequestBytesMax = 1024;
 
 /** Maximum streams per connection. Covers the message stream, snapshot transfers and streams that are still closing. */
-export const connectionStreamsMax = 8;
+export const streamsPerConnectionMax = 8;
 
 /** Maximum memory per HTTP/2 server session: twice the send queue limit. grpc-js has no default limit. */
 export const http2SessionMemoryMegabytesMax = 64;
@@ -75,7 +75,7 @@ export const unauthenticatedPeerConnectionsMax = 128;
 export const handshakeRateLimitWindowMs = 250;
 
 /** Event loop utilization above which a node is considered busy. */
-export const busyEventLoopUtilization = 0.9;
+export const eventLoopBusyThreshold = 0.9;
 
 /**
  * Maximum TLS handshakes per source network in one rate-limit window. At 1.6 ms each, they take less than half an
@@ -90,7 +90,7 @@ export const handshakesPerWindowMax = 300;
 export const handshakesWhenBusyMax = 50;
 
 /** How long a source network is exempt from the TLS handshake rate limit after one of its clients authenticates. */
-export const handshakeRateLimitExemptionMs = 120_000;
+export const rateLimitExemptionTtlMs = 120_000;
 
 /** Maximum networks exempt from the handshake limit. Each uses about 100 bytes. */
 export const rateLimitExemptNetworksMax = 10_000;

@@ -3,12 +3,12 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { packFrames, requireMatchingSender } from './pack-frames.ts';
 import { snapshotChunkBytesMax } from './limits.ts';
 import { decodeMessages, encodeMessages } from './peer-codec.ts';
-import type { RemovedNodes, PeerAddress, PeerEvents, PeerMessage, PeerTransport, FencingRefusal } from './peers.ts';
+import type { RemovedNodes, PeerAddress, PeerEvents, PeerMessage, PeerTransport, NodeRejection } from './peers.ts';
 import {
   toSnapshotChunk,
-  decodeChunk,
+  decodeSnapshotChunk,
   decodeSnapshotRequest,
-  encodeChunk,
+  encodeSnapshotChunk,
   encodeSnapshotRequest,
   type SnapshotPullHandlers,
   type SnapshotDownloader,
@@ -195,7 +195,7 @@ export class MemoryNetwork {
     return true;
   }
 
-  #refuse(refused: Member, by: Member, refusal: FencingRefusal): void {
+  #refuse(refused: Member, by: Member, refusal: NodeRejection): void {
     const delivery = { from: by.node, kind: 'refusal' as const, frame: '' };
     const proof = by.events.proveRefusal?.(refused.node, refusal);
     this.#deliverTo(refused, delivery, () => refused.events.onRefused?.(by.node, refusal, proof));
@@ -236,7 +236,7 @@ export class MemoryNetwork {
       source.snapshots.read(id, offset, snapshotChunkBytesMax, (read) => {
         if (this.#members.get(source.node) !== source) return;
         const chunk = toSnapshotChunk(offset, read);
-        const reply = typeof chunk === 'string' ? chunk : encodeChunk(chunk);
+        const reply = typeof chunk === 'string' ? chunk : encodeSnapshotChunk(chunk);
         this.#deliverTo(member, { from: source.node, kind: 'snapshot-chunk', frame: reply }, () => {
           this.#receiveChunk(member, source, { ...call, offset, reply });
         });
@@ -259,7 +259,7 @@ export class MemoryNetwork {
       this.#endPull(member, pull, reply === 'end' ? undefined : gone);
       return;
     }
-    const chunk = decodeChunk(reply);
+    const chunk = decodeSnapshotChunk(reply);
     pull.offset += chunk.data.length;
     pull.isWaiting = false;
     pull.handlers.onChunk(chunk.data, chunk.offset, chunk.total, () => {

@@ -8,15 +8,15 @@ import type { Entry, Membership, Message, SnapshotMeta } from '../raft/types.ts'
 import { packFrames, requireMatchingSender } from './pack-frames.ts';
 import type { LeaderResponse, LeaderRequest } from './leader-messages.ts';
 import {
-  appendEntriesMax,
+  entriesPerAppendMax,
   frameBytesMax,
-  frameClusterIdBytesMax,
+  encodedClusterIdBytesMax,
   nodeIdsPerMemberListMax,
   frameMessagesMax,
-  frameSnapshotIdBytesMax,
+  encodedSnapshotIdBytesMax,
   transactionsPerProposalMax,
   stateDigestBytesMax,
-  refusalTextBytesMax,
+  leaderErrorMessageBytesMax,
   snapshotChunkBytesMax,
 } from './limits.ts';
 import { decodeHello, encodeHello } from './hello.ts';
@@ -25,9 +25,9 @@ import type { NodeStatusReport } from './node-report.ts';
 import type { PeerMessage } from './peers.ts';
 import {
   toSnapshotChunk,
-  decodeChunk,
+  decodeSnapshotChunk,
   decodeSnapshotRequest,
-  encodeChunk,
+  encodeSnapshotChunk,
   encodeSnapshotRequest,
 } from './snapshot-transfer.ts';
 
@@ -296,7 +296,7 @@ describe('frame validation', () => {
   test('throws only invalid-input for arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (garbage) => {
-        for (const decode of [decodeMessages, decodeHello, decodeChunk, decodeSnapshotRequest])
+        for (const decode of [decodeMessages, decodeHello, decodeSnapshotChunk, decodeSnapshotRequest])
           captureDecodeError(() => decode(garbage));
         captureDecodeError(() => decodeMessages(Uint8Array.of(0x4d, 1, 0, 0, 0, ...garbage)));
       }),
@@ -369,13 +369,13 @@ describe('frame validation', () => {
 
   test('rejects corrupt, empty, oversized and out-of-range chunks', () => {
     const data = Uint8Array.of(1, 2, 3);
-    const frame = Uint8Array.from(encodeChunk({ offset: 5, total: 8, data }));
-    expect(decodeChunk(frame)).toEqual({ offset: 5, total: 8, data });
+    const frame = Uint8Array.from(encodeSnapshotChunk({ offset: 5, total: 8, data }));
+    expect(decodeSnapshotChunk(frame)).toEqual({ offset: 5, total: 8, data });
     const changed = Uint8Array.from(frame);
     changed[changed.length - 1] = 4;
-    expect(captureDecodeError(() => decodeChunk(changed))).toMatch(/chunk at 5 fails its checksum/);
+    expect(captureDecodeError(() => decodeSnapshotChunk(changed))).toMatch(/chunk at 5 fails its checksum/);
     const roundTripError = (chunk: { offset: number; total: number; data: Uint8Array }): string | undefined =>
-      captureDecodeError(() => decodeChunk(encodeChunk(chunk)));
+      captureDecodeError(() => decodeSnapshotChunk(encodeSnapshotChunk(chunk)));
     expect(roundTripError({ offset: 5, total: 7, data })).toMatch(/chunk at 5 ends past the snapshot's 7 bytes/);
     expect(roundTripError({ offset: 5, total: 8, data: new Uint8Array() })).toMatch(/chunk at 5 is empty/);
     const total = snapshotChunkBytesMax + 1;
@@ -440,12 +440,12 @@ describe('encoder and decoder limits', () => {
 
   test.each([
     ['messages', frameMessagesMax, (count: number) => Array.from({ length: count }, () => heartbeat())],
-    ['entries', appendEntriesMax, (count: number) => [append(count, 0)]],
+    ['entries', entriesPerAppendMax, (count: number) => [append(count, 0)]],
     ['transactions', transactionsPerProposalMax, (count: number) => [proposal(count)]],
-    ['bytes of a refusal', refusalTextBytesMax, (count: number) => [refusal('x'.repeat(count))]],
+    ['bytes of a refusal', leaderErrorMessageBytesMax, (count: number) => [refusal('x'.repeat(count))]],
     ['members', nodeIdsPerMemberListMax, (count: number) => [snapshot('s', count)]],
     ['bytes of a digest', stateDigestBytesMax, (count: number) => [buildReport(count)]],
-    ['bytes of a snapshot id', frameSnapshotIdBytesMax, (count: number) => [snapshot('x'.repeat(count), 1)]],
+    ['bytes of a snapshot id', encodedSnapshotIdBytesMax, (count: number) => [snapshot('x'.repeat(count), 1)]],
   ])('%s', (_name, max, messages) => {
     expectRoundTrip(messages(max));
     expectRejected(messages(max + 1));
@@ -462,7 +462,7 @@ describe('encoder and decoder limits', () => {
 
   test('bytes of a cluster id', () => {
     const hello = {
-      clusterId: 'c'.repeat(frameClusterIdBytesMax),
+      clusterId: 'c'.repeat(encodedClusterIdBytesMax),
       node: 1,
       incarnation: 2,
       versionMin: 1,

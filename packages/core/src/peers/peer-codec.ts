@@ -11,7 +11,7 @@ import { readHealthMessage, writeHealthMessage } from './health-codec.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { frameBytesMax, frameMessagesMax, transactionsPerProposalMax } from './limits.ts';
-import type { PeerMessage, RefusedReason } from './peers.ts';
+import type { PeerMessage, RequestRefusalReason } from './peers.ts';
 import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
 
 /*
@@ -52,7 +52,13 @@ const raftTypes = [
   'snapshot',
   'timeout-now',
 ] as const satisfies readonly Message['type'][];
-const reasons = ['no-leader', 'sealed', 'busy', 'too-large', 'disk-full'] as const satisfies readonly RefusedReason[];
+const reasons = [
+  'no-leader',
+  'sealed',
+  'busy',
+  'too-large',
+  'disk-full',
+] as const satisfies readonly RequestRefusalReason[];
 const sealedKinds = [
   'propose',
   'leader-request',
@@ -353,7 +359,7 @@ function readReadOutcome(reader: FrameReader): Extract<PeerMessage, { kind: 'rea
   return { kind: 'confirmed', index: reader.u53('index'), timeMs: reader.u53('time') };
 }
 
-function readReason(reader: FrameReader): RefusedReason {
+function readReason(reader: FrameReader): RequestRefusalReason {
   return reader.oneOf('reason', reasons, 0);
 }
 

@@ -6,7 +6,7 @@ import { BoundedConnections, getNetworkPrefix, formatRemoteAddress } from '@lock
 import { withErrorHandler } from './with-error-handler.ts';
 import { catchGrpcStreamErrors } from './catch-stream-errors.ts';
 import {
-  connectionStreamsMax,
+  streamsPerConnectionMax,
   frameBytesMax,
   handshakeTimeoutMs,
   keepaliveTimeMs,
@@ -24,7 +24,7 @@ import { passThroughBuffer, pullSnapshotMethodPath, receiveMethodPath, toBuffer 
 import { getPresentedKeyPin } from './peer-pin.ts';
 import type { PeerTls } from './pinned-credentials.ts';
 import type { FrameStream, OutgoingFrame } from './sending-stream.ts';
-import { encodeFencingMetadata, FencingError } from './fencing-refusal.ts';
+import { rejectionToGrpcMetadata, NodeRejectedError } from './fencing-refusal.ts';
 
 /** A call from a node whose certificate was checked. */
 export interface AuthenticatedPeerCall<Call> {
@@ -129,7 +129,7 @@ function createGrpcServer(options: PeerServerOptions): Server {
   const server = new Server({
     'grpc.max_receive_message_length': peerRequestBytesMax,
     'grpc.max_send_message_length': frameBytesMax,
-    'grpc.max_concurrent_streams': connectionStreamsMax,
+    'grpc.max_concurrent_streams': streamsPerConnectionMax,
     'grpc-node.max_session_memory': http2SessionMemoryMegabytesMax,
     'grpc.keepalive_time_ms': keepaliveTimeMs,
     'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
@@ -196,7 +196,7 @@ const refuseFault = (fault: unknown, call: AnyCall): void => refuseCall(call, fa
  */
 export function refuseCall(call: AnyCall, error: unknown, proof?: Uint8Array): void {
   const code = error instanceof LockstepError ? (grpcCodes.get(error.code) ?? status.INTERNAL) : status.INTERNAL;
-  const metadata = error instanceof FencingError ? encodeFencingMetadata(error.refusal, proof) : new Metadata();
+  const metadata = error instanceof NodeRejectedError ? rejectionToGrpcMetadata(error.refusal, proof) : new Metadata();
   call.emit('error', { code, details: error instanceof LockstepError ? error.message : 'internal error', metadata });
 }
 

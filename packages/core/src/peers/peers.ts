@@ -24,7 +24,7 @@ export type PeerMessage =
       readonly id: number;
       readonly outcome:
         | { readonly kind: 'appended'; readonly index: number; readonly term: number; readonly firstOrdinal: number }
-        | { readonly kind: 'refused'; readonly reason: RefusedReason };
+        | { readonly kind: 'refused'; readonly reason: RequestRefusalReason };
     }
   | { readonly kind: 'read-index'; readonly from: NodeId; readonly id: number }
   | {
@@ -32,7 +32,7 @@ export type PeerMessage =
       readonly id: number;
       readonly outcome:
         | { readonly kind: 'confirmed'; readonly index: number; readonly timeMs: number }
-        | { readonly kind: 'refused'; readonly reason: RefusedReason };
+        | { readonly kind: 'refused'; readonly reason: RequestRefusalReason };
     }
   /** The leader's request for a voter's wall clock. */
   | { readonly kind: 'clock-request'; readonly from: NodeId; readonly id: number }
@@ -74,7 +74,7 @@ export type EncryptablePeerMessage = Extract<
   { kind: 'propose' | 'leader-request' | 'proposed' | 'read-index-reply' | 'leader-response' | 'rolled-back' }
 >;
 
-export type RefusedReason = 'no-leader' | 'sealed' | 'busy' | 'too-large' | 'disk-full';
+export type RequestRefusalReason = 'no-leader' | 'sealed' | 'busy' | 'too-large' | 'disk-full';
 
 /**
  * Transport to the other nodes. `send` never throws or blocks, but may drop messages. After `onDisconnected`, the
@@ -96,9 +96,9 @@ export interface PeerEvents {
   /** Called when a peer presents its incarnation (disk id). */
   readonly onIncarnation?: (node: NodeId, incarnation: number) => void;
   /** Called when a peer rejects this node as removed or as having a different disk. */
-  readonly onRefused?: (by: NodeId, refusal: FencingRefusal, proof: Uint8Array | undefined) => void;
+  readonly onRefused?: (by: NodeId, refusal: NodeRejection, proof: Uint8Array | undefined) => void;
   /** Returns the MAC that authenticates this node's refusal of a connection, or undefined if it cannot compute one. */
-  readonly proveRefusal?: (to: NodeId, refusal: FencingRefusal) => Uint8Array | undefined;
+  readonly proveRefusal?: (to: NodeId, refusal: NodeRejection) => Uint8Array | undefined;
 }
 
 export interface PeerAddress {
@@ -119,7 +119,7 @@ export interface RemovedNodes {
 }
 
 /** A peer's claim that this node was removed or that its disk was replaced. */
-export type FencingRefusal =
+export type NodeRejection =
   | { readonly kind: 'removed'; readonly epoch: number; readonly index: number }
   /**
    * The node's disk was replaced. `incarnation` is the refused disk's ID, or 0 if the peer's version is too old to send

@@ -8,7 +8,7 @@ import type { PeerDialer } from './peer-dialer.ts';
 import type { PeerLog } from './peer-log.ts';
 import { passThroughBuffer, receiveMethodPath, toBuffer } from './peer-method.ts';
 import type { PeerAddress, PeerEvents } from './peers.ts';
-import { readFencingMac, parseFencingRefusal } from './fencing-refusal.ts';
+import { readMacFromGrpcMetadata, parseNodeRejection } from './fencing-refusal.ts';
 
 export interface ReceivingStreamOptions {
   readonly self: PeerIdentity;
@@ -100,11 +100,11 @@ export class ReceivingStream {
   }
 
   #handleError(attempt: Attempt, error: ServiceError): void {
-    const refusal = parseFencingRefusal(error.metadata);
+    const refusal = parseNodeRejection(error.metadata);
     if (refusal !== undefined) {
       // The refusal is permanent, so use the maximum backoff.
       this.#attempts = Number.MAX_SAFE_INTEGER;
-      this.#options.events.onRefused?.(this.#node, refusal, readFencingMac(error.metadata));
+      this.#options.events.onRefused?.(this.#node, refusal, readMacFromGrpcMetadata(error.metadata));
     }
     this.#scheduleReconnect(attempt, error.details || error.message);
   }

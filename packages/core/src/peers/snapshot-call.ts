@@ -7,9 +7,9 @@ import { refuseCall } from './peer-server.ts';
 import type { PeerAddress } from './peers.ts';
 import {
   toSnapshotChunk,
-  decodeChunk,
+  decodeSnapshotChunk,
   decodeSnapshotRequest,
-  encodeChunk,
+  encodeSnapshotChunk,
   encodeSnapshotRequest,
   type SnapshotPullHandlers,
   type SnapshotPullRequest,
@@ -42,7 +42,7 @@ function sendFrom(transfer: Transfer, offset: number): void {
       return;
     }
     // Read the next chunk only after this one is sent, so that one chunk is buffered at a time.
-    call.write(toBuffer(encodeChunk(chunk)), () => sendFrom(transfer, offset + chunk.data.length));
+    call.write(toBuffer(encodeSnapshotChunk(chunk)), () => sendFrom(transfer, offset + chunk.data.length));
   });
 }
 
@@ -87,9 +87,9 @@ class Pull {
 
   handleChunk(frame: Buffer): void {
     if (this.#isClosed) return;
-    let chunk: ReturnType<typeof decodeChunk>;
+    let chunk: ReturnType<typeof decodeSnapshotChunk>;
     try {
-      chunk = decodeChunk(frame);
+      chunk = decodeSnapshotChunk(frame);
     } catch (error) {
       this.fail(error instanceof Error ? error.message : String(error));
       return;

@@ -2,10 +2,10 @@ import { decodeMemberList, encodeMemberList } from '../raft/roster-codec.ts';
 import type { Membership, SnapshotMeta } from '../raft/types.ts';
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
-import { nodeIdsPerMemberListMax, frameSnapshotIdBytesMax } from './limits.ts';
+import { nodeIdsPerMemberListMax, encodedSnapshotIdBytesMax } from './limits.ts';
 
 export function writeSnapshotMeta(writer: FrameWriter, meta: SnapshotMeta): void {
-  writer.text('snapshot id', meta.id, frameSnapshotIdBytesMax);
+  writer.text('snapshot id', meta.id, encodedSnapshotIdBytesMax);
   writer.u53('snapshot index', meta.index);
   writer.u53('snapshot term', meta.term);
   const { roster } = meta.membership;
@@ -14,7 +14,7 @@ export function writeSnapshotMeta(writer: FrameWriter, meta: SnapshotMeta): void
 }
 
 export function readSnapshotMeta(reader: FrameReader, hasRoster: boolean): SnapshotMeta {
-  const id = reader.text('snapshot id', frameSnapshotIdBytesMax);
+  const id = reader.text('snapshot id', encodedSnapshotIdBytesMax);
   const index = reader.index('snapshot index');
   const term = reader.term('snapshot term');
   const bare = readMembership(reader);

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import type { NodeId } from '@lockstep/contract/ids';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
-import { frameSnapshotIdBytesMax, snapshotChunkBytesMax } from './limits.ts';
+import { encodedSnapshotIdBytesMax, snapshotChunkBytesMax } from './limits.ts';
 
 /*
  * Wire format of the snapshot RPC, in the notation of peer-codec.ts:
@@ -60,7 +60,7 @@ export interface SnapshotChunk {
 export function encodeSnapshotRequest(request: SnapshotPullRequest): Uint8Array {
   const write = (writer: FrameWriter): void => {
     writer.u8(requestFrame);
-    writer.text('snapshot id', request.id, frameSnapshotIdBytesMax);
+    writer.text('snapshot id', request.id, encodedSnapshotIdBytesMax);
     writer.u53('offset', request.offset);
   };
   return encodeFrame(write);
@@ -69,12 +69,12 @@ export function encodeSnapshotRequest(request: SnapshotPullRequest): Uint8Array 
 export function decodeSnapshotRequest(frame: Uint8Array): SnapshotPullRequest {
   const reader = new FrameReader(frame);
   if (reader.u8('kind') !== requestFrame) throw reader.refusal('is not a snapshot request');
-  const request = { id: reader.text('snapshot id', frameSnapshotIdBytesMax), offset: reader.u53('offset') };
+  const request = { id: reader.text('snapshot id', encodedSnapshotIdBytesMax), offset: reader.u53('offset') };
   reader.end();
   return request;
 }
 
-export function encodeChunk(chunk: SnapshotChunk): Uint8Array {
+export function encodeSnapshotChunk(chunk: SnapshotChunk): Uint8Array {
   const write = (writer: FrameWriter): void => {
     writer.u8(chunkFrame);
     writer.u53('offset', chunk.offset);
@@ -86,7 +86,7 @@ export function encodeChunk(chunk: SnapshotChunk): Uint8Array {
 }
 
 /** Decodes a chunk. Throws `invalid-input` if it is empty, oversized, extends past `total` or fails its checksum. */
-export function decodeChunk(frame: Uint8Array): SnapshotChunk {
+export function decodeSnapshotChunk(frame: Uint8Array): SnapshotChunk {
   const reader = new FrameReader(frame);
   if (reader.u8('kind') !== chunkFrame) throw reader.refusal('is not a snapshot chunk');
   const offset = reader.u53('offset');

@@ -2,7 +2,7 @@ import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import type { PeerMessage } from '../peers/peers.ts';
 import { TestStateMachine } from '../test-nodes.fixture.ts';
-import { ForgeryCounter } from '../driver/forgery-counter.ts';
+import { ForgedMessageCounter } from '../driver/forgery-counter.ts';
 import { EncryptedPeerChannel } from './encrypted-channel.ts';
 
 const [requester, leader, other] = [NodeId(1), NodeId(2), NodeId(3)];
@@ -31,7 +31,7 @@ function createEndpoint(id: NodeId, runs: ReadonlyMap<NodeId, number>): Endpoint
   const messages = new EncryptedPeerChannel({
     id,
     machine,
-    forgeries: new ForgeryCounter({ clock, log: (event) => logged.push(event) }),
+    forgeries: new ForgedMessageCounter({ clock, log: (event) => logged.push(event) }),
     reports: () => ({ getRunId: (node) => runs.get(node), isTrusted: () => true }),
     send: (_to, messages) => sent.push(...messages),
     deliverLocally: (_from, message) => received.push(message),

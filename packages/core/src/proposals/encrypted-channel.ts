@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import type { ForgeryCounter } from '../driver/forgery-counter.ts';
+import type { ForgedMessageCounter } from '../driver/forgery-counter.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { LeaderResponse } from '../peers/leader-messages.ts';
 import { decodeMessages, encodeMessages } from '../peers/peer-codec.ts';
@@ -9,8 +9,8 @@ import type { PeerMessage, EncryptablePeerMessage } from '../peers/peers.ts';
 type Sealed = Extract<PeerMessage, { kind: 'sealed' }>;
 
 export interface EncryptedPeerChannelOptions extends Pick<NodeOptions, 'id' | 'machine'> {
-  readonly forgeries: ForgeryCounter;
-  readonly reports: () => PeerReportSource;
+  readonly forgeries: ForgedMessageCounter;
+  readonly reports: () => PeerStatusLookup;
   readonly send: (to: NodeId, messages: readonly PeerMessage[]) => void;
   /** Delivers a message in the next loop iteration, as if `from` had sent it. */
   readonly deliverLocally: (from: NodeId, message: PeerMessage) => void;
@@ -19,7 +19,7 @@ export interface EncryptedPeerChannelOptions extends Pick<NodeOptions, 'id' | 'm
 }
 
 /** Information derived from the nodes' status reports. */
-export interface PeerReportSource {
+export interface PeerStatusLookup {
   /** Returns the random id of a node's current process, or undefined before its first report. */
   readonly getRunId: (node: NodeId) => number | undefined;
   /** Returns false if the node's disk was rolled back to an older copy, or its software is too old for the cluster. */

@@ -1,5 +1,5 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { pendingLeaderRequestsMax, removalConfirmationTimeoutMs, transactionBytesMax } from '../limits.ts';
+import { pendingAdminRequestsMax, nodeRemovalConfirmationTimeoutMs, transactionBytesMax } from '../limits.ts';
 import type { LeaderRefusalReason, LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -68,7 +68,7 @@ export class LeaderClient {
     if (this.#isClosed) return done(noLeader);
     if ('data' in request && request.data.length > transactionBytesMax)
       return done({ kind: 'refused', reason: 'too-large', text: 'the request to the leader is too large' });
-    if (this.#waiting.length + this.#inFlight.size + this.#leaving.length >= pendingLeaderRequestsMax)
+    if (this.#waiting.length + this.#inFlight.size + this.#leaving.length >= pendingAdminRequestsMax)
       return done({ kind: 'refused', reason: 'busy', text: 'too many requests wait for the leader' });
     const { clock, timings } = this.#options;
     this.#waiting.push({ request, done, deadlineMs: clock.nowMs() + timings.leaderWaitMs, refused: noLeader });
@@ -163,7 +163,7 @@ export class LeaderClient {
     const { request, done } = waiting;
     if (request.kind === 'members' || request.kind === 'autopilot') this.#waiting.push(waiting);
     else if (this.#isOwnRemoval(request))
-      this.#leaving.push({ done, deadlineMs: this.#options.clock.nowMs() + removalConfirmationTimeoutMs });
+      this.#leaving.push({ done, deadlineMs: this.#options.clock.nowMs() + nodeRemovalConfirmationTimeoutMs });
     else done({ kind: 'unknown' });
   }
 

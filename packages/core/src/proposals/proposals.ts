@@ -4,15 +4,15 @@ import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import type { LeaderReadiness } from '../driver/leadership.ts';
 import {
   entryPlaintextBytesMax,
-  proposalBytesWaitingMax,
-  proposalsForwardedMax,
-  proposalsWaitingMax,
+  queuedProposalBytesMax,
+  pendingForwardedProposalsMax,
+  queuedProposalsMax,
   transactionBytesMax,
   transactionsPerEntryMax,
 } from '../limits.ts';
-import type { LogTimestampSource } from '../clocks/log-time.ts';
+import type { RaftLogTimestampSource } from '../clocks/log-time.ts';
 import type { LeaderRefusalReason, LeaderResponse } from '../peers/leader-messages.ts';
-import type { PeerMessage, RefusedReason } from '../peers/peers.ts';
+import type { PeerMessage, RequestRefusalReason } from '../peers/peers.ts';
 import type { ProposeOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { ProposeResult } from '../raft/types.ts';
@@ -39,7 +39,7 @@ export interface ProposalQueueOptions {
   readonly core: Raft;
   readonly machine: StateMachine;
   readonly leadership: LeaderReadiness;
-  readonly time: LogTimestampSource;
+  readonly time: RaftLogTimestampSource;
   readonly clock: Clock;
   readonly timings: RaftTimings;
   readonly send: (to: NodeId, message: PeerMessage) => void;
@@ -227,7 +227,7 @@ export class ProposalQueue {
 
   #forward(leader: NodeId): void {
     const { id: from, clock, timings, send } = this.#options;
-    while (this.#waiting.length > 0 && this.#forwardedCount < proposalsForwardedMax) {
+    while (this.#waiting.length > 0 && this.#forwardedCount < pendingForwardedProposalsMax) {
       const sent = this.#takeForEntry().filter((waiting): waiting is LocalProposal => waiting.from === 'here');
       const id = this.#nextId++;
       this.#forwarded.set(id, { leader, sent, deadlineMs: clock.nowMs() + timings.forwardTimeoutMs });
@@ -288,14 +288,14 @@ export class ProposalQueue {
   }
 
   #hasRoom(count: number, bytes: number): boolean {
-    return this.#waitingCount + count <= proposalsWaitingMax && this.#waitingBytes + bytes <= proposalBytesWaitingMax;
+    return this.#waitingCount + count <= queuedProposalsMax && this.#waitingBytes + bytes <= queuedProposalBytesMax;
   }
 
-  #refuseAll(reason: RefusedReason): void {
+  #refuseAll(reason: RequestRefusalReason): void {
     for (const waiting of this.#takeAll()) this.#refuse(waiting, reason);
   }
 
-  #refusePeers(reason: RefusedReason): void {
+  #refusePeers(reason: RequestRefusalReason): void {
     if (!this.#waiting.some((waiting) => waiting.from === 'peer')) return;
     for (const waiting of this.#takeAll()) {
       if (waiting.from === 'peer') this.#refuse(waiting, reason);
@@ -303,7 +303,7 @@ export class ProposalQueue {
     }
   }
 
-  #refuse(waiting: QueuedProposal, reason: RefusedReason): void {
+  #refuse(waiting: QueuedProposal, reason: RequestRefusalReason): void {
     if (waiting.from === 'here') waiting.done(refused(reason));
     else this.#respond(waiting.node, waiting.id, { kind: 'refused', reason });
   }
@@ -317,7 +317,7 @@ function countTransactions(waiting: QueuedProposal): number {
   return waiting.from === 'here' ? 1 : waiting.transactions.length;
 }
 
-function refused(reason: RefusedReason): ProposeOutcome {
+function refused(reason: RequestRefusalReason): ProposeOutcome {
   return { kind: 'refused', reason };
 }
 

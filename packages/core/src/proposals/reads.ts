@@ -1,8 +1,8 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import type { LeaderReadiness } from '../driver/leadership.ts';
-import { peerReadsWaitingMax, readIndexRoundsInFlightMax, readsWaitingMax } from '../limits.ts';
-import type { LogTimestampSource } from '../clocks/log-time.ts';
-import type { PeerMessage, RefusedReason } from '../peers/peers.ts';
+import { queuedFollowerReadsMax, readIndexRoundsInFlightMax, readsWaitingMax } from '../limits.ts';
+import type { RaftLogTimestampSource } from '../clocks/log-time.ts';
+import type { PeerMessage, RequestRefusalReason } from '../peers/peers.ts';
 import type { ReadOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { ConfirmedRead } from '../raft/types.ts';
@@ -34,7 +34,7 @@ export interface ReadIndexQueueOptions {
   readonly core: Raft;
   readonly machine: StateMachine;
   readonly leadership: LeaderReadiness;
-  readonly time: LogTimestampSource;
+  readonly time: RaftLogTimestampSource;
   readonly clock: Clock;
   readonly timings: RaftTimings;
   readonly send: (to: NodeId, message: PeerMessage) => void;
@@ -77,7 +77,7 @@ export class ReadIndexQueue {
   /** Handles a follower's ReadIndex request. */
   receive(node: NodeId, id: number): void {
     if (!this.#options.leadership.isLeader()) return this.#respond(node, id, { kind: 'refused', reason: 'no-leader' });
-    if (this.#peerWaiting.length >= peerReadsWaitingMax) {
+    if (this.#peerWaiting.length >= queuedFollowerReadsMax) {
       return this.#respond(node, id, { kind: 'refused', reason: 'busy' });
     }
     const deadlineMs = this.#options.clock.nowMs() + this.#options.timings.readDeadlineMs;
@@ -206,7 +206,7 @@ export class ReadIndexQueue {
     return count;
   }
 
-  #refuseAll(reason: RefusedReason): void {
+  #refuseAll(reason: RequestRefusalReason): void {
     for (const read of this.#waiting.splice(0)) read.done(refused(reason));
     for (const peer of this.#peerWaiting.splice(0)) this.#respond(peer.node, peer.id, { kind: 'refused', reason });
   }
@@ -216,6 +216,6 @@ export class ReadIndexQueue {
   }
 }
 
-function refused(reason: RefusedReason): ReadOutcome {
+function refused(reason: RequestRefusalReason): ReadOutcome {
   return { kind: 'refused', reason };
 }

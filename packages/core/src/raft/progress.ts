@@ -16,7 +16,7 @@ export type ReplicationProgressState = 'probe' | 'replicate' | 'snapshot';
  * Whether to send a peer an append. `if-entries` sends one only if there are new entries; `always` also sends an empty
  * one to carry the commit index.
  */
-export type PendingAppendMode = 'no' | 'if-entries' | 'always';
+export type AppendSendCondition = 'no' | 'if-entries' | 'always';
 
 /**
  * A follower's replication progress as seen by the leader. Invariants: `match < next`, and `inflights` is empty unless
@@ -29,7 +29,7 @@ export class ReplicationProgress {
   /** True if the peer has responded since the last quorum check. */
   isRecentlyActive = false;
   /** Whether the next `ready()` should send an append to the peer. */
-  appendWanted: PendingAppendMode = 'no';
+  appendWanted: AppendSendCondition = 'no';
   /** ID of the log store fetch that the next append is waiting for; 0 if none. */
   fetchId = 0;
   /** First index of the pending fetch. */

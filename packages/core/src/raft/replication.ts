@@ -1,7 +1,7 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import { type RaftState, noNodeId } from './core.ts';
 import { sumEntrySizes } from './entry-tail.ts';
-import type { PendingAppendMode, ReplicationProgress } from './progress.ts';
+import type { AppendSendCondition, ReplicationProgress } from './progress.ts';
 import { computeQuorumIndex } from './quorum.ts';
 import type { Entry, EntryType, Message } from './types.ts';
 
@@ -36,7 +36,7 @@ export function broadcastAppend(core: RaftState): void {
   core.isAppendWanted = true;
 }
 
-export function scheduleAppend(core: RaftState, peer: ReplicationProgress, wanted: PendingAppendMode): void {
+export function scheduleAppend(core: RaftState, peer: ReplicationProgress, wanted: AppendSendCondition): void {
   if (peer.appendWanted !== 'always') peer.appendWanted = wanted;
   core.isAppendWanted = true;
 }

@@ -2,19 +2,19 @@ import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { NodeStatusReport } from '../peers/node-report.ts';
 import type { PeerHealthMessage } from '../peers/health-codec.ts';
 import { StateDigestChecker } from './state-comparison.ts';
-import { StateRefetcher, type StateRefetcherOptions } from './state-refetch.ts';
+import { CorruptStateRecovery, type CorruptStateRecoveryOptions } from './state-refetch.ts';
 
 /**
  * Compares the local state with peers, replaces it if it is corrupt, and serves snapshots to peers with a corrupt
  * state.
  */
 export class StateHealthMonitor {
-  readonly #refetch: StateRefetcher;
+  readonly #refetch: CorruptStateRecovery;
   readonly #comparison: StateDigestChecker;
 
-  constructor(options: StateRefetcherOptions) {
+  constructor(options: CorruptStateRecoveryOptions) {
     const { id, machine, memberships, log } = options;
-    this.#refetch = new StateRefetcher(options);
+    this.#refetch = new CorruptStateRecovery(options);
     this.#comparison = new StateDigestChecker({ id, machine, membership: () => memberships.current, log });
     if (machine.isCorrupt?.() ?? false) this.#refetch.begin();
   }

@@ -10,7 +10,7 @@ import type { SnapshotMeta } from '../raft/types.ts';
 import type { SnapshotInstaller } from '../snapshot/snapshot-install.ts';
 import type { Clock } from '../clocks/timings.ts';
 
-export interface StateRefetcherOptions {
+export interface CorruptStateRecoveryOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly clock: Clock;
@@ -32,8 +32,8 @@ export interface StateRefetcherOptions {
  *
  * Also serves snapshots to peers whose state is corrupt.
  */
-export class StateRefetcher {
-  readonly #options: StateRefetcherOptions;
+export class CorruptStateRecovery {
+  readonly #options: CorruptStateRecoveryOptions;
   #isActive = false;
   #lastRequestMs = Number.NEGATIVE_INFINITY;
   #lastSource: NodeId | undefined;
@@ -41,7 +41,7 @@ export class StateRefetcher {
   /** Number of state replacements since the process started. */
   count = 0;
 
-  constructor(options: StateRefetcherOptions) {
+  constructor(options: CorruptStateRecoveryOptions) {
     this.#options = options;
   }
 

@@ -4,8 +4,8 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { isSecretSetting } from '@lockstep/database-plugin/secret-settings';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
-import { connectionKeyPrefix } from '../keys.ts';
-import { listNames, nameField } from '../names.ts';
+import { connectionStoragePrefix } from '../keys.ts';
+import { listNamesUnderPrefix, nameField } from '../names.ts';
 import { hasAutomaticRotation, formatRotationPlan } from '../rotations/rotation-plan.ts';
 import { connectionFields } from './connection-fields.ts';
 import { findConnection, requireConnection } from './find-connection.ts';
@@ -18,7 +18,7 @@ const named = { name: nameField };
 
 // biome-ignore format: a table, one row for each route
 export const connectionRoutes: readonly Route<DatabaseFact>[] = [
-  route({ operation: 'list', path: 'config', summary: 'List connections', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, connectionKeyPrefix, page) } } }) }),
+  route({ operation: 'list', path: 'config', summary: 'List connections', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNamesUnderPrefix(call, connectionStoragePrefix, page) } } }) }),
   route({ operation: 'write', path: 'config/:name', summary: 'Configure a database connection', fields: connectionFields, exists: (call, fields) => findConnection(call.state, fields.name) !== undefined, handle: writeConnection }),
   route({ operation: 'read', path: 'config/:name', summary: 'Read a connection, without its secrets', fields: named, handle: readConnection }),
   route({ operation: 'delete', path: 'config/:name', summary: 'Delete a connection', fields: named, handle: deleteConnection }),

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type Connection, connectionCodec } from '../facts.generated.ts';
-import { connectionKey } from '../keys.ts';
+import { connectionStorageKey } from '../keys.ts';
 
 const parse = memoizeParser((bytes) => connectionCodec.decode(bytes));
 
@@ -16,7 +16,7 @@ export function findConnection(
   state: Pick<ReadableState, 'get' | 'version'>,
   name: string,
 ): ConnectionLookup | undefined {
-  const { value, unchanged } = observe(state, connectionKey(name));
+  const { value, unchanged } = observe(state, connectionStorageKey(name));
   return value === undefined ? undefined : { connection: parse(value), unchanged };
 }
 
@@ -28,7 +28,7 @@ export function requireConnection(state: Pick<ReadableState, 'get' | 'version'>,
 }
 
 /** Returns the role's connection. Throws `failed-precondition` unless `allowed_roles` matches the role. */
-export function requireAllowedConnection(
+export function requireConnectionForRole(
   call: Call,
   role: { readonly name: string; readonly connection: string },
 ): ConnectionLookup {

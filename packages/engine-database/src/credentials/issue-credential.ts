@@ -1,8 +1,8 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { requireAllowedConnection } from '../connections/find-connection.ts';
+import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { DatabaseFact } from '../facts.generated.ts';
-import { userKey } from '../keys.ts';
+import { leasedUserStorageKey } from '../keys.ts';
 import { accountExpiryLeewayMs } from '../limits.ts';
 import { findRole, requireKnownRole } from '../roles/find-role.ts';
 import { generateUser } from './generate-user.ts';
@@ -13,11 +13,11 @@ export async function issueCredential(
   { name }: { readonly name: string },
 ): Promise<Decision<DatabaseFact>> {
   const { role, unchanged } = requireKnownRole(findRole(call.state, name), name);
-  const { connection } = requireAllowedConnection(call, role);
+  const { connection } = requireConnectionForRole(call, role);
   const { username, drawn: generated, payload } = await generateUser(call, { role, connection });
   return {
     facts: [{ type: 'userLeased', username }],
-    expects: [unchanged, { kind: 'absent', key: userKey(username) }],
+    expects: [unchanged, { kind: 'absent', key: leasedUserStorageKey(username) }],
     lease: { ttlSeconds: role.defaultTtlSeconds, maxTtlSeconds: role.maxTtlSeconds, isRenewable: true, payload },
     reply: {},
     effect: async (during) => {

@@ -4,7 +4,7 @@ import { calculateTtl } from '@lockstep/contract/ttl';
 import { requireConnection } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import { type DatabaseFact, leasedUserCodec } from '../facts.generated.ts';
-import { accountExpiryLeewayMs, extraOrphanSweepIntervalMs, accountCreationMsMax } from '../limits.ts';
+import { accountExpiryLeewayMs, extraOrphanSweepIntervalMs, accountCreationDurationMsMax } from '../limits.ts';
 import { findRole } from '../roles/find-role.ts';
 import { resolveUsername } from './resolve-username.ts';
 
@@ -55,6 +55,6 @@ export async function dropLeasedUser(call: Call, lease: IssuedCredential): Promi
  * is issued, a delayed statement may still create its account afterwards.
  */
 function getExtraSweepMs({ now }: Call, { issuedMs }: IssuedCredential): number {
-  const settledMs = issuedMs + accountCreationMsMax;
+  const settledMs = issuedMs + accountCreationDurationMsMax;
   return settledMs <= now ? 0 : Math.ceil(settledMs / extraOrphanSweepIntervalMs) * extraOrphanSweepIntervalMs;
 }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { expect, test } from 'vitest';
-import { generateNameWithOwnershipMark, hasOwnershipMark, ownershipMarkLength } from './marks.ts';
+import { generateHmacTaggedName, usernameHasValidHmacTag, ownershipMarkLength } from './marks.ts';
 
 const key = randomBytes(32);
 
@@ -10,15 +10,15 @@ test.each([
   ['uppercased', (generated: string) => `V_TOKEN_${generated.toUpperCase()}_1797523900`],
   ['without separators', (generated: string) => `app${generated}1797523900`],
 ])('recognizes a marked username: %s', (_, name) => {
-  const generated = generateNameWithOwnershipMark(key, randomBytes, ownershipMarkLength);
+  const generated = generateHmacTaggedName(key, randomBytes, ownershipMarkLength);
   expect(generated).toMatch(/^[A-Za-z0-9]{20}$/);
-  expect(hasOwnershipMark(key, name(generated))).toBe(true);
-  expect(hasOwnershipMark(randomBytes(32), name(generated))).toBe(false);
+  expect(usernameHasValidHmacTag(key, name(generated))).toBe(true);
+  expect(usernameHasValidHmacTag(randomBytes(32), name(generated))).toBe(false);
 });
 
 test('marks names of 20 or more characters and does not match unmarked names', () => {
-  expect(hasOwnershipMark(key, generateNameWithOwnershipMark(key, randomBytes, 40))).toBe(true);
-  expect(generateNameWithOwnershipMark(key, randomBytes, 19)).toHaveLength(19);
+  expect(usernameHasValidHmacTag(key, generateHmacTaggedName(key, randomBytes, 40))).toBe(true);
+  expect(generateHmacTaggedName(key, randomBytes, 19)).toHaveLength(19);
   for (let name = 0; name < 10_000; name++)
-    expect(hasOwnershipMark(key, `v-${generateAlphanumeric(randomBytes, 20)}`)).toBe(false);
+    expect(usernameHasValidHmacTag(key, `v-${generateAlphanumeric(randomBytes, 20)}`)).toBe(false);
 });

@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
-import { ownershipCheckUsernameLengthMax } from '../limits.ts';
+import { scannedUsernameLengthMax } from '../limits.ts';
 
 /**
  * Length of the ownership mark in a username: random characters followed by their truncated HMAC. The mark identifies
@@ -14,11 +14,7 @@ const alphanumeric = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
  * Generates random letters and digits for a username. If `length` allows, they end in an HMAC tag that identifies the
  * account as created by this mount.
  */
-export function generateNameWithOwnershipMark(
-  key: Uint8Array,
-  random: (size: number) => Buffer,
-  length: number,
-): string {
+export function generateHmacTaggedName(key: Uint8Array, random: (size: number) => Buffer, length: number): string {
   if (length < ownershipMarkLength) return generateAlphanumeric(random, length);
   const block = generateAlphanumeric(random, ownershipMarkLength - tagLength);
   return generateAlphanumeric(random, length - ownershipMarkLength) + block + computeTag(key, block);
@@ -28,8 +24,8 @@ export function generateNameWithOwnershipMark(
  * Returns whether a username contains a tag computed with the HMAC key `key`, meaning that this mount generated it.
  * Ignores case, because username templates may change it.
  */
-export function hasOwnershipMark(key: Uint8Array, username: string): boolean {
-  if (username.length > ownershipCheckUsernameLengthMax) return false;
+export function usernameHasValidHmacTag(key: Uint8Array, username: string): boolean {
+  if (username.length > scannedUsernameLengthMax) return false;
   const runs = username.match(/[A-Za-z0-9]{20,}/g) ?? [];
   return runs.some((run) =>
     Array.from({ length: run.length - ownershipMarkLength + 1 }, (_, offset) =>

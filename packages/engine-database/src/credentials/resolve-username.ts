@@ -1,8 +1,8 @@
 import type { ReadableState } from '@lockstep/contract/state';
-import { userKey } from '../keys.ts';
+import { leasedUserStorageKey } from '../keys.ts';
 
 /** Returns the account's name in the database: the name in the lease, unless the plugin assigned another. */
 export function resolveUsername(state: Pick<ReadableState, 'get'>, username: string): string {
-  const assigned = state.get(userKey(username));
+  const assigned = state.get(leasedUserStorageKey(username));
   return assigned === undefined || assigned.length === 0 ? username : Buffer.from(assigned).toString();
 }

@@ -4,9 +4,9 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { findConnection } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
-import { usernameHmacSecretKey, userKey } from '../keys.ts';
+import { hmacSecretStorageKey, leasedUserStorageKey } from '../keys.ts';
 import { usernamesCheckedPerBatchMax, orphanedAccountsPerSweepMax } from '../limits.ts';
-import { hasOwnershipMark } from './marks.ts';
+import { usernameHasValidHmacTag } from './marks.ts';
 
 /**
  * Drops accounts that Lockstep created but that have no lease. A delayed create call or a snapshot restore can leave
@@ -26,7 +26,7 @@ export function sweepOrphanedAccounts(call: Call, name: string): Decision<Databa
 
 async function findOrphans(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const connection = findConnection(call.state, name)?.connection;
-  const key = call.state.get(usernameHmacSecretKey);
+  const key = call.state.get(hmacSecretStorageKey);
   if (connection === undefined || key === undefined) return { reply: {} };
   const usernames = await withDatabase(call, connection, async (database) => await database.listUsers?.(call.signal));
   const owned = await filterMarked(usernames ?? [], key);
@@ -49,7 +49,7 @@ async function filterMarked(usernames: readonly string[], key: Uint8Array): Prom
   const owned: string[] = [];
   for (const [index, username] of usernames.entries()) {
     if (index % usernamesCheckedPerBatchMax === 0) await setImmediate();
-    if (hasOwnershipMark(key, username)) owned.push(username);
+    if (usernameHasValidHmacTag(key, username)) owned.push(username);
   }
   return owned;
 }
@@ -67,5 +67,5 @@ async function dropOrphans(
 }
 
 function isLeased(state: Pick<ReadableState, 'get'>, username: string): boolean {
-  return state.get(userKey(username)) !== undefined;
+  return state.get(leasedUserStorageKey(username)) !== undefined;
 }

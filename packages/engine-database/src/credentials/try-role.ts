@@ -2,10 +2,10 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Database } from '@lockstep/database-plugin/database';
-import { requireAllowedConnection } from '../connections/find-connection.ts';
+import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { openDatabase } from '../connections/open-databases.ts';
 import type { DatabaseFact, Role } from '../facts.generated.ts';
-import { userKey } from '../keys.ts';
+import { leasedUserStorageKey } from '../keys.ts';
 import { accountExpiryLeewayMs, roleTestTtlSeconds } from '../limits.ts';
 import { findRole, requireKnownRole } from '../roles/find-role.ts';
 import { generateUser } from './generate-user.ts';
@@ -30,11 +30,11 @@ export async function testDatabaseRole(
   const { role } = requireKnownRole(findRole(call.state, roleName), roleName);
   if (role.connection !== name)
     throw new LockstepError('invalid-input', `the role "${roleName}" uses the connection "${role.connection}"`);
-  const { connection } = requireAllowedConnection(call, role);
+  const { connection } = requireConnectionForRole(call, role);
   const { username, drawn: generated, payload } = await generateUser(call, { role, connection });
   return {
     facts: [{ type: 'userLeased', username }],
-    expects: [{ kind: 'absent', key: userKey(username) }],
+    expects: [{ kind: 'absent', key: leasedUserStorageKey(username) }],
     lease: { ttlSeconds: roleTestTtlSeconds, maxTtlSeconds: roleTestTtlSeconds, isRenewable: false, payload },
     reply: {},
     effect: async (during) => {

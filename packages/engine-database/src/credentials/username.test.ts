@@ -3,11 +3,11 @@ import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { database } from '../engine.ts';
 import { leasedUserCodec } from '../facts.generated.ts';
-import { usernameHmacSecretKey } from '../keys.ts';
+import { hmacSecretStorageKey } from '../keys.ts';
 import { mysql } from '../mysql/mysql.ts';
 import { postgresql } from '../postgresql/postgresql.ts';
 import { redis } from '../redis/redis.ts';
-import { hasOwnershipMark } from './marks.ts';
+import { usernameHasValidHmacTag } from './marks.ts';
 
 // A generated username must never match an existing account. Creating it would fail, and the cleanup would then drop
 // the existing account.
@@ -58,7 +58,7 @@ test.each([postgresql, mysql, redis])(
     const { lease } = await engine.decide('read', `creds/${role}`);
     const { username } = leasedUserCodec.decode(lease?.payload ?? Buffer.alloc(0));
     expect(
-      hasOwnershipMark(engine.call().state.get(usernameHmacSecretKey) ?? expect.unreachable(), username),
+      usernameHasValidHmacTag(engine.call().state.get(hmacSecretStorageKey) ?? expect.unreachable(), username),
       username,
     ).toBe(true);
   },

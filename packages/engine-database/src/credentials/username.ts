@@ -4,10 +4,10 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { DatabaseKind } from '@lockstep/database-plugin/database';
 import { readStringSetting } from '../connections/detail-fields.ts';
 import type { Connection } from '../facts.generated.ts';
-import { usernameHmacSecretKey, userKey } from '../keys.ts';
+import { hmacSecretStorageKey, leasedUserStorageKey } from '../keys.ts';
 import { usernameTemplateLengthMax } from '../limits.ts';
 import { renderTemplate } from '../templates/render.ts';
-import { generateNameWithOwnershipMark } from './marks.ts';
+import { generateHmacTaggedName } from './marks.ts';
 
 /** Generates a username from the role's template, the connection's, or the database type's default, in that order. */
 export function generateUsername(
@@ -22,7 +22,7 @@ export function generateUsername(
 ): string {
   const connectionTemplate = readStringSetting(JSON.parse(options.connection.details), 'username_template');
   const template = options.template || connectionTemplate || options.kind.usernameTemplate;
-  const mark = call.state.get(usernameHmacSecretKey);
+  const mark = call.state.get(hmacSecretStorageKey);
   // Display names of users and pods can contain characters that are invalid in a username.
   const fields = {
     DisplayName: (call.caller?.displayName ?? '').replace(/[^\w.@-]/g, '-'),
@@ -33,12 +33,12 @@ export function generateUsername(
     randomString: (length) =>
       mark === undefined
         ? generateAlphanumeric(call.random, length)
-        : generateNameWithOwnershipMark(mark, call.random, length),
+        : generateHmacTaggedName(mark, call.random, length),
     nowMs: call.now,
   });
   if (isConstantTemplate(template, fields))
     throw new LockstepError('failed-precondition', `username_template ${constantTemplateMessage}: "${username}"`);
-  if (call.state.get(userKey(username)) !== undefined)
+  if (call.state.get(leasedUserStorageKey(username)) !== undefined)
     throw new LockstepError('failed-precondition', `username_template produced "${username}", which is already leased`);
   if (username.length > 0 && Buffer.byteLength(username) <= options.kind.usernameLengthMax) return username;
   throw new LockstepError(

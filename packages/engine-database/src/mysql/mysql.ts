@@ -10,7 +10,7 @@ import type {
   CreateUserParams,
   StatementLogger,
 } from '@lockstep/database-plugin/database';
-import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
+import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
 import { bindStatement, quoteLiteral, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
@@ -47,7 +47,7 @@ class MysqlDatabase implements Database {
     const login = { username: readStringSetting(fields, 'username'), password: password?.revealText() ?? '' };
     const address = parseConnectionUrl(readStringSetting(fields, 'connection_url'), login, {
       ca: checkTlsCertificates(readStringSetting(fields, 'tls_ca'), 'tls_ca'),
-      certificateKey: checkTlsKey(readStringSetting(fields, 'tls_certificate_key'), 'tls_certificate_key'),
+      certificateKey: checkTlsPrivateKey(readStringSetting(fields, 'tls_certificate_key'), 'tls_certificate_key'),
       serverName: readStringSetting(fields, 'tls_server_name'),
       isUnverified: readBooleanSetting(fields, 'tls_skip_verify'),
     });

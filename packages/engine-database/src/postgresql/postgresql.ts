@@ -11,7 +11,7 @@ import type {
   CreateUserParams,
   StatementLogger,
 } from '@lockstep/database-plugin/database';
-import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
+import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
 import { bindStatement, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
 import { dropRole } from './drop-role.ts';
@@ -53,7 +53,7 @@ class PostgresqlDatabase implements Database {
       {
         ca: checkTlsCertificates(readStringSetting(fields, 'tls_ca'), 'tls_ca'),
         certificate: checkTlsCertificates(readStringSetting(fields, 'tls_certificate'), 'tls_certificate'),
-        privateKey: checkTlsKey(readStringSetting(fields, 'private_key'), 'private_key'),
+        privateKey: checkTlsPrivateKey(readStringSetting(fields, 'private_key'), 'private_key'),
       },
     );
     this.#passwordEncoding = parsePasswordEncoding(readStringSetting(fields, 'password_authentication'));

@@ -13,7 +13,7 @@ import type {
   CreateUserParams,
   StatementLogger,
 } from '@lockstep/database-plugin/database';
-import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
+import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import {
   readBooleanSetting,
   readIntegerSetting,
@@ -119,7 +119,7 @@ function buildTlsOptions(host: string, fields: JsonObject): ConnectionOptions {
     rejectUnauthorized: !readBooleanSetting(fields, 'insecure_tls'),
     ...(isIP(name) === 0 ? { servername: name } : {}),
     ...(ca ? { ca: checkTlsCertificates(ca, 'ca_cert') } : {}),
-    ...(certificateKey ? { cert: certificateKey, key: checkTlsKey(certificateKey, 'tls_certificate_key') } : {}),
+    ...(certificateKey ? { cert: certificateKey, key: checkTlsPrivateKey(certificateKey, 'tls_certificate_key') } : {}),
   };
 }
 

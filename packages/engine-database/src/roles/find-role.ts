@@ -2,7 +2,7 @@ import { type Expectation, observe } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type Role, roleCodec, type StaticRole, staticRoleCodec } from '../facts.generated.ts';
-import { roleKey, staticRoleKey } from '../keys.ts';
+import { roleStorageKey, staticRoleStorageKey } from '../keys.ts';
 
 const parseRole = memoizeParser((bytes) => roleCodec.decode(bytes));
 const parseStaticRole = memoizeParser((bytes) => staticRoleCodec.decode(bytes));
@@ -15,12 +15,12 @@ export interface RoleLookup<R> {
 }
 
 export function findRole(state: StateReader, name: string): RoleLookup<Role> | undefined {
-  const { value, unchanged } = observe(state, roleKey(name));
+  const { value, unchanged } = observe(state, roleStorageKey(name));
   return value === undefined ? undefined : { role: parseRole(value), unchanged };
 }
 
 export function findStaticRole(state: StateReader, name: string): RoleLookup<StaticRole> | undefined {
-  const { value, unchanged } = observe(state, staticRoleKey(name));
+  const { value, unchanged } = observe(state, staticRoleStorageKey(name));
   return value === undefined ? undefined : { role: parseStaticRole(value), unchanged };
 }
 

@@ -4,9 +4,9 @@ import { durationField, type FieldSpec, type FieldValues, mapField, textField } 
 import { listPageFields } from '@lockstep/contract/list-page';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
 import type { DatabaseFact, Role } from '../facts.generated.ts';
-import { roleKey, rolePrefix } from '../keys.ts';
+import { roleStorageKey, roleStoragePrefix } from '../keys.ts';
 import { connectionOrRoleNameLengthMax } from '../limits.ts';
-import { listNames, nameField } from '../names.ts';
+import { listNamesUnderPrefix, nameField } from '../names.ts';
 import { createStatementsField } from '../statements/statement-fields.ts';
 import { findRole, findStaticRole, requireUniqueRoleName, requireRoleFound } from './find-role.ts';
 
@@ -42,7 +42,7 @@ const roleFields = {
 
 // biome-ignore format: a table, one row for each route
 export const roleRoutes: readonly Route<DatabaseFact>[] = [
-  route({ operation: 'list', path: 'roles', summary: 'List roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
+  route({ operation: 'list', path: 'roles', summary: 'List roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNamesUnderPrefix(call, roleStoragePrefix, page) } } }) }),
   route({ operation: 'write', path: 'roles/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, fields) => findRole(call.state, fields.name) !== undefined, handle: writeRole }),
   route({ operation: 'read', path: 'roles/:name', summary: 'Read a role', fields: named, handle: readRole }),
   route({ operation: 'delete', path: 'roles/:name', summary: 'Delete a role; its accounts remain until their leases end', fields: named, handle: deleteRole }),
@@ -72,7 +72,7 @@ function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision
   };
   return {
     facts: [{ type: 'roleWritten', ...role }],
-    expects: [found?.unchanged ?? { kind: 'absent', key: roleKey(name) }],
+    expects: [found?.unchanged ?? { kind: 'absent', key: roleStorageKey(name) }],
     reply: {},
   };
 }

@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import type { Database } from '@lockstep/database-plugin/database';
-import { requireAllowedConnection } from '../connections/find-connection.ts';
+import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import { generateCredential, buildCredentialFromSecret } from '../credentials/generate-credential.ts';
 import { requireDatabaseKind } from '../databases.ts';
@@ -15,7 +15,7 @@ import { findStaticRole } from '../roles/find-role.ts';
  * crash could lose it.
  */
 export async function generateNextCredential(call: Call, role: Omit<StaticRole, 'next'>): Promise<StaticCredential> {
-  const { connection } = requireAllowedConnection(call, role);
+  const { connection } = requireConnectionForRole(call, role);
   const { credentialType, credentialConfig: settings } = role;
   const kind = requireDatabaseKind(call, connection);
   const username = getNextUsername(role);
@@ -67,7 +67,7 @@ export async function finishStaticRoleRotation(call: Call, name: string): Promis
   const role = findStaticRole(call.state, name)?.role;
   const next = role?.next;
   if (role === undefined || next === undefined) return { reply: {} };
-  const { connection } = requireAllowedConnection(call, role);
+  const { connection } = requireConnectionForRole(call, role);
   const { username, rotation } = next;
   const password = new Secret(Buffer.from(next.secret));
   await withDatabase(call, connection, async (database) => {

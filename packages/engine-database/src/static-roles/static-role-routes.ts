@@ -5,13 +5,13 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { Secret } from '@lockstep/contract/secret';
 import { readStringSetting } from '../connections/detail-fields.ts';
-import { requireAllowedConnection } from '../connections/find-connection.ts';
+import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
 import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
 import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
-import { staticRoleKey, staticRolePrefix } from '../keys.ts';
+import { staticRoleStorageKey, staticRoleStoragePrefix } from '../keys.ts';
 import { connectionOrRoleNameLengthMax } from '../limits.ts';
-import { listNames, nameField } from '../names.ts';
+import { listNamesUnderPrefix, nameField } from '../names.ts';
 import {
   findRole,
   findStaticRole,
@@ -48,7 +48,7 @@ const staticRoleFields = {
 
 // biome-ignore format: a table, one row for each route
 export const staticRoleRoutes: readonly Route<DatabaseFact>[] = [
-  route({ operation: 'list', path: 'static-roles', summary: 'List static roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, staticRolePrefix, page) } } }) }),
+  route({ operation: 'list', path: 'static-roles', summary: 'List static roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNamesUnderPrefix(call, staticRoleStoragePrefix, page) } } }) }),
   route({ operation: 'write', path: 'static-roles/:name', summary: 'Create or update a static role; creation rotates the password immediately', fields: staticRoleFields, exists: (call, fields) => findStaticRole(call.state, fields.name) !== undefined, handle: writeStaticRole }),
   route({ operation: 'read', path: 'static-roles/:name', summary: 'Read a static role', fields: named, handle: readStaticRole }),
   route({ operation: 'delete', path: 'static-roles/:name', summary: 'Delete a static role, leaving the account and its password unchanged', fields: named, handle: deleteStaticRole }),
@@ -65,7 +65,7 @@ async function writeStaticRole(
   const found = findStaticRole(call.state, name);
   const before = found?.role;
   const role = { ...parseStaticRoleFields(fields, before), current: before?.current };
-  const { connection } = requireAllowedConnection(call, role);
+  const { connection } = requireConnectionForRole(call, role);
   if ([role.username, role.secondUsername].includes(readStringSetting(JSON.parse(connection.details), 'username')))
     throw new LockstepError(
       'invalid-input',
@@ -79,7 +79,7 @@ async function writeStaticRole(
   const first = { ...role, rotateAtMs: 0 };
   return {
     facts: [{ type: 'staticRoleWritten', ...first, next: await generateNextCredential(call, first) }],
-    expects: [{ kind: 'absent', key: staticRoleKey(name) }],
+    expects: [{ kind: 'absent', key: staticRoleStorageKey(name) }],
     reply: {},
     effect: async (during) => {
       try {

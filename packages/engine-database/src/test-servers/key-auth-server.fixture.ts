@@ -73,7 +73,7 @@ export async function startKeyAuthServer(ca: TestCa): Promise<KeyAuthServer> {
  * JavaScript source of a fake Vault plugin's methods, for `buildFakePluginSource`. The plugin manages accounts on a
  * `KeyAuthServer`.
  */
-export const keyAuthPluginMethods: string = `(() => {
+export const keyAuthPluginSource: string = `(() => {
   const messages = import(${JSON.stringify(import.meta.resolve('@lockstep/database-plugin/vault/messages'))});
   let config = '';
   const ask = (path) => new Promise((resolve, reject) => {

@@ -1,7 +1,7 @@
 // ACME account management (RFC 8555 §7.3).
 import { expectUnchanged } from '@lockstep/contract/engine';
 import { isObject } from '@lockstep/contract/fields';
-import { predatesRollback } from '@lockstep/contract/rollback';
+import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { decodeStoredId } from '../apply.ts';
 import { type AcmeResponse, type AcmeRequest, type AccountWithId, requireUsableAccount } from './acme-request.ts';
@@ -11,12 +11,12 @@ import {
   type AcmeKey,
   verifyJwsSignature,
   parseJwsHeader,
-  hasValidBindingMac,
+  hasValidEabMac,
   parseJwk,
   parseJwsPayload,
   computeJwkThumbprint,
 } from './jws.ts';
-import { accountKey, eabStorageKey, ordersByAccountPrefix, orderPrefix, thumbprintKey } from './keys.ts';
+import { accountStorageKey, eabStorageKey, ordersByAccountPrefix, orderPrefix, jwkThumbprintIndexKey } from './keys.ts';
 import { contactLengthMax, contactsPerAccountMax, listedOrdersMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import { type AcmeAccount, acmeAccountCodec, acmeBindingCodec } from '../facts.generated.ts';
@@ -27,7 +27,7 @@ export async function createAccount(request: AcmeRequest): Promise<AcmeResponse>
   const { jwk } = header;
   if (jwk === undefined) throw new AcmeProblem('malformed', 'a new account request must include a jwk');
   const thumbprint = computeJwkThumbprint(jwk.json);
-  const existing = call.state.get(thumbprintKey(thumbprint));
+  const existing = call.state.get(jwkThumbprintIndexKey(thumbprint));
   if (existing !== undefined) return getExistingAccount(request, decodeStoredId(existing));
   if (payload['onlyReturnExisting'] === true)
     throw new AcmeProblem('accountDoesNotExist', 'there is no account with this key');
@@ -50,7 +50,7 @@ export async function createAccount(request: AcmeRequest): Promise<AcmeResponse>
     facts: [...eviction.facts, { type: 'acmeAccountChanged', id, account }],
     expects: [
       ...eviction.expects,
-      { kind: 'absent', key: thumbprintKey(thumbprint) },
+      { kind: 'absent', key: jwkThumbprintIndexKey(thumbprint) },
       ...(isAnonymous ? [] : [expectUnchanged(call.state, eabStorageKey(account.binding))]),
     ],
   };
@@ -59,7 +59,7 @@ export async function createAccount(request: AcmeRequest): Promise<AcmeResponse>
 const accountUrl = ({ url }: AcmeDirectory, id: string): string => `${url}/account/${id}`;
 
 function getExistingAccount({ call, directory }: AcmeRequest, id: string): AcmeResponse {
-  const stored = call.state.get(accountKey(id));
+  const stored = call.state.get(accountStorageKey(id));
   const account = stored === undefined ? undefined : acmeAccountCodec.decode(stored);
   if (account === undefined || account.directory !== directory.path)
     throw new AcmeProblem('unauthorized', 'the key belongs to an account of another directory');
@@ -118,9 +118,10 @@ async function verifyExternalAccountBinding(
   const stored = call.state.get(eabStorageKey(kid));
   const existing = stored === undefined ? undefined : acmeBindingCodec.decode(stored);
   if (alg !== 'HS256' || url !== header.url) return reject('must be signed with HS256 for the same URL');
-  if (existing === undefined || existing.directory !== directory.path || !(await hasValidBindingMac(jws, existing.key)))
+  if (existing === undefined || existing.directory !== directory.path || !(await hasValidEabMac(jws, existing.key)))
     return reject('is unknown, already used, or has an invalid signature');
-  if (predatesRollback(call, eabStorageKey(kid))) return reject('predates a restore or recovery: request a new one');
+  if (wasWrittenBeforeRollback(call, eabStorageKey(kid)))
+    return reject('predates a restore or recovery: request a new one');
   if (parseJwk(parseJwsPayload(jws)).json !== jwk.json) return reject('must contain the account key');
   return kid;
 }
@@ -138,7 +139,7 @@ export function updateAccount({ call, directory, payload }: AcmeRequest, { id, a
   return {
     body: formatAccount(directory, { id, account: changed }),
     facts: [{ type: 'acmeAccountChanged', id, account: changed }],
-    expects: [expectUnchanged(call.state, accountKey(id))],
+    expects: [expectUnchanged(call.state, accountStorageKey(id))],
   };
 }
 
@@ -170,12 +171,15 @@ export async function changeAccountKey(
   if (keyChange['account'] !== accountUrl(directory, id) || parseJwk(keyChange['oldKey']).json !== account.jwk)
     return malformed('must name this account and its old key');
   const thumbprint = computeJwkThumbprint(jwk.json);
-  if (call.state.get(thumbprintKey(thumbprint)) !== undefined)
+  if (call.state.get(jwkThumbprintIndexKey(thumbprint)) !== undefined)
     return malformed('names a key that another account uses');
   const changed = { ...account, jwk: jwk.json, thumbprint };
   return {
     body: formatAccount(directory, { id, account: changed }),
     facts: [{ type: 'acmeAccountChanged', id, account: changed }],
-    expects: [expectUnchanged(call.state, accountKey(id)), { kind: 'absent', key: thumbprintKey(thumbprint) }],
+    expects: [
+      expectUnchanged(call.state, accountStorageKey(id)),
+      { kind: 'absent', key: jwkThumbprintIndexKey(thumbprint) },
+    ],
   };
 }

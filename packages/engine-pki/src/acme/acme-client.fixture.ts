@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import type { Call, Reply } from '@lockstep/contract/engine';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { pki } from '../engine.ts';
-import { type RawFields, buildWebRole } from '../pki-mount.fixture.ts';
+import { type RawFields, buildTestRoleFields } from '../pki-mount.fixture.ts';
 
 export const acmeMountUrl = 'https://pki.example.com/v1/pki';
 
@@ -13,7 +13,7 @@ export async function createAcmeMount(config: RawFields = {}, fetch?: Call['fetc
   const mount = tryEngine(pki, { random: randomBytes, mountPath: 'pki/', ...(fetch === undefined ? {} : { fetch }) });
   const root = { common_name: 'Trial Root', key_type: 'ec', issuer_name: 'root', ttl: '700h' };
   await mount.request('write', 'root/generate/internal', root);
-  await mount.request('write', 'roles/web', buildWebRole({ key_type: 'ec' }));
+  await mount.request('write', 'roles/web', buildTestRoleFields({ key_type: 'ec' }));
   await mount.request('write', 'config/cluster', { path: acmeMountUrl });
   await mount.request('write', 'config/acme', { enabled: true, ...config });
   return mount;

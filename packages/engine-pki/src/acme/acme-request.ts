@@ -15,7 +15,7 @@ import {
   parseJwsPayload,
   parseStoredJwk,
 } from './jws.ts';
-import { accountKey } from './keys.ts';
+import { accountStorageKey } from './keys.ts';
 import { jwsPartLengthMax } from './limits.ts';
 import { generateNonce, type SpentNonce, consumeNonce } from './nonces.ts';
 import { AcmeProblem, httpStatusByProblemKind, formatProblemType } from './problem.ts';
@@ -125,7 +125,7 @@ export function parseAcmeRequest(
 export function requireAccount({ call, directory, header }: AcmeRequest): AccountWithId {
   const prefix = `${directory.url}/account/`;
   const id = header.kid?.startsWith(prefix) === true ? header.kid.slice(prefix.length) : undefined;
-  const stored = id === undefined ? undefined : call.state.get(accountKey(id));
+  const stored = id === undefined ? undefined : call.state.get(accountStorageKey(id));
   if (id === undefined || stored === undefined)
     throw new AcmeProblem('accountDoesNotExist', 'the account that kid names does not exist in this directory');
   const account = acmeAccountCodec.decode(stored);

@@ -8,7 +8,7 @@ import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { buildCsrDer, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { pki } from '../engine.ts';
-import { type RawFields, getString, buildWebRole } from '../pki-mount.fixture.ts';
+import { type RawFields, getStringField, buildTestRoleFields } from '../pki-mount.fixture.ts';
 import {
   AcmeClient,
   createAcmeMount,
@@ -79,10 +79,10 @@ async function createValidatedOrder(acmeClient: AcmeClient, ...names: readonly s
     const selected = (body['challenges'] as readonly RawFields[]).find(({ type }) => type === 'dns-01') ?? {};
     const { value } = body['identifier'] as { readonly value: string };
     const wanted = createHash('sha256')
-      .update(`${getString(selected, 'token')}.${acmeClient.thumbprint}`)
+      .update(`${getStringField(selected, 'token')}.${acmeClient.thumbprint}`)
       .digest('base64url');
     dns.txt.set(`_acme-challenge.${value}`, wanted);
-    expect((await acmeClient.post(getString(selected, 'url'), {})).body['status']).toBe('processing');
+    expect((await acmeClient.post(getStringField(selected, 'url'), {})).body['status']).toBe('processing');
     await mount.runDue();
   }
   return order;
@@ -94,9 +94,9 @@ describe('an ACME certificate', () => {
     const order = await createValidatedOrder(client, 'a.example.com', '*.b.example.com');
     const url = String(order.headers['Location']);
     expect((await client.post(url)).body['status']).toBe('ready');
-    const done = await client.post(getString(order.body, 'finalize'), csrFor('a.example.com', '*.b.example.com'));
+    const done = await client.post(getStringField(order.body, 'finalize'), csrFor('a.example.com', '*.b.example.com'));
     expect(done.body['status']).toBe('valid');
-    const { text } = await client.post(getString(done.body, 'certificate'));
+    const { text } = await client.post(getStringField(done.body, 'certificate'));
     expect(text.match(/BEGIN CERTIFICATE/g)).toHaveLength(2);
     const certificate = new X509Certificate(text);
     expect(certificate.subjectAltName).toBe('DNS:a.example.com, DNS:*.b.example.com');
@@ -113,8 +113,8 @@ describe('an ACME certificate', () => {
     await own.register();
     expect(await own.post('new-order', dnsNames('evil.org'))).toMatchObject(problem('rejectedIdentifier'));
     const order = await createValidatedOrder(own, 'a.example.com');
-    const done = await own.post(getString(order.body, 'finalize'), csrFor('a.example.com'));
-    const certificate = new X509Certificate((await own.post(getString(done.body, 'certificate'))).text);
+    const done = await own.post(getStringField(order.body, 'finalize'), csrFor('a.example.com'));
+    const certificate = new X509Certificate((await own.post(getStringField(done.body, 'certificate'))).text);
     expect(certificate.subject).toBe('CN=a.example.com');
     expect(certificate.validToDate.getTime()).toBe(mount.nowMs() + 24 * 3600_000);
   });
@@ -122,8 +122,8 @@ describe('an ACME certificate', () => {
   test('has a renewal window, which moves to the past on revocation', async () => {
     await client.register();
     const order = await createValidatedOrder(client, 'a.example.com');
-    const done = await client.post(getString(order.body, 'finalize'), csrFor('a.example.com'));
-    const certificate = new X509Certificate((await client.post(getString(done.body, 'certificate'))).text);
+    const done = await client.post(getStringField(order.body, 'finalize'), csrFor('a.example.com'));
+    const certificate = new X509Certificate((await client.post(getStringField(done.body, 'certificate'))).text);
     const ca = parseCertificate((await mount.request('read', 'ca')).raw?.body ?? new Uint8Array(0), 'ca');
     const id = [ca.subjectKeyId, Buffer.from(certificate.serialNumber, 'hex')]
       .map((part) => Buffer.from(part).toString('base64url'))
@@ -144,12 +144,12 @@ describe('an ACME certificate', () => {
   test('is not issued before validation or for names outside the order', async () => {
     await client.register();
     const order = await client.post('new-order', dnsNames('a.example.com'));
-    const finalize = getString(order.body, 'finalize');
+    const finalize = getStringField(order.body, 'finalize');
     expect(await client.post(finalize, csrFor('a.example.com'))).toMatchObject({
       status: 403,
       ...problem('orderNotReady'),
     });
-    const ready = getString((await createValidatedOrder(client, 'a.example.com')).body, 'finalize');
+    const ready = getStringField((await createValidatedOrder(client, 'a.example.com')).body, 'finalize');
     for (const names of [['b.example.com'], ['a.example.com', 'b.example.com'], []])
       expect(await client.post(ready, csrFor(...names))).toMatchObject(problem('badCSR'));
     expect(await client.post(ready, { csr: 'AA' })).toMatchObject(problem('badCSR'));
@@ -174,10 +174,10 @@ describe('an HTTP-01 challenge', () => {
     dns.addresses.set('other.example.com', '192.0.2.2');
     const order = await client.post('new-order', dnsNames('a.example.com'));
     const selected = await findChallenge(order, 'http-01');
-    const path = `.well-known/acme-challenge/${getString(selected, 'token')}`;
+    const path = `.well-known/acme-challenge/${getStringField(selected, 'token')}`;
     pages.set(`http://192.0.2.1/${path}`, `http://other.example.com/${path}`);
-    serveToken('192.0.2.2', getString(selected, 'token'));
-    await client.post(getString(selected, 'url'), {});
+    serveToken('192.0.2.2', getStringField(selected, 'token'));
+    await client.post(getStringField(selected, 'url'), {});
     await mount.runDue();
     expect(await readStatus(order)).toBe('ready');
     expect(fetchedUrls.at(-1)).toBe(`http://192.0.2.2/${path} other.example.com`);
@@ -186,7 +186,7 @@ describe('an HTTP-01 challenge', () => {
   test('is retried up to the attempt limit', async () => {
     const order = await client.post('new-order', dnsNames('a.example.com'));
     const selected = await findChallenge(order, 'http-01');
-    await client.post(getString(selected, 'url'), {});
+    await client.post(getStringField(selected, 'url'), {});
     for (let tries = 1; tries <= challengeAttemptsMax; tries++) {
       expect(await readStatus(order)).toBe('pending');
       await mount.runDue();
@@ -201,8 +201,8 @@ describe('an HTTP-01 challenge', () => {
   test('records a failed attempt if the response never completes', async () => {
     const order = await client.post('new-order', dnsNames('a.example.com'));
     const selected = await findChallenge(order, 'http-01');
-    pages.set(`http://192.0.2.1/.well-known/acme-challenge/${getString(selected, 'token')}`, 'endless');
-    await client.post(getString(selected, 'url'), {});
+    pages.set(`http://192.0.2.1/.well-known/acme-challenge/${getStringField(selected, 'token')}`, 'endless');
+    await client.post(getStringField(selected, 'url'), {});
     await mount.runDue();
     expect((await findChallenge(order, 'http-01'))['error']).toMatchObject({
       detail: 'no response from a.example.com',
@@ -213,8 +213,8 @@ describe('an HTTP-01 challenge', () => {
     dns.addresses.set('a.example.com', target);
     const order = await client.post('new-order', dnsNames('a.example.com'));
     const selected = await findChallenge(order, 'http-01');
-    serveToken(target, getString(selected, 'token'));
-    await client.post(getString(selected, 'url'), {});
+    serveToken(target, getStringField(selected, 'token'));
+    await client.post(getStringField(selected, 'url'), {});
     await mount.runDue();
     expect((await findChallenge(order, 'http-01'))['error']).toMatchObject({
       detail: 'a.example.com resolves to an address that is not allowed for challenges',
@@ -228,7 +228,7 @@ test.each(['::1', '::7f00:1', '64:ff9b::a9fe:a9fe', '2002:7f00:1::', 'fd00:ec2::
     await client.register();
     const order = await client.post('new-order', { identifiers: [{ type: 'ip', value }] });
     const selected = await findChallenge(order, 'http-01');
-    await client.post(getString(selected, 'url'), {});
+    await client.post(getStringField(selected, 'url'), {});
     await mount.runDue();
     const { detail } = (await findChallenge(order, 'http-01'))['error'] as { readonly detail: string };
     expect(detail).toContain('resolves to an address that is not allowed for challenges');
@@ -289,10 +289,10 @@ describe('rejects a request', () => {
       parseAcmeResponse(await mount.request('read', path));
     expect(await read('roles/none/acme/directory')).toMatchObject(problem('malformed'));
     expect(await read('issuer/none/acme/directory')).toMatchObject(problem('malformed'));
-    await mount.request('write', 'roles/gone', buildWebRole({ no_store: true }));
+    await mount.request('write', 'roles/gone', buildTestRoleFields({ no_store: true }));
     expect(await read('roles/gone/acme/directory')).toMatchObject(problem('malformed'));
     await mount.request('write', 'config/acme', { allowed_roles: 'web', default_directory_policy: 'forbid' });
-    await mount.request('write', 'roles/other', buildWebRole({}));
+    await mount.request('write', 'roles/other', buildTestRoleFields({}));
     expect((await read('roles/web/acme/directory')).status).toBe(200);
     expect((await read('roles/other/acme/directory')).status).toBe(400);
     expect((await read('acme/directory')).status).toBe(400);
@@ -322,7 +322,11 @@ describe('an account', () => {
   test('cannot use a binding from before a restore or recovery', async () => {
     const created = (await mount.request('write', 'acme/new-eab')).data ?? {};
     const header = { alg: 'HS256', kid: created['id'], url: `${acmeMountUrl}/acme/new-account` };
-    const externalAccountBinding = signJws(header, client.jwk, Buffer.from(getString(created, 'key'), 'base64url'));
+    const externalAccountBinding = signJws(
+      header,
+      client.jwk,
+      Buffer.from(getStringField(created, 'key'), 'base64url'),
+    );
     mount.markRollback();
     expect(await client.post('new-account', { externalAccountBinding })).toMatchObject(problem('unauthorized'));
   });
@@ -331,7 +335,7 @@ describe('an account', () => {
     await mount.request('write', 'config/acme', { eab_policy: 'always-required' });
     expect(await client.post('new-account', {})).toMatchObject(problem('externalAccountRequired'));
     const created = (await mount.request('write', 'acme/new-eab')).data ?? {};
-    const binding = (acmeClient: AcmeClient, secret = getString(created, 'key')): object => ({
+    const binding = (acmeClient: AcmeClient, secret = getStringField(created, 'key')): object => ({
       externalAccountBinding: signJws(
         { alg: 'HS256', kid: created['id'], url: `${acmeMountUrl}/acme/new-account` },
         acmeClient.jwk,
@@ -367,7 +371,7 @@ describe('config/acme', () => {
     await mount.request('write', 'config/acme', { allowed_issuers: ['root'], default_directory_policy });
     const acmeClient = new AcmeClient(mount, directory);
     await acmeClient.register();
-    const finalize = getString((await createValidatedOrder(acmeClient, 'a.example.com')).body, 'finalize');
+    const finalize = getStringField((await createValidatedOrder(acmeClient, 'a.example.com')).body, 'finalize');
     await mount.request('write', 'config/issuers', { default: 'other' });
     expect((await acmeClient.post(finalize, csrFor('a.example.com'))).text).toContain('issuer is not allowed');
     await mount.request('write', 'config/issuers', { default: 'root' });
@@ -379,7 +383,7 @@ describe('config/acme', () => {
     [{ allowed_roles: ['web', '*'] }, 'must not combine'],
     [{ allowed_issuers: ['root', '*'] }, 'must not combine'],
   ])('rejects %j', async (config, rule) => {
-    await mount.request('write', 'roles/other', buildWebRole({}));
+    await mount.request('write', 'roles/other', buildTestRoleFields({}));
     await expect(mount.request('write', 'config/acme', config)).rejects.toThrow(rule);
   });
 
@@ -400,8 +404,8 @@ test.each([
 test('deletes an order an hour after issuance, and still lets its account revoke the certificate', async () => {
   await client.register();
   const order = await createValidatedOrder(client, 'a.example.com');
-  const done = await client.post(getString(order.body, 'finalize'), csrFor('a.example.com'));
-  const certificate = new X509Certificate((await client.post(getString(done.body, 'certificate'))).text);
+  const done = await client.post(getStringField(order.body, 'finalize'), csrFor('a.example.com'));
+  const certificate = new X509Certificate((await client.post(getStringField(done.body, 'certificate'))).text);
   mount.advance(finalizedOrderRetentionMs);
   while ((await mount.runDue()).length > 0);
   expect(await client.post(String(order.headers['Location']))).toMatchObject(problem('malformed'));
@@ -414,7 +418,7 @@ test('tidy deletes accounts that no longer have a valid certificate', async () =
   const unused = new AcmeClient(mount);
   await unused.register();
   const order = await createValidatedOrder(client, 'a.example.com');
-  await client.post(getString(order.body, 'finalize'), csrFor('a.example.com'));
+  await client.post(getStringField(order.body, 'finalize'), csrFor('a.example.com'));
   const runTidy = async (): Promise<unknown> => {
     await mount.request('write', 'tidy', { tidy_acme: true, acme_account_safety_buffer: '720h', page_size: 1 });
     while ((await mount.runDue()).length > 0);

@@ -17,7 +17,7 @@ import {
 
 const textEncoder = new TextEncoder();
 
-export function applyAcme(state: WritableState, fact: AcmeFact, _at: FactApplyContext): undefined {
+export function applyAcmeFact(state: WritableState, fact: AcmeFact, _at: FactApplyContext): undefined {
   switch (fact.type) {
     case 'acmeConfigured':
       assert(fact.config !== undefined, 'the ACME config must be present');
@@ -34,13 +34,13 @@ export function applyAcme(state: WritableState, fact: AcmeFact, _at: FactApplyCo
       return putOrder(state, fact.id, fact.order);
     case 'acmeAuthorizationChanged':
       assert(fact.authorization !== undefined, 'the authorization must be present');
-      state.wake(key.authorizationKey(fact.id), fact.nextAttemptMs === 0 ? undefined : fact.nextAttemptMs);
-      return put(state, key.authorizationKey(fact.id), acmeAuthorizationCodec.encode(fact.authorization));
+      state.wake(key.authorizationStorageKey(fact.id), fact.nextAttemptMs === 0 ? undefined : fact.nextAttemptMs);
+      return put(state, key.authorizationStorageKey(fact.id), acmeAuthorizationCodec.encode(fact.authorization));
     case 'acmeNonceConsumed':
-      state.wake(key.nonceCleanupKey(fact.hour), (fact.hour + 1) * 3600_000);
-      return put(state, key.spentNonceKey(fact.hour, fact.nonce), emptyValue);
+      state.wake(key.nonceCleanupJobKey(fact.hour), (fact.hour + 1) * 3600_000);
+      return put(state, key.usedNonceStorageKey(fact.hour, fact.nonce), emptyValue);
     case 'acmeNoncesDeleted':
-      for (const nonce of fact.nonces) state.delete(key.spentNonceKey(fact.hour, nonce));
+      for (const nonce of fact.nonces) state.delete(key.usedNonceStorageKey(fact.hour, nonce));
       return undefined;
     case 'acmeOrderDeleted':
       return deleteOrder(state, fact.id);
@@ -60,30 +60,31 @@ function put(state: WritableState, at: string, value: Uint8Array): undefined {
 
 function putAccount(state: WritableState, id: string, account: AcmeAccount | undefined): undefined {
   assert(account !== undefined, 'the account must be present');
-  const before = state.get(key.accountKey(id));
+  const before = state.get(key.accountStorageKey(id));
   const old = before === undefined ? undefined : acmeAccountCodec.decode(before);
-  if (old !== undefined && old.thumbprint !== account.thumbprint) state.delete(key.thumbprintKey(old.thumbprint));
+  if (old !== undefined && old.thumbprint !== account.thumbprint)
+    state.delete(key.jwkThumbprintIndexKey(old.thumbprint));
   // An external account binding can be used only once.
   if (account.binding !== '') state.delete(key.eabStorageKey(account.binding));
-  state.put(key.thumbprintKey(account.thumbprint), textEncoder.encode(id));
-  return put(state, key.accountKey(id), acmeAccountCodec.encode(account));
+  state.put(key.jwkThumbprintIndexKey(account.thumbprint), textEncoder.encode(id));
+  return put(state, key.accountStorageKey(id), acmeAccountCodec.encode(account));
 }
 
 function putOrder(state: WritableState, id: string, order: AcmeOrder | undefined): undefined {
   assert(order !== undefined, 'the order must be present');
-  state.put(key.accountOrderKey(order.accountId, id), emptyValue);
-  if (order.serial !== '') state.put(key.certificateOwnerKey(order.serial), textEncoder.encode(order.accountId));
+  state.put(key.ordersByAccountIndexKey(order.accountId, id), emptyValue);
+  if (order.serial !== '') state.put(key.certificateOwnerStorageKey(order.serial), textEncoder.encode(order.accountId));
   // Update the account's last-used time if the order is finalized. Only finalized orders have a nonzero `deleteAtMs`.
-  if (order.deleteAtMs !== 0) state.put(key.accountLastUsedKey(order.accountId), encodeCounter(order.createdMs));
+  if (order.deleteAtMs !== 0) state.put(key.accountLastUsedStorageKey(order.accountId), encodeCounter(order.createdMs));
   state.wake(key.orderKey(id), order.deleteAtMs === 0 ? order.expiresMs + orderRetentionMs : order.deleteAtMs);
   return put(state, key.orderKey(id), acmeOrderCodec.encode(order));
 }
 
 function deleteAccount(state: WritableState, id: string): void {
-  const stored = state.get(key.accountKey(id));
-  if (stored !== undefined) state.delete(key.thumbprintKey(acmeAccountCodec.decode(stored).thumbprint));
-  state.delete(key.accountKey(id));
-  state.delete(key.accountLastUsedKey(id));
+  const stored = state.get(key.accountStorageKey(id));
+  if (stored !== undefined) state.delete(key.jwkThumbprintIndexKey(acmeAccountCodec.decode(stored).thumbprint));
+  state.delete(key.accountStorageKey(id));
+  state.delete(key.accountLastUsedStorageKey(id));
 }
 
 /**
@@ -95,11 +96,11 @@ function deleteOrder(state: WritableState, id: string): undefined {
   if (stored === undefined) return undefined;
   const { accountId, authorizationIds } = acmeOrderCodec.decode(stored);
   for (const authorization of authorizationIds) {
-    state.wake(key.authorizationKey(authorization), undefined);
-    state.delete(key.authorizationKey(authorization));
+    state.wake(key.authorizationStorageKey(authorization), undefined);
+    state.delete(key.authorizationStorageKey(authorization));
   }
   state.wake(key.orderKey(id), undefined);
-  state.delete(key.accountOrderKey(accountId, id));
+  state.delete(key.ordersByAccountIndexKey(accountId, id));
   state.delete(key.orderKey(id));
   return undefined;
 }

@@ -4,13 +4,13 @@ import { beforeEach, expect, test } from 'vitest';
 import { pki } from '../engine.ts';
 import { AcmeClient, acmeMountUrl } from './acme-client.fixture.ts';
 import {
-  accountKey,
+  accountStorageKey,
   accountPrefix,
-  accountLastUsedKey,
+  accountLastUsedStorageKey,
   orderKey,
-  accountOrderKey,
+  ordersByAccountIndexKey,
   orderPrefix,
-  thumbprintKey,
+  jwkThumbprintIndexKey,
 } from './keys.ts';
 import { ordersPerAccountMax, accountsPerMountMax, ordersPerMountMax } from './limits.ts';
 import { acmeAccountCodec, acmeOrderCodec } from '../facts.generated.ts';
@@ -40,7 +40,7 @@ function addOrders(number: number, getOwner: (at: number) => string): void {
     for (let at = 0; at < number; at++) {
       const accountId = getOwner(at);
       state.put(orderKey(`${accountId}.${at}`), acmeOrderCodec.encode({ ...acmeOrderCodec.initial, accountId }));
-      state.put(accountOrderKey(accountId, `${accountId}.${at}`), new Uint8Array(0));
+      state.put(ordersByAccountIndexKey(accountId, `${accountId}.${at}`), new Uint8Array(0));
     }
   });
 }
@@ -74,11 +74,11 @@ test.each([
     for (let at = 1; at < accountsPerMountMax; at++) {
       const id = `00000000-${at}`;
       state.put(
-        accountKey(id),
+        accountStorageKey(id),
         acmeAccountCodec.encode({ ...acmeAccountCodec.initial, thumbprint: id, binding: kind === 'bound' ? id : '' }),
       );
-      state.put(thumbprintKey(id), Buffer.from(id));
-      if (kind === 'used') state.put(accountLastUsedKey(id), new Uint8Array(8));
+      state.put(jwkThumbprintIndexKey(id), Buffer.from(id));
+      if (kind === 'used') state.put(accountLastUsedStorageKey(id), new Uint8Array(8));
     }
   });
   expect((await new AcmeClient(mount).register()).status).toBe(status);

@@ -7,7 +7,7 @@ import { type Call, type Expectation, expectUnchanged } from '@lockstep/contract
 import { parseIpAddress, unmapIpv4 } from '@lockstep/x509/general-names';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { AcmeFact } from './facts.ts';
-import { accountKey, accountOrdersPrefix, accountPrefix, accountLastUsedKey, orderKey } from './keys.ts';
+import { accountStorageKey, accountOrdersPrefix, accountPrefix, accountLastUsedStorageKey, orderKey } from './keys.ts';
 import { ordersPerAccountMax, accountsPerMountMax, accountEvictionCandidatesMax, ordersPerMountMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import { acmeAccountCodec, type AcmeConfig } from '../facts.generated.ts';
@@ -61,17 +61,20 @@ export async function reserveAccountCapacity(call: Call, accountId: string): Pro
   if (ids.length < accountsPerMountMax) return noEviction;
   const candidates = rotateRandomly(call, findLargestGroup(ids, networkTag, networkTag(accountId)));
   const evicted = candidates.slice(0, accountEvictionCandidatesMax).find((id) => {
-    const stored = state.get(accountKey(id));
+    const stored = state.get(accountStorageKey(id));
     return (
       stored !== undefined &&
       acmeAccountCodec.decode(stored).binding === '' &&
-      state.get(accountLastUsedKey(id)) === undefined
+      state.get(accountLastUsedStorageKey(id)) === undefined
     );
   });
   if (evicted === undefined) throw new AcmeProblem('rateLimited', `there are ${accountsPerMountMax} accounts already`);
   return {
     facts: [{ type: 'acmeAccountsDeleted', ids: [evicted] }],
-    expects: [expectUnchanged(state, accountKey(evicted)), { kind: 'absent', key: accountLastUsedKey(evicted) }],
+    expects: [
+      expectUnchanged(state, accountStorageKey(evicted)),
+      { kind: 'absent', key: accountLastUsedStorageKey(evicted) },
+    ],
   };
 }
 

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { getAcmeConfig } from './acme-config.ts';
 import type { AcmeResponse, AcmeRequest, AccountWithId } from './acme-request.ts';
-import { accountKey, authorizationKey, authorizationPrefix } from './keys.ts';
+import { accountStorageKey, authorizationStorageKey, authorizationPrefix } from './keys.ts';
 import { challengeAttemptTimeoutMs, challengeRetryDelayMs, challengeAttemptsMax } from './limits.ts';
 import { requireAuthorization, findAuthorization, listChallengeTypes, formatChallenge } from './orders.ts';
 import { AcmeProblem } from './problem.ts';
@@ -37,7 +37,7 @@ export function acceptChallenge(
     headers,
     body: formatChallenge(directory, { id, kind }, accepted),
     facts: [{ type: 'acmeAuthorizationChanged', id, authorization: accepted, nextAttemptMs: call.now }],
-    expects: [expectUnchanged(call.state, authorizationKey(id))],
+    expects: [expectUnchanged(call.state, authorizationStorageKey(id))],
   };
 }
 
@@ -46,7 +46,7 @@ export async function validateChallenge(call: Call, key: string): Promise<Decisi
   const id = key.slice(authorizationPrefix.length);
   const expect = expectUnchanged(call.state, key);
   const before = findAuthorization(call.state, id);
-  const stored = before === undefined ? undefined : call.state.get(accountKey(before.accountId));
+  const stored = before === undefined ? undefined : call.state.get(accountStorageKey(before.accountId));
   if (before?.status !== 'pending' || stored === undefined) return { reply: {} };
   const { thumbprint } = acmeAccountCodec.decode(stored);
   const problem = before.expiresMs <= call.now ? expired : await validateWithTimeout(call, before, thumbprint);

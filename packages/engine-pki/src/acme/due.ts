@@ -2,7 +2,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { PkiFact } from '../facts.generated.ts';
 import { validateChallenge } from './challenges.ts';
-import { authorizationPrefix, orderPrefix, spentNoncePrefix } from './keys.ts';
+import { authorizationPrefix, orderPrefix, usedNonceStoragePrefix } from './keys.ts';
 import { nonceCleanupBatchMax } from './limits.ts';
 
 export async function runScheduledAcmeJob(call: Call, key: string): Promise<Decision<PkiFact>> {
@@ -16,7 +16,7 @@ export async function runScheduledAcmeJob(call: Call, key: string): Promise<Deci
  * Deletes one batch of the used nonces that expired in the given hour. The scheduler repeats the job until none remain.
  */
 async function deleteExpiredNonces(call: Call, hour: number): Promise<Decision<PkiFact>> {
-  const prefix = spentNoncePrefix(hour);
+  const prefix = usedNonceStoragePrefix(hour);
   const keys = await call.state.keys({ prefix, limit: nonceCleanupBatchMax });
   if (keys.length === 0) return { reply: {} };
   const nonces = keys.map((key) => key.slice(prefix.length));

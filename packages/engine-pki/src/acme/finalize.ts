@@ -2,18 +2,18 @@
 import { type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { unmapIpv4, formatIpAddress } from '@lockstep/x509/general-names';
-import { parseName } from '@lockstep/x509/hostnames';
+import { parseHostOrEmail } from '@lockstep/x509/hostnames';
 import { csrBytesMax, rsaBitsMin } from '@lockstep/x509/limits';
 import { encodePem } from '@lockstep/x509/pem';
 import { type VerifiedCsr, verifyCsrDer } from '@lockstep/x509/verify-csr';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import { decideLeafIssuance } from '../certificates/issue-certificate.ts';
-import { certificateKey } from '../keys.ts';
+import { certificateStorageKey } from '../keys.ts';
 import { commonNameLengthMax } from '../limits.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import type { AcmeResponse, AcmeRequest, AccountWithId } from './acme-request.ts';
 import { decodeBase64Url } from './jws.ts';
-import { authorizationKey, orderKey } from './keys.ts';
+import { authorizationStorageKey, orderKey } from './keys.ts';
 import { finalizedOrderRetentionMs } from './limits.ts';
 import { type OrderWithStatus, identifiersToNames, requireOrder, formatOrder } from './orders.ts';
 import { AcmeProblem } from './problem.ts';
@@ -47,7 +47,7 @@ export function finalizeOrder(
     expects: [
       ...(decision.expects ?? []),
       expectUnchanged(call.state, orderKey(id)),
-      ...order.authorizationIds.map((each) => expectUnchanged(call.state, authorizationKey(each))),
+      ...order.authorizationIds.map((each) => expectUnchanged(call.state, authorizationStorageKey(each))),
     ],
   };
 }
@@ -72,7 +72,7 @@ function checkCsrNames(csr: VerifiedCsr, identifiers: readonly string[]): void {
   const found = new Set(csr.ips.map((ip) => `ip:${formatIpAddress(unmapIpv4(ip))}`));
   for (const text of texts) {
     const isAddress = identifiers.includes(`ip:${text}`);
-    found.add(isAddress ? `ip:${text}` : `dns:${parseName(text)?.name ?? text}`);
+    found.add(isAddress ? `ip:${text}` : `dns:${parseHostOrEmail(text)?.name ?? text}`);
   }
   if (found.size !== identifiers.length || !identifiers.every((each) => found.has(each)))
     throw new AcmeProblem('badCSR', 'the csr must contain exactly the identifiers of the order');
@@ -139,7 +139,7 @@ export function readOrderCertificate(
   { order_id }: OrderPathParams,
 ): AcmeResponse {
   const { order } = requireOrder(request, account, order_id);
-  const stored = request.call.state.get(certificateKey(order.serial));
+  const stored = request.call.state.get(certificateStorageKey(order.serial));
   if (order.serial === '' || stored === undefined) throw new AcmeProblem('malformed', 'the order has no certificate');
   const { certificate, issuerId } = certificateCodec.decode(stored);
   const chain = findIssuerById(request.call.state, issuerId)?.chain ?? [];

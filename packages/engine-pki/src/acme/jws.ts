@@ -134,6 +134,6 @@ export const parseStoredJwk = (json: string): AcmeKey => parseJwk(JSON.parse(jso
 export const computeJwkThumbprint = (json: string): string => createHash('sha256').update(json).digest('base64url');
 
 /** Checks the HMAC of an external account binding (RFC 8555 §7.3.4) in constant time. */
-export async function hasValidBindingMac(values: JwsValues, key: Uint8Array): Promise<boolean> {
+export async function hasValidEabMac(values: JwsValues, key: Uint8Array): Promise<boolean> {
   return await verifyJws(values, key, 'HS256');
 }

@@ -4,7 +4,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { Call, Expectation } from '@lockstep/contract/engine';
 import type { AcmeFact } from './facts.ts';
-import { spentNonceKey } from './keys.ts';
+import { usedNonceStorageKey } from './keys.ts';
 import { nonceLifetimeMs } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import type { AcmeConfig } from '../facts.generated.ts';
@@ -43,7 +43,7 @@ export function consumeNonce(
   const isAuthentic = mac.length === macBytes && timingSafeEqual(mac, computeMac(nonceKey, head));
   const expiresMs = isAuthentic ? head.readUIntBE(0, 6) : 0;
   const hour = Math.floor(expiresMs / 3600_000);
-  const key = spentNonceKey(hour, nonce);
+  const key = usedNonceStorageKey(hour, nonce);
   const isExpired = expiresMs < call.now || expiresMs - nonceLifetimeMs < call.cluster.rollback().timeMs;
   if (isExpired || call.state.get(key) !== undefined || bytes.toString('base64url') !== nonce)
     throw new AcmeProblem('badNonce', 'the nonce is invalid, expired or already used');

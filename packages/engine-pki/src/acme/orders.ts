@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { parseIpAddress, formatIpAddress } from '@lockstep/x509/general-names';
-import { parseName } from '@lockstep/x509/hostnames';
+import { parseHostOrEmail } from '@lockstep/x509/hostnames';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { formatIsoTime } from '../iso-time.ts';
 import { type RequestedNames, checkNames } from '../roles/name-rules.ts';
@@ -13,7 +13,7 @@ import type { AcmeResponse, AcmeRequest, AccountWithId } from './acme-request.ts
 import { reserveOrderCapacity } from './capacity.ts';
 import type { AcmeDirectory } from './directory.ts';
 import type { AcmeFact } from './facts.ts';
-import { authorizationKey, orderKey } from './keys.ts';
+import { authorizationStorageKey, orderKey } from './keys.ts';
 import { identifiersPerOrderMax, orderLifetimeMs } from './limits.ts';
 import { AcmeProblem, formatProblemType } from './problem.ts';
 import { type AcmeAuthorization, acmeAuthorizationCodec, type AcmeOrder, acmeOrderCodec } from '../facts.generated.ts';
@@ -68,7 +68,7 @@ function parseIdentifier(raw: unknown): string {
     return `ip:${formatIpAddress(bytes)}`;
   }
   if (type !== 'dns') throw new AcmeProblem('unsupportedIdentifier', 'identifiers must be of the type dns or ip');
-  const name = parseName(value);
+  const name = parseHostOrEmail(value);
   if (name === undefined || name.kind === 'email') throw new AcmeProblem('malformed', `${value} is not a hostname`);
   return `dns:${name.name}`;
 }
@@ -143,7 +143,7 @@ function getOrderStatus(call: Pick<Call, 'state' | 'now'>, order: AcmeOrder): st
 }
 
 export function findAuthorization(state: Pick<ReadableState, 'get'>, id: string): AcmeAuthorization | undefined {
-  const stored = state.get(authorizationKey(id));
+  const stored = state.get(authorizationStorageKey(id));
   return stored === undefined ? undefined : acmeAuthorizationCodec.decode(stored);
 }
 
@@ -194,7 +194,7 @@ export function updateAuthorization(
   return {
     body: formatAuthorization(directory, id, changed),
     facts: [{ type: 'acmeAuthorizationChanged', id, authorization: changed, nextAttemptMs: 0 }],
-    expects: [expectUnchanged(call.state, authorizationKey(id))],
+    expects: [expectUnchanged(call.state, authorizationStorageKey(id))],
   };
 }
 

@@ -4,7 +4,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { DerReader } from '@lockstep/x509/der-reader';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { formatIsoTime } from '../iso-time.ts';
-import { certificateKey } from '../keys.ts';
+import { certificateStorageKey } from '../keys.ts';
 import { certificateCodec } from '../facts.generated.ts';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import type { AcmeResponse } from './acme-request.ts';
@@ -22,7 +22,7 @@ export function readRenewalInfo(
   { certificate_id: id }: RenewalPathParams,
 ): AcmeResponse {
   const serial = parseSerialFromId(id);
-  const stored = serial === undefined ? undefined : call.state.get(certificateKey(serial));
+  const stored = serial === undefined ? undefined : call.state.get(certificateStorageKey(serial));
   const record = stored === undefined ? undefined : certificateCodec.decode(stored);
   const keyId =
     record === undefined ? undefined : findIssuerById(call.state, record.issuerId)?.certificate.subjectKeyId;

@@ -2,13 +2,13 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { decodeStoredId } from '../apply.ts';
-import { certificateKey } from '../keys.ts';
+import { certificateStorageKey } from '../keys.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { decideRevocation, buildRevocationFact } from '../revocation/revoke-certificate.ts';
 import { requireAccount, type AcmeResponse, type AcmeRequest, createSignedRequestHandler } from './acme-request.ts';
 import type { DirectoryPathParams } from './directory-path.ts';
 import { type AcmeKey, decodeBase64Url, type JwsValues, parseStoredJwk } from './jws.ts';
-import { certificateOwnerKey } from './keys.ts';
+import { certificateOwnerStorageKey } from './keys.ts';
 import { AcmeProblem } from './problem.ts';
 
 type Values = JwsValues & DirectoryPathParams;
@@ -31,13 +31,13 @@ function revoke(request: AcmeRequest): AcmeResponse {
   if (typeof reason !== 'number' || ![0, 1, 2, 3, 4, 5, 6, 9, 10].includes(reason))
     throw new AcmeProblem('badRevocationReason', 'the reason must be an RFC 5280 reason code');
   const { serial, spki } = requireStoredCertificate(call, decodeBase64Url('certificate', payload['certificate']));
-  const owner = call.state.get(certificateOwnerKey(serial));
+  const owner = call.state.get(certificateOwnerStorageKey(serial));
   const isAllowed =
     header.jwk === undefined
       ? owner !== undefined && decodeStoredId(owner) === requireAccount(request).id
       : Buffer.compare(header.jwk.key.export({ type: 'spki', format: 'der' }), spki) === 0;
   if (!isAllowed) throw new AcmeProblem('unauthorized', 'the certificate does not belong to this account or key');
-  const stored = call.state.get(certificateKey(serial));
+  const stored = call.state.get(certificateStorageKey(serial));
   if (stored !== undefined && certificateCodec.decode(stored).revokedAtMs !== undefined)
     throw new AcmeProblem('alreadyRevoked', 'the certificate is already revoked');
   const fact = buildRevocationFact(call.state, serial);
@@ -52,7 +52,7 @@ function requireStoredCertificate(call: Call, der: Buffer): { readonly serial: s
   };
   try {
     const { serial, publicKey } = parseCertificate(der, 'certificate');
-    const stored = call.state.get(certificateKey(serial));
+    const stored = call.state.get(certificateStorageKey(serial));
     const isStored = stored !== undefined && Buffer.compare(certificateCodec.decode(stored).certificate, der) === 0;
     return isStored ? { serial, spki: publicKey.spki } : unknown();
   } catch (cause) {

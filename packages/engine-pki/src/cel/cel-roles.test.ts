@@ -4,7 +4,7 @@ import {
   issue,
   parseIssuedCertificate,
   type RawFields,
-  getString,
+  getStringField,
   type TestPkiMount,
   createTestPkiMount,
   getReplyData,
@@ -123,7 +123,7 @@ describe('a CEL role', () => {
       name: 'web',
       cel_program: { variables: [{ name: 'x', expression: "'no'" }], expression: "x + '!'" },
     });
-    expect(getString(read, 'name')).toBe('web');
+    expect(getStringField(read, 'name')).toBe('web');
     await expect(issue(engine, baseRequest, 'cel/issue/web')).rejects.toThrow('no!');
     await engine.request('delete', 'cel/roles/web');
     await expect(issue(engine, baseRequest, 'cel/issue/web')).rejects.toThrow('CEL role not found');

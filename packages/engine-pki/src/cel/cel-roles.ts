@@ -3,7 +3,7 @@ import { type Call, type Decision, type Route, createRouteFactory, expectUnchang
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, isObject, objectField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { buildListReply, pageFields, type PaginationParams, readKeyPage } from '../certificates/list-page.ts';
+import { buildListReply, pageFields, type PaginationParams, readStorageKeyPage } from '../certificates/list-page.ts';
 import { celRoleKey, celRolePrefix } from '../keys.ts';
 import { celProgramLengthMax, celVariablesMax, resourceNameLengthMax } from '../limits.ts';
 import { type CelRole, celRoleCodec, type CelVariable, type PkiFact } from '../facts.generated.ts';
@@ -107,5 +107,5 @@ function deleteCelRole({ state }: Call, values: RoleName): Decision<PkiFact> {
 }
 
 async function listCelRoles({ state }: Call, page: PaginationParams): Promise<Decision<PkiFact>> {
-  return buildListReply(await readKeyPage(state, celRolePrefix, page), (rest) => rest);
+  return buildListReply(await readStorageKeyPage(state, celRolePrefix, page), (rest) => rest);
 }

@@ -19,7 +19,7 @@ import {
   type OutputFormatValues,
   outputFormatFields,
   rolePathFields,
-  type RoleName,
+  type RolePathParams,
 } from '../certificates/issue-fields.ts';
 import { checkKeyAgainstRole } from '../certificates/sign-csr.ts';
 import { celRoleKey } from '../keys.ts';
@@ -28,7 +28,7 @@ import { buildRoleProfile } from '../roles/role-profile.ts';
 import { evaluateCelProgram } from './offload-program.ts';
 import { toLeafRequest, type ValidationOutput } from './validation-output.ts';
 
-interface CelIssueValues extends RoleName, OutputFormatValues {
+interface CelIssueValues extends RolePathParams, OutputFormatValues {
   readonly request: JsonObject;
 }
 export const celIssueFields: { readonly [K in keyof CelIssueValues]: FieldSpec<CelIssueValues[K]> } = {

@@ -1,7 +1,7 @@
 import type { EngineGauge } from '@lockstep/contract/engine-gauge';
 import { readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
-import { expiryCounterKey, expiryCounterPrefix } from '../keys.ts';
+import { expiringCountStorageKey, expiryCounterPrefix } from '../keys.ts';
 import { expiryMetricWindowHoursMax } from '../limits.ts';
 
 const windows: readonly (readonly [name: string, hours: number])[] = [
@@ -22,7 +22,7 @@ export async function countExpiringCertificates(
   const now = Math.floor(nowMs / 3600_000);
   const keys = await state.keys({
     prefix: expiryCounterPrefix,
-    from: expiryCounterKey(nowMs / 1000),
+    from: expiringCountStorageKey(nowMs / 1000),
     limit: expiryMetricWindowHoursMax,
   });
   const counts = Object.fromEntries(windows.map(([name]) => [name, 0]));

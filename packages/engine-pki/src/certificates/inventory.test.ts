@@ -3,9 +3,9 @@ import {
   issue,
   type RawFields,
   type TestPkiMount,
-  getString,
+  getStringField,
   createTestPkiMount,
-  buildWebRole,
+  buildTestRoleFields,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
@@ -21,7 +21,7 @@ beforeAll(async () => {
   await mount.request(
     'write',
     'roles/web-2',
-    buildWebRole({ allow_any_name: true, allowed_uri_sans: '*', issuer_ref: 'second' }),
+    buildTestRoleFields({ allow_any_name: true, allowed_uri_sans: '*', issuer_ref: 'second' }),
   );
   const created: readonly (readonly [string, string, RawFields])[] = [
     ['a', 'web', { common_name: 'a.example.com', ttl: '1h' }],
@@ -30,7 +30,7 @@ beforeAll(async () => {
     ['d', 'web-2', { common_name: 'notexample.com', ttl: '4h', uri_sans: 'spiffe://example.com/ns/x' }],
   ];
   for (const [name, role, fields] of created)
-    serials.set(getString(await issue(mount, fields, `issue/${role}`), 'serial_number'), name);
+    serials.set(getStringField(await issue(mount, fields, `issue/${role}`), 'serial_number'), name);
 });
 
 const sorted = (letters: string): readonly string[] => letters.split('').toSorted();

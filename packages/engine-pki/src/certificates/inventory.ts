@@ -8,15 +8,15 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { parseIpAddress, formatIpAddress } from '@lockstep/x509/general-names';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import {
-  certificateKey,
+  certificateStorageKey,
   certificatePrefix,
-  encodeExpiry,
-  encodeIndexName,
-  inventoryKey,
+  encodeSortableExpiry,
+  encodeNameForIndex,
+  certificateIndexKey,
   issuerRoleIndexPrefix,
-  inventoryPrefix,
+  certificateIndexPrefix,
   nameIndexPrefix,
-  parseInventoryKeySuffix,
+  parseCertificateIndexKey,
 } from '../keys.ts';
 import { certificateIndexPageSize, resourceNameLengthMax, uriLengthMax } from '../limits.ts';
 import { type Certificate, certificateCodec } from '../facts.generated.ts';
@@ -56,7 +56,7 @@ interface SearchQuery {
   readonly after: number;
 }
 
-export interface SearchCandidate {
+export interface CertificateSearchCandidate {
   /** Serial number in lower-case hex. */
   readonly serial: string;
   /** Certificate record; undefined if it does not match the query. */
@@ -71,7 +71,7 @@ export async function* searchCertificates(
   call: Call,
   values: CertificateSearchParams,
   after: string,
-): AsyncGenerator<SearchCandidate> {
+): AsyncGenerator<CertificateSearchCandidate> {
   const { state } = call;
   const query = parseQuery(call, values);
   const last = after === '' ? undefined : findCertificate(state, after);
@@ -94,7 +94,7 @@ function parseQuery(call: Call, values: CertificateSearchParams): SearchQuery {
   const ip = parseIpAddress(name);
   const fullName = (ip === undefined ? name : formatIpAddress(ip)).toLowerCase();
   return {
-    name: fullName === '' ? '' : encodeIndexName(fullName),
+    name: fullName === '' ? '' : encodeNameForIndex(fullName),
     includesSubdomains,
     fullName,
     issuerId: found?.id,
@@ -113,7 +113,7 @@ function parseTimeBound(call: Call, field: string, text: string): number {
 }
 
 function findCertificate(state: ReadableState, serial: string): Certificate | undefined {
-  const stored = state.get(certificateKey(serial));
+  const stored = state.get(certificateStorageKey(serial));
   return stored === undefined ? undefined : certificateCodec.decode(stored);
 }
 
@@ -128,7 +128,7 @@ function scanSerials(state: ReadableState, query: SearchQuery, last: Cursor | un
 }
 
 async function* scanBySerial(state: ReadableState, after: string): AsyncGenerator<string> {
-  const from = after === '' ? certificatePrefix : `${certificateKey(after)}\0`;
+  const from = after === '' ? certificatePrefix : `${certificateStorageKey(after)}\0`;
   for await (const key of scanKeys(state, certificatePrefix, from)) yield key.slice(certificatePrefix.length);
 }
 
@@ -154,7 +154,7 @@ async function* scanByName(state: ReadableState, query: SearchQuery, last: Curso
     if (at !== undefined && at > prefix && !at.startsWith(prefix)) continue;
     const from = at?.startsWith(prefix) === true ? `${at}\0` : prefix;
     for await (const key of scanKeys(state, prefix, from)) {
-      const { serial } = parseInventoryKeySuffix(key);
+      const { serial } = parseCertificateIndexKey(key);
       const record = query.includesSubdomains ? findCertificate(state, serial) : undefined;
       const folded = key.slice(nameIndexPrefix.length, key.lastIndexOf('/'));
       if (record === undefined || findFirstMatchingName(record, query) === folded) yield serial;
@@ -164,7 +164,7 @@ async function* scanByName(state: ReadableState, query: SearchQuery, last: Curso
 
 function findFirstMatchingName({ names }: Certificate, { name, includesSubdomains }: SearchQuery): string | undefined {
   const folded = names
-    .map(encodeIndexName)
+    .map(encodeNameForIndex)
     .filter((candidate) => candidate === name || (includesSubdomains && candidate.startsWith(`${name}.`)));
   return folded.toSorted()[0];
 }
@@ -175,22 +175,22 @@ async function* scanByIssuerAndRole(
   query: SearchQuery,
   last: Cursor | undefined,
 ): AsyncGenerator<string> {
-  const prefix = query.issuerId === undefined ? inventoryPrefix : `${inventoryPrefix}${query.issuerId}/`;
-  let from = last === undefined ? prefix : `${inventoryKey(last.issuerId, last.role, last)}\0`;
+  const prefix = query.issuerId === undefined ? certificateIndexPrefix : `${certificateIndexPrefix}${query.issuerId}/`;
+  let from = last === undefined ? prefix : `${certificateIndexKey(last.issuerId, last.role, last)}\0`;
   for (;;) {
     const [key] = await state.keys({ prefix, from, limit: 1 });
     if (key === undefined) return;
     const [, issuerId = '', role = ''] = key.split('/');
     const group = issuerRoleIndexPrefix(issuerId, role);
-    const begin = `${issuerRoleIndexPrefix(issuerId, query.role ?? role)}${encodeExpiry(query.after)}`;
+    const begin = `${issuerRoleIndexPrefix(issuerId, query.role ?? role)}${encodeSortableExpiry(query.after)}`;
     if (query.role !== undefined && role !== query.role) {
       // Skip ahead to the requested role's index entries. If the scan is already past that role, skip to the next
       // issuer.
-      from = key < begin ? begin : `${inventoryPrefix}${issuerId}0`;
+      from = key < begin ? begin : `${certificateIndexPrefix}${issuerId}0`;
       continue;
     }
     for await (const found of scanKeys(state, group, key < begin ? begin : key)) {
-      const { serial, notAfterSeconds } = parseInventoryKeySuffix(found);
+      const { serial, notAfterSeconds } = parseCertificateIndexKey(found);
       if (notAfterSeconds >= query.before) break;
       yield serial;
     }

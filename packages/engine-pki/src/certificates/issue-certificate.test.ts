@@ -18,16 +18,16 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { pkiFacts } from '../facts.generated.ts';
 import { issueCertificate } from './issue-certificate.ts';
 import { issueFields } from './issue-fields.ts';
-import { certificateKey } from '../keys.ts';
+import { certificateStorageKey } from '../keys.ts';
 import { commonNameLengthMax } from '../limits.ts';
 import {
   issue,
   parseIssuedCertificate,
   type RawFields,
   type TestPkiMount,
-  getString,
+  getStringField,
   createTestPkiMount,
-  buildWebRole,
+  buildTestRoleFields,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
@@ -37,7 +37,7 @@ beforeAll(async () => {
 
 /** Requests a certificate with the given role overrides, and returns the error message or `allowed`. */
 async function getRejection(role: RawFields, fields: RawFields): Promise<string> {
-  await mount.request('write', 'roles/changed', buildWebRole(role));
+  await mount.request('write', 'roles/changed', buildTestRoleFields(role));
   return await mount.request('write', 'issue/changed', fields).then(
     () => 'allowed',
     (error: Error) => error.message,
@@ -54,7 +54,7 @@ describe('rejects a certificate request', () => {
 
   test('with Vault’s error if the issuer does not exist', async () => {
     const empty = await createTestPkiMount();
-    await empty.request('write', 'roles/lost', buildWebRole({ issuer_ref: 'nobody' }));
+    await empty.request('write', 'roles/lost', buildTestRoleFields({ issuer_ref: 'nobody' }));
     await expect(empty.request('write', 'issue/lost', { common_name: 'a.example.com' })).rejects.toMatchObject({
       code: 'failed-precondition',
       message: 'could not fetch the CA certificate (was one set?): unable to find PKI issuer for reference: nobody',
@@ -487,7 +487,7 @@ describe('an issued certificate', () => {
     'verifies against a root of type %s for every leaf key type',
     async (type, { skip }) => {
       const freshMount = await createTestPkiMount({ root: { key_type: type } });
-      const root = new X509Certificate(getString(freshMount.root, 'certificate'));
+      const root = new X509Certificate(getStringField(freshMount.root, 'certificate'));
       const created: string[] = [];
       for (const [key_type, key_bits] of [
         ['ec', 0],
@@ -499,9 +499,9 @@ describe('an issued certificate', () => {
         const leaf = await issue(freshMount, { common_name: 'a.example.com', key_type, key_bits });
         const certificate = parseIssuedCertificate(leaf);
         expect(certificate.verify(root.publicKey)).toBe(true);
-        expect(certificate.checkPrivateKey(createPrivateKey(getString(leaf, 'private_key')))).toBe(true);
+        expect(certificate.checkPrivateKey(createPrivateKey(getStringField(leaf, 'private_key')))).toBe(true);
         expect(leaf['private_key_type']).toBe(key_type);
-        created.push(getString(leaf, 'certificate'));
+        created.push(getStringField(leaf, 'certificate'));
       }
       if (!hasOpenssl) skip('openssl is not installed');
       const files = Object.fromEntries(created.map((text, at) => [`${at}.pem`, text]));
@@ -517,7 +517,7 @@ describe('an issued certificate', () => {
         ],
         {
           ...files,
-          'root.pem': getString(freshMount.root, 'certificate'),
+          'root.pem': getStringField(freshMount.root, 'certificate'),
         },
       );
       expect(checked.status, checked.output).toBe(0);
@@ -530,10 +530,10 @@ describe('an issued certificate', () => {
       role: { signature_bits: 512, key_type: 'rsa' },
     });
     const leaf = await issue(freshMount, { common_name: 'a.example.com', ip_sans: '10.0.0.1' });
-    const decoded = forge.pki.certificateFromPem(getString(leaf, 'certificate'));
-    expect(forge.pki.certificateFromPem(getString(freshMount.root, 'certificate')).verify(decoded)).toBe(true);
+    const decoded = forge.pki.certificateFromPem(getStringField(leaf, 'certificate'));
+    expect(forge.pki.certificateFromPem(getStringField(freshMount.root, 'certificate')).verify(decoded)).toBe(true);
     expect(decoded.siginfo.algorithmOid).toBe(forge.pki.oids['sha512WithRSAEncryption']);
-    expect(getString(leaf, 'private_key')).toContain('BEGIN RSA PRIVATE KEY');
+    expect(getStringField(leaf, 'private_key')).toContain('BEGIN RSA PRIVATE KEY');
     expect(
       new x509.X509Certificate(parseIssuedCertificate(leaf).raw).getExtension(x509.KeyUsagesExtension)?.usages,
     ).toBe(x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyEncipherment);
@@ -594,7 +594,7 @@ describe('an issued certificate', () => {
   });
 
   test('never gets a forbidden SAN from its common name, even if cn_validations is disabled', async () => {
-    await mount.request('write', 'roles/unchecked', buildWebRole({ cn_validations: 'disabled' }));
+    await mount.request('write', 'roles/unchecked', buildTestRoleFields({ cn_validations: 'disabled' }));
     expect(
       parseIssuedCertificate(await issue(mount, { common_name: 'evil.com' }, 'issue/unchecked')).subjectAltName,
     ).toBeUndefined();
@@ -612,7 +612,7 @@ describe('an issued certificate', () => {
   });
 
   test('is capped at the maximum TTL, with a warning', async () => {
-    await mount.request('write', 'roles/short', buildWebRole({ ttl: '1h', max_ttl: '2h' }));
+    await mount.request('write', 'roles/short', buildTestRoleFields({ ttl: '1h', max_ttl: '2h' }));
     const reply = await mount.request('write', 'issue/short', { common_name: 'a.example.com', ttl: '3h' });
     expect(reply.warnings).toEqual(['TTL "3h0m0s" is longer than permitted maxTTL "2h0m0s", so maxTTL is being used']);
     expect(reply.data?.['expiration']).toBe(Math.floor(mount.nowMs() / 1000) + 7200);
@@ -627,7 +627,7 @@ describe('an issued certificate', () => {
     expect(reply.warnings?.[0]).toBe(
       'TTL "1000h0m0s" is longer than permitted maxTTL "768h0m0s", so maxTTL is being used',
     );
-    await freshMount.request('write', 'roles/default', buildWebRole({ ttl: 0, max_ttl: '2h' }));
+    await freshMount.request('write', 'roles/default', buildTestRoleFields({ ttl: 0, max_ttl: '2h' }));
     expect(
       (await freshMount.request('write', 'issue/default', { common_name: 'a.example.com' })).warnings,
     ).toBeUndefined();
@@ -670,11 +670,11 @@ describe('the reply', () => {
     for (const format of ['pem', 'der', 'pem_bundle']) {
       for (const private_key_format of ['der', 'pkcs8']) {
         const created = await issue(mount, { common_name: 'a.example.com', format, private_key_format });
-        const text = getString(created, 'certificate');
+        const text = getStringField(created, 'certificate');
         const certificate = new X509Certificate(
           format === 'der' ? Buffer.from(text, 'base64') : text.slice(text.indexOf('-----BEGIN CERTIFICATE')),
         );
-        const keyText = getString(created, 'private_key');
+        const keyText = getStringField(created, 'private_key');
         const type = private_key_format === 'pkcs8' ? 'pkcs8' : 'sec1';
         const key =
           format === 'der'
@@ -684,7 +684,9 @@ describe('the reply', () => {
         if (format !== 'der')
           expect(keyText).toContain(type === 'pkcs8' ? 'BEGIN PRIVATE KEY' : 'BEGIN EC PRIVATE KEY');
         if (format === 'pem_bundle') expect(text.match(/-----BEGIN [A-Z ]+-----/g)).toHaveLength(3);
-        expect(certificate.serialNumber.toLowerCase()).toBe(getString(created, 'serial_number').replaceAll(':', ''));
+        expect(certificate.serialNumber.toLowerCase()).toBe(
+          getStringField(created, 'serial_number').replaceAll(':', ''),
+        );
       }
     }
   });
@@ -706,7 +708,7 @@ describe('the reply', () => {
     });
     const reply = typeof created.reply === 'function' ? {} : created.reply;
     const key = createPrivateKey({
-      key: Buffer.from(getString(reply.data ?? {}, 'private_key'), 'base64'),
+      key: Buffer.from(getStringField(reply.data ?? {}, 'private_key'), 'base64'),
       format: 'der',
       type: 'pkcs8',
     });
@@ -716,10 +718,10 @@ describe('the reply', () => {
   });
 
   test('warns if the role overrides the requested key type', async () => {
-    await mount.request('write', 'roles/fixed', buildWebRole({ key_type: 'ec', key_bits: 384 }));
+    await mount.request('write', 'roles/fixed', buildTestRoleFields({ key_type: 'ec', key_bits: 384 }));
     const reply = await mount.request('write', 'issue/fixed', { common_name: 'a.example.com', key_type: 'rsa' });
     expect(reply.warnings).toEqual(['parameters key_type and key_bits ignored as role had specific values']);
-    expect(createPublicKey(getString(reply.data ?? {}, 'certificate')).asymmetricKeyDetails?.namedCurve).toBe(
+    expect(createPublicKey(getStringField(reply.data ?? {}, 'certificate')).asymmetricKeyDetails?.namedCurve).toBe(
       'secp384r1',
     );
     expect(
@@ -735,7 +737,7 @@ describe('certificate storage', () => {
     const before = freshMount.state.size;
     await issue(freshMount, { common_name: 'a.example.com' });
     expect(freshMount.state.size).toBe(before + 4);
-    await freshMount.request('write', 'roles/gone', buildWebRole({ no_store: true }));
+    await freshMount.request('write', 'roles/gone', buildTestRoleFields({ no_store: true }));
     const size = freshMount.state.size;
     await issue(freshMount, { common_name: 'a.example.com' }, 'issue/gone');
     expect(freshMount.state.size).toBe(size);
@@ -743,7 +745,7 @@ describe('certificate storage', () => {
 
   test('conflicts with a concurrent change to the role, issuer or default issuer', async () => {
     const changes: readonly (readonly ['write' | 'patch', string, RawFields])[] = [
-      ['write', 'roles/web', buildWebRole({ ttl: '2h' })],
+      ['write', 'roles/web', buildTestRoleFields({ ttl: '2h' })],
       ['patch', 'issuer/default', { issuer_name: 'renamed' }],
     ];
     for (const change of changes) {
@@ -807,7 +809,7 @@ describe('a retry with the same idempotency key', () => {
       },
     });
     if (recorded.kind === 'conflict') throw new Error('conflict');
-    return { serial: getString(recorded.reply.data ?? {}, 'serial_number'), results };
+    return { serial: getStringField(recorded.reply.data ?? {}, 'serial_number'), results };
   }
 
   test('revokes the previous certificate in the transaction that issues the next', async () => {
@@ -831,7 +833,7 @@ describe('a retry with the same idempotency key', () => {
     await freshMount.request('write', 'revoke', { serial_number: first.serial });
     const second = await issueAgain(freshMount, first.results);
     await issueAgain(freshMount, [undefined, { issued: 'ab' }, { other: 1 }]);
-    expect(freshMount.state.readable.get(certificateKey(second.serial.replaceAll(':', '')))).toBeDefined();
+    expect(freshMount.state.readable.get(certificateStorageKey(second.serial.replaceAll(':', '')))).toBeDefined();
     expect((await freshMount.request('list', 'certs/revoked')).data?.['keys']).toEqual([first.serial]);
   });
 });

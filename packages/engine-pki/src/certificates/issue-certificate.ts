@@ -12,7 +12,7 @@ import {
   type IssueValues,
   type ValidityValues,
 } from './issue-fields.ts';
-import { certificateKey } from '../keys.ts';
+import { certificateStorageKey } from '../keys.ts';
 import { signLeafCertificate } from './leaf.ts';
 import {
   type ResolvedIssuer,
@@ -135,7 +135,7 @@ export function decideLeafIssuance(
       role: found.name,
       isStored: !role.no_store,
       isLeased: role.generate_lease && !role.no_store,
-      names: listIndexedNames(names),
+      names: listCommonNameAndSans(names),
       expects: [found.expect],
     },
     values,
@@ -172,7 +172,7 @@ export function buildIssuanceDecision(leaf: SignedLeaf, request: OutputFormatVal
   const notAfterSeconds = notAfterMs / 1000;
   return {
     facts: [{ type: 'certificateIssued', serial, issuerId: signer.id, notAfterSeconds, certificate, role, names }],
-    expects: [...expects, { kind: 'absent', key: certificateKey(serial) }],
+    expects: [...expects, { kind: 'absent', key: certificateStorageKey(serial) }],
     ...(leaf.isLeased ? { lease: buildLease(leaf) } : {}),
     reply,
   };
@@ -192,7 +192,7 @@ export function revokeLeasedCertificate(call: Call, { payload }: IssuedCredentia
 }
 
 /** Returns a certificate's distinct common name and SANs, under which it is indexed for search. */
-export function listIndexedNames({ commonName, alternatives }: ValidatedNames): readonly string[] {
+export function listCommonNameAndSans({ commonName, alternatives }: ValidatedNames): readonly string[] {
   const { dns, emails, ips, uris, others } = alternatives;
   const all = [...dns, ...emails, ...ips.map(formatIpAddress), ...uris, ...others.map(({ value }) => value)];
   return [...new Set(commonName === undefined ? all : [commonName, ...all])];

@@ -72,10 +72,10 @@ export const outputFormatFields: { readonly [K in keyof OutputFormatValues]: Fie
   }),
 };
 
-export interface RoleName {
+export interface RolePathParams {
   readonly role: string;
 }
-export const rolePathFields: { readonly [K in keyof RoleName]: FieldSpec<RoleName[K]> } = {
+export const rolePathFields: { readonly [K in keyof RolePathParams]: FieldSpec<RolePathParams[K]> } = {
   role: textField({ required: true, max: resourceNameLengthMax, description: 'name of the role to issue with' }),
 };
 
@@ -101,7 +101,7 @@ const subjectFields: { readonly [K in keyof SubjectValues]: FieldSpec<SubjectVal
 };
 
 /** Fields of a leaf certificate request, excluding the key. */
-type LeafFieldValues = CertificateNameValues & ValidityValues & OutputFormatValues & RoleName & SubjectValues;
+type LeafFieldValues = CertificateNameValues & ValidityValues & OutputFormatValues & RolePathParams & SubjectValues;
 const leafFields: { readonly [K in keyof LeafFieldValues]: FieldSpec<LeafFieldValues[K]> } = {
   ...certificateNameFields,
   ...validityFields,

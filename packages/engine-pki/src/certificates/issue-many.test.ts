@@ -5,10 +5,10 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { certificatesPerBatchMax } from '../limits.ts';
 import {
   type RawFields,
-  getString,
+  getStringField,
   type TestPkiMount,
   createTestPkiMount,
-  buildWebRole,
+  buildTestRoleFields,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
@@ -39,8 +39,8 @@ describe('batch issuance', () => {
       undefined,
     ]);
     expect(found[1]?.['error']).toContain('common name evil.org not allowed by this role');
-    expect(new X509Certificate(getString(found[0] ?? {}, 'certificate')).subject).toBe('CN=a.example.com');
-    expect(getString(found[3] ?? {}, 'certificate')).toContain('PRIVATE KEY');
+    expect(new X509Certificate(getStringField(found[0] ?? {}, 'certificate')).subject).toBe('CN=a.example.com');
+    expect(getStringField(found[3] ?? {}, 'certificate')).toContain('PRIVATE KEY');
     expect(mount.state.size).toBe(size + 2 * 3 + 2);
   });
 
@@ -54,7 +54,7 @@ describe('batch issuance', () => {
   test('conflicts with a concurrent change to the role', async () => {
     const requests = [{ common_name: 'a.example.com' }, { common_name: 'b.example.com' }];
     const decision = await mount.decide('write', 'issue-many/web', { requests });
-    await mount.request('write', 'roles/web', buildWebRole({ ttl: '2h' }));
+    await mount.request('write', 'roles/web', buildTestRoleFields({ ttl: '2h' }));
     expect(mount.record(decision).kind).toBe('conflict');
   });
 

@@ -7,12 +7,12 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import type { PkiFact } from '../facts.generated.ts';
 import { certificatesPerBatchMax } from '../limits.ts';
 import { issueCertificate, revokeSupersededCertificates } from './issue-certificate.ts';
-import { type IssuerPathParams, issueFields, rolePathFields, type RoleName, signFields } from './issue-fields.ts';
+import { type IssuerPathParams, issueFields, rolePathFields, type RolePathParams, signFields } from './issue-fields.ts';
 import { signCsr } from './sign-csr.ts';
 
 type BatchItem = { readonly [name: string]: unknown };
 
-export interface BatchIssuanceValues extends RoleName {
+export interface BatchIssuanceValues extends RolePathParams {
   readonly requests: readonly BatchItem[];
 }
 export const batchIssuanceFields: { readonly [K in keyof BatchIssuanceValues]: FieldSpec<BatchIssuanceValues[K]> } = {

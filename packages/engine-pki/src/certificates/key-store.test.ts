@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
-import { hasOpenssl, runOpenssl, runWithFiles } from '@lockstep/x509/csr.fixture';
+import { hasOpenssl, runOpenssl, runCommandWithTempFiles } from '@lockstep/x509/csr.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { issue, getString, type TestPkiMount, createTestPkiMount } from '../pki-mount.fixture.ts';
+import { issue, getStringField, type TestPkiMount, createTestPkiMount } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeAll(async () => {
@@ -16,7 +16,7 @@ describe('a PKCS #12 file', () => {
     async (key_type, { skip }) => {
       if (!hasOpenssl) skip('openssl is not installed');
       const created = await issue(mount, { common_name: 'a.example.com', key_type, pkcs12_password: password });
-      const files = { 'a.p12': Buffer.from(getString(created, 'pkcs12'), 'base64') };
+      const files = { 'a.p12': Buffer.from(getStringField(created, 'pkcs12'), 'base64') };
       const args = ['pkcs12', '-in', 'a.p12', '-nodes', '-passin', `pass:${password}`];
       const { output, status } = runOpenssl(args, files);
       expect([status, output.match(/BEGIN CERTIFICATE/g)?.length, output.includes('PRIVATE KEY')]).toEqual([
@@ -32,7 +32,9 @@ describe('a PKCS #12 file', () => {
     if (spawnSync('keytool', ['-help']).error !== undefined) skip('keytool is not installed');
     const created = await issue(mount, { common_name: 'a.example.com', pkcs12_password: 'password' });
     const args = ['-list', '-v', '-keystore', 'a.p12', '-storetype', 'PKCS12', '-storepass', 'password'];
-    const { output } = runWithFiles('keytool', args, { 'a.p12': Buffer.from(getString(created, 'pkcs12'), 'base64') });
+    const { output } = runCommandWithTempFiles('keytool', args, {
+      'a.p12': Buffer.from(getStringField(created, 'pkcs12'), 'base64'),
+    });
     expect(output).toMatch(/Entry type: PrivateKeyEntry\s+Certificate chain length: 2/);
   });
 });

@@ -2,7 +2,7 @@
 // are pre-encoded.
 import { type Der, sequence } from '@lockstep/x509/der';
 import { buildSubjectAltName, buildSubjectKeyIdentifier } from '@lockstep/x509/extensions';
-import { countNames } from '@lockstep/x509/general-names';
+import { countAlternativeNames } from '@lockstep/x509/general-names';
 import { computeKeyIdentifier, type PublicKey } from '@lockstep/x509/public-key';
 import { type SigningKey, selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
@@ -44,7 +44,7 @@ export function signLeafCertificate(leaf: LeafParams): Buffer {
     issuer.authorityKeyId,
     leaf.urlExtensions,
   ];
-  if (countNames(names.alternatives) > 0)
+  if (countAlternativeNames(names.alternatives) > 0)
     extensions.push(buildSubjectAltName(names.alternatives, { isSubjectEmpty: subject.length === emptyNameLength }));
   return writeCertificate(
     {

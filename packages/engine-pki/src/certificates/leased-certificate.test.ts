@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { issue, createTestPkiMount, buildWebRole } from '../pki-mount.fixture.ts';
+import { issue, createTestPkiMount, buildTestRoleFields } from '../pki-mount.fixture.ts';
 
 test('revoking a lease revokes its certificate unless the certificate has expired', async () => {
   const mount = await createTestPkiMount();
-  const reply = await mount.request('write', 'roles/leased', buildWebRole({ generate_lease: true, ttl: '1h' }));
+  const reply = await mount.request('write', 'roles/leased', buildTestRoleFields({ generate_lease: true, ttl: '1h' }));
   expect(reply.warnings?.[0]).toContain('it is encouraged to disable generate_lease');
   const listRevokedSerials = async (): Promise<unknown> =>
     await mount.request('list', 'certs/revoked').then(

@@ -3,7 +3,7 @@ import type { Reply } from '@lockstep/contract/engine';
 import { namesPerCertificateMax } from '@lockstep/x509/limits';
 import { describe, expect, test } from 'vitest';
 import { certificateDetailsPageBytesMax, certificateDetailsPageSizeMax } from '../limits.ts';
-import { issue, getString, type TestPkiMount, createTestPkiMount, getReplyData } from '../pki-mount.fixture.ts';
+import { issue, getStringField, type TestPkiMount, createTestPkiMount, getReplyData } from '../pki-mount.fixture.ts';
 
 const list = (pki: TestPkiMount, fields: object = {}): Promise<Reply> =>
   pki.request('list', 'certs/detailed', { ...fields });
@@ -33,11 +33,11 @@ describe('the detailed certificate list', () => {
   test('includes roots and revoked certificates', async () => {
     const pki = await createTestPkiMount();
     const leaf = await issue(pki, { common_name: 'a.example.com', alt_names: 'b.example.com', ip_sans: '' });
-    const serial = getString(leaf, 'serial_number');
+    const serial = getStringField(leaf, 'serial_number');
     await pki.request('write', 'revoke', { serial_number: serial });
     const reply = await list(pki);
-    const x509 = new X509Certificate(getString(leaf, 'certificate'));
-    expect(getKeys(reply).toSorted()).toEqual([serial, getString(pki.root, 'serial_number')].toSorted());
+    const x509 = new X509Certificate(getStringField(leaf, 'certificate'));
+    expect(getKeys(reply).toSorted()).toEqual([serial, getStringField(pki.root, 'serial_number')].toSorted());
     expect(getKeyInfo(reply)[serial]).toEqual({
       common_name: 'a.example.com',
       issuer: 'CN=Trial Root',
@@ -53,7 +53,7 @@ describe('the detailed certificate list', () => {
       certificate: leaf['certificate'],
     });
     expect(getKeyInfo(reply)[serial]?.['revocation_time']).toBeGreaterThan(0);
-    expect(getKeyInfo(reply)[getString(pki.root, 'serial_number')]).toMatchObject({
+    expect(getKeyInfo(reply)[getStringField(pki.root, 'serial_number')]).toMatchObject({
       common_name: 'Trial Root',
       revocation_time: 0,
     });
@@ -85,7 +85,7 @@ describe('the detailed certificate list', () => {
       (_, at) => `${label}.${label}.${label}.${at}.example.com`,
     );
     const large = await issue(pki, { common_name: 'large.example.com', alt_names: names.join(',') });
-    const bytes = new X509Certificate(getString(large, 'certificate')).raw.length;
+    const bytes = new X509Certificate(getStringField(large, 'certificate')).raw.length;
     const count = Math.ceil(certificateDetailsPageBytesMax / bytes) + 1;
     for (let at = 1; at < count; at++)
       await issue(pki, { common_name: 'large.example.com', alt_names: names.join(',') });

@@ -24,7 +24,7 @@ export interface Page {
 }
 
 /** Reads one page of keys under `prefix`, starting after `after`, and strips the prefix. */
-export async function readKeyPage(
+export async function readStorageKeyPage(
   state: ReadableState,
   prefix: string,
   { after, limit }: PaginationParams,

@@ -4,8 +4,8 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { encodePem } from '@lockstep/x509/pem';
 import { formatSerial, parseSerial } from '@lockstep/x509/serials';
 import { formatIsoTime } from '../iso-time.ts';
-import { certificateKey, certificatePrefix, parseRevocationKey, revokedPrefix } from '../keys.ts';
-import { buildListReply, type PaginationParams, readKeyPage } from './list-page.ts';
+import { certificateStorageKey, certificatePrefix, parseRevocationKey, revokedPrefix } from '../keys.ts';
+import { buildListReply, type PaginationParams, readStorageKeyPage } from './list-page.ts';
 import { type Certificate, certificateCodec, type PkiFact } from '../facts.generated.ts';
 
 interface SerialValues {
@@ -37,7 +37,7 @@ export function readCertificatePem(call: Call, { serial }: SerialValues): Decisi
 export const buildDerReply = (der: Uint8Array): Reply => ({ raw: { contentType: 'application/pkix-cert', body: der } });
 
 /** Reply with an empty body, returned if the mount has no issuer. */
-export const emptyReply: Reply = { raw: { contentType: 'application/pkix-cert', body: Buffer.alloc(0) } };
+export const emptyCertificateReply: Reply = { raw: { contentType: 'application/pkix-cert', body: Buffer.alloc(0) } };
 
 export function buildPemReply(ders: readonly Uint8Array[]): Reply {
   const body = Buffer.from(ders.map((der) => encodePem('CERTIFICATE', der)).join('\n'));
@@ -45,7 +45,7 @@ export function buildPemReply(ders: readonly Uint8Array[]): Reply {
 }
 
 function requireCertificate(state: ReadableState, text: string): Certificate {
-  const stored = state.get(certificateKey(parseSerial('serial', text)));
+  const stored = state.get(certificateStorageKey(parseSerial('serial', text)));
   if (stored === undefined) throw new LockstepError('not-found', '');
   return certificateCodec.decode(stored);
 }
@@ -53,13 +53,13 @@ function requireCertificate(state: ReadableState, text: string): Certificate {
 /** Lists the serial numbers of stored certificates in sorted order. */
 export async function listCertificates(call: Call, page: PaginationParams): Promise<Decision<PkiFact>> {
   const after = page.after === '' ? '' : parseSerial('after', page.after);
-  return buildListReply(await readKeyPage(call.state, certificatePrefix, { ...page, after }), formatSerial);
+  return buildListReply(await readStorageKeyPage(call.state, certificatePrefix, { ...page, after }), formatSerial);
 }
 
 /** Lists the serial numbers of revoked certificates, by issuer and then in order of revocation. */
 export async function listRevokedCertificates(call: Call, page: PaginationParams): Promise<Decision<PkiFact>> {
   if (page.after !== '') throw new LockstepError('invalid-input', 'after is not supported for revoked certificates');
-  return buildListReply(await readKeyPage(call.state, revokedPrefix, page), (rest) =>
+  return buildListReply(await readStorageKeyPage(call.state, revokedPrefix, page), (rest) =>
     formatSerial(parseRevocationKey(`${revokedPrefix}${rest}`).serial),
   );
 }

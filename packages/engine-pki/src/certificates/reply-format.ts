@@ -1,7 +1,7 @@
 // Formats an issued certificate as PEM, base64 DER or a PEM bundle.
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KeyPair } from '@lockstep/x509/generate-key';
-import { writeKeyStore } from '@lockstep/x509/pkcs12';
+import { encodePkcs12KeyStore } from '@lockstep/x509/pkcs12';
 import { encodePem } from '@lockstep/x509/pem';
 import { formatSerial } from '@lockstep/x509/serials';
 import type { OutputFormatValues } from './issue-fields.ts';
@@ -59,7 +59,7 @@ export function formatIssuance(issuance: IssuanceResult, options: OutputFormatVa
 function buildPkcs12Field({ certificate, issuer, key, keyStore }: IssuanceResult): JsonObject {
   if (key === undefined || keyStore === undefined) return {};
   const certificates = [certificate, ...issuer.chain.map(({ der }) => der)];
-  return { pkcs12: writeKeyStore({ pkcs8: key.pkcs8, certificates, ...keyStore }).toString('base64') };
+  return { pkcs12: encodePkcs12KeyStore({ pkcs8: key.pkcs8, certificates, ...keyStore }).toString('base64') };
 }
 
 function selectKeyEncoding(

@@ -9,7 +9,7 @@ import { buildSubjectAttribute, buildCsrPem, type TestKeyPair, generateTestKeyPa
 import * as x509 from '@peculiar/x509';
 import fc from 'fast-check';
 import { beforeAll, expect, test } from 'vitest';
-import { issue, type RawFields, getString, type TestPkiMount, createTestPkiMount } from '../pki-mount.fixture.ts';
+import { issue, type RawFields, getStringField, type TestPkiMount, createTestPkiMount } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 let keys: readonly TestKeyPair[];
@@ -262,7 +262,7 @@ function findValidityViolations(certificate: x509.X509Certificate, rules: TestRo
   const isBound = rules.not_after_bound !== 'permit';
   if (isBound && endsMs > Math.max(longestMs, ...others))
     violations.push(`expires at ${certificate.notAfter.toISOString()}`);
-  if (endsMs > new x509.X509Certificate(getString(mount.root, 'certificate')).notAfter.getTime())
+  if (endsMs > new x509.X509Certificate(getStringField(mount.root, 'certificate')).notAfter.getTime())
     violations.push('outlives its issuer');
   return violations;
 }
@@ -304,7 +304,7 @@ test('no certificate violates its role, for random roles and requests', async ()
   let issued = 0;
   const decide = async (rules: TestRole, path: string, fields: RawFields): Promise<void> => {
     try {
-      const certificate = getString(await issue(mount, fields, path), 'certificate');
+      const certificate = getStringField(await issue(mount, fields, path), 'certificate');
       issued += 1;
       expect(findViolations(certificate, rules)).toEqual([]);
     } catch (error) {

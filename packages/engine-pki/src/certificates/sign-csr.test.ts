@@ -10,7 +10,7 @@ import {
   type TestPkiMount,
   createTestPkiMount,
   getReplyData,
-  buildWebRole,
+  buildTestRoleFields,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
@@ -23,7 +23,7 @@ beforeAll(async () => {
 });
 
 async function getRejection(role: RawFields, fields: RawFields): Promise<string> {
-  await mount.request('write', 'roles/changed', buildWebRole(role));
+  await mount.request('write', 'roles/changed', buildTestRoleFields(role));
   return await mount.request('write', 'sign/changed', fields).then(
     () => 'allowed',
     (error: Error) => error.message,
@@ -122,7 +122,11 @@ describe('a signed certificate', () => {
 
   test('takes names from the fields or the CSR as the role specifies, and warns about ignored names', async () => {
     const csr = buildCsrPem({ key, commonName: 'c.example.com', names: { dns: ['d.example.com'] } });
-    await mount.request('write', 'roles/fields', buildWebRole({ use_csr_common_name: false, use_csr_sans: false }));
+    await mount.request(
+      'write',
+      'roles/fields',
+      buildTestRoleFields({ use_csr_common_name: false, use_csr_sans: false }),
+    );
     const byFields = await issue(
       mount,
       { csr, common_name: 'a.example.com', alt_names: 'b.example.com' },

@@ -8,10 +8,10 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import {
   issue,
   type RawFields,
-  getString,
+  getStringField,
   type TestPkiMount,
   createTestPkiMount,
-  buildWebRole,
+  buildTestRoleFields,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
@@ -31,7 +31,7 @@ const usage = (...bits: number[]): ReturnType<typeof sequence> =>
   sequence(oids.keyUsage, derTrue, octetString(encodeNamedBits(bits)));
 
 async function signRequest(csr: string, fields: RawFields = {}, path = 'sign-verbatim'): Promise<x509.X509Certificate> {
-  return new x509.X509Certificate(getString(await issue(mount, { csr, ...fields }, path), 'certificate'));
+  return new x509.X509Certificate(getStringField(await issue(mount, { csr, ...fields }, path), 'certificate'));
 }
 
 describe('sign-verbatim', () => {
@@ -87,7 +87,7 @@ describe('sign-verbatim', () => {
   });
 
   test('does not store the certificate if the role sets no_store', async () => {
-    await mount.request('write', 'roles/gone', buildWebRole({ no_store: true }));
+    await mount.request('write', 'roles/gone', buildTestRoleFields({ no_store: true }));
     const size = mount.state.size;
     await signRequest(buildCsrPem({ key, subject }), {}, 'sign-verbatim/gone');
     expect(mount.state.size).toBe(size);

@@ -23,7 +23,7 @@ import {
   type OutputFormatValues,
   outputFormatFields,
   type IssuerPathParams,
-  type RoleName,
+  type RolePathParams,
   type ValidityValues,
   validityFields,
 } from './issue-fields.ts';
@@ -69,7 +69,7 @@ export const signVerbatimFields: { readonly [K in keyof SignVerbatimValues]: Fie
  */
 export function signVerbatim(
   call: Call,
-  values: SignVerbatimValues & Partial<RoleName> & IssuerPathParams,
+  values: SignVerbatimValues & Partial<RolePathParams> & IssuerPathParams,
 ): Decision<PkiFact> {
   checkSignatureBits(values);
   const found = values.role === undefined ? undefined : requireRole(call.state, values.role);

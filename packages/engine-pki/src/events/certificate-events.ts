@@ -3,7 +3,7 @@ import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { ReadableState } from '@lockstep/contract/state';
 import { formatSerial } from '@lockstep/x509/serials';
 import { formatIsoTime } from '../iso-time.ts';
-import { certificateKey } from '../keys.ts';
+import { certificateStorageKey } from '../keys.ts';
 import { type Certificate, certificateCodec, type PkiFact } from '../facts.generated.ts';
 
 /** Adds a `pki/revoke` event for each certificate that the handler revokes, unless it is revoked already. */
@@ -35,7 +35,7 @@ export function buildExpiryEvents(state: ReadableState, serial: string): readonl
 }
 
 function findCertificate(state: ReadableState, serial: string): Certificate | undefined {
-  const stored = state.get(certificateKey(serial));
+  const stored = state.get(certificateStorageKey(serial));
   return stored === undefined ? undefined : certificateCodec.decode(stored);
 }
 

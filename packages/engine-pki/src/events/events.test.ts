@@ -2,9 +2,9 @@ import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { ReadableState } from '@lockstep/contract/state';
 import { expect, test } from 'vitest';
 import { pki } from '../engine.ts';
-import { expiryScanKey } from '../keys.ts';
+import { expiryScanStorageKey } from '../keys.ts';
 import { expiryScanBatchSizeMax } from '../limits.ts';
-import { issue, type TestPkiMount, createTestPkiMount, buildWebRole } from '../pki-mount.fixture.ts';
+import { issue, type TestPkiMount, createTestPkiMount, buildTestRoleFields } from '../pki-mount.fixture.ts';
 import { writeExpiryEventConfig } from './expiry-config.ts';
 
 const hour = 3600_000;
@@ -18,15 +18,15 @@ async function step(
   state = mount.state.readable,
 ): Promise<readonly EngineEvent[]> {
   mount.advance(afterMs);
-  expect(mount.state.due(mount.nowMs())).toContain(expiryScanKey);
-  const decision = (await pki.due?.(mount.call({ state }), expiryScanKey)) ?? expect.unreachable();
+  expect(mount.state.due(mount.nowMs())).toContain(expiryScanStorageKey);
+  const decision = (await pki.due?.(mount.call({ state }), expiryScanStorageKey)) ?? expect.unreachable();
   expect(mount.record(decision).kind).toBe('applied');
   return decision.events ?? [];
 }
 
 test('reports a certificate once, unless it is revoked, expired or filtered out by role', async () => {
   const mount = await open();
-  await mount.request('write', 'roles/other', buildWebRole({}));
+  await mount.request('write', 'roles/other', buildTestRoleFields({}));
   for (const ttl of ['1h', '10h', '30h']) await issue(mount, { common_name: `${ttl}.example.com`, ttl });
   await issue(mount, { common_name: 'other.example.com', ttl: '10h' }, 'issue/other');
   const { serial_number } = await issue(mount, { common_name: 'revoked.example.com', ttl: '10h' });
@@ -36,7 +36,7 @@ test('reports a certificate once, unless it is revoked, expired or filtered out 
   expect(await step(mount, 4 * hour)).toEqual([]);
   expect(names(await step(mount, hour))).toEqual(['30h.example.com']);
   await mount.request('write', config, { certificate_notice: 0 });
-  expect(mount.state.due(mount.nowMs() + hour)).not.toContain(expiryScanKey);
+  expect(mount.state.due(mount.nowMs() + hour)).not.toContain(expiryScanStorageKey);
 });
 
 test('scan steps are bounded and skip certificates outside the notice period', async () => {

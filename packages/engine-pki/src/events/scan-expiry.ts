@@ -6,12 +6,12 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import {
-  encodeExpiry,
-  expiryScanKey,
+  encodeSortableExpiry,
+  expiryScanStorageKey,
   issuerRoleIndexPrefix,
-  inventoryPrefix,
+  certificateIndexPrefix,
   issuerPrefix,
-  parseInventoryKeySuffix,
+  parseCertificateIndexKey,
 } from '../keys.ts';
 import {
   expiryScanIntervalMs,
@@ -29,7 +29,7 @@ import type { ExpiryScan, PkiFact } from '../facts.generated.ts';
  * repeats nor loses events.
  */
 export async function scanExpiringCertificates({ state, now }: Call): Promise<Decision<PkiFact>> {
-  const expects = [expectUnchanged(state, expiryScanKey)];
+  const expects = [expectUnchanged(state, expiryScanStorageKey)];
   const before = readExpiryScanState(state);
   if (before.dueMs === 0) return { reply: {} };
   const scan = getCurrentPass(before, Math.floor(now / 1000));
@@ -53,7 +53,12 @@ export async function scanExpiringCertificates({ state, now }: Call): Promise<De
 function getCurrentPass(scan: ExpiryScan, nowSeconds: number): ExpiryScan {
   if (scan.cursor !== '') return scan;
   const fromSeconds = Math.max(scan.untilSeconds, nowSeconds);
-  return { ...scan, fromSeconds, untilSeconds: nowSeconds + scan.certificateNoticeSeconds, cursor: inventoryPrefix };
+  return {
+    ...scan,
+    fromSeconds,
+    untilSeconds: nowSeconds + scan.certificateNoticeSeconds,
+    cursor: certificateIndexPrefix,
+  };
 }
 
 async function readNextSerials(
@@ -64,15 +69,15 @@ async function readNextSerials(
   if (scan.fromSeconds >= scan.untilSeconds) return { serials, cursor: '' };
   let { cursor } = scan;
   for (let read = 0; read < expiryScanBatchSizeMax; read++) {
-    const [key] = await state.keys({ prefix: inventoryPrefix, from: cursor, limit: 1 });
+    const [key] = await state.keys({ prefix: certificateIndexPrefix, from: cursor, limit: 1 });
     if (key === undefined) return { serials, cursor: '' };
     const [, issuerId = '', role = ''] = key.split('/');
     const group = issuerRoleIndexPrefix(issuerId, role);
-    const { serial, notAfterSeconds } = parseInventoryKeySuffix(key);
+    const { serial, notAfterSeconds } = parseCertificateIndexKey(key);
     const isWanted = scan.roles.length === 0 || scan.roles.includes(role);
     // "0" follows "/" in ASCII, so this cursor skips the remaining certificates of this issuer and role.
     if (!isWanted || notAfterSeconds >= scan.untilSeconds) cursor = `${group.slice(0, -1)}0`;
-    else if (notAfterSeconds < scan.fromSeconds) cursor = `${group}${encodeExpiry(scan.fromSeconds)}`;
+    else if (notAfterSeconds < scan.fromSeconds) cursor = `${group}${encodeSortableExpiry(scan.fromSeconds)}`;
     else {
       serials.push(serial);
       cursor = `${key}\0`;

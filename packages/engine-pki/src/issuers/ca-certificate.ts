@@ -11,10 +11,10 @@ import {
   buildSubjectAltName,
   buildSubjectKeyIdentifier,
 } from '@lockstep/x509/extensions';
-import { countNames } from '@lockstep/x509/general-names';
+import { countAlternativeNames } from '@lockstep/x509/general-names';
 import { encodeOrganisationAttributes, buildSubjectName } from '@lockstep/x509/subject';
 import { parseRequestedNames } from '../certificates/issue-fields.ts';
-import { issuerNameKey, urlsConfigKey } from '../keys.ts';
+import { issuerNameIndexKey, urlsConfigKey } from '../keys.ts';
 import { roleCodec } from '../facts.generated.ts';
 import { type ValidatedNames, checkNames, parseNameRules } from '../roles/name-rules.ts';
 import { checkResourceName } from '../roles/resource-name.ts';
@@ -38,7 +38,7 @@ export interface CaNames {
   readonly names: ValidatedNames;
 }
 
-export function buildCaNames(values: CaSubjectValues): CaNames {
+export function buildCaSubjectAndSans(values: CaSubjectValues): CaNames {
   if (values.common_name === undefined || values.common_name === '')
     throw new LockstepError('invalid-input', 'the common_name field is required', { field: 'common_name' });
   const names = checkNames(parseRequestedNames(values), anyNameRules);
@@ -63,7 +63,9 @@ export function buildCaExtensions(
     ...(purposes === undefined ? [] : [purposes]),
     buildCaBasicConstraints(values.max_path_length < 0 ? undefined : values.max_path_length),
     buildSubjectKeyIdentifier(keyId),
-    ...(countNames(alternatives) === 0 ? [] : [buildSubjectAltName(alternatives, { isSubjectEmpty: false })]),
+    ...(countAlternativeNames(alternatives) === 0
+      ? []
+      : [buildSubjectAltName(alternatives, { isSubjectEmpty: false })]),
     ...(constraints === undefined ? [] : [constraints]),
   ];
 }
@@ -78,14 +80,14 @@ export function reserveIssuerName(state: ReadableState, name: string): readonly 
   checkResourceName('issuer_name', name);
   if (name === 'default')
     throw new LockstepError('invalid-input', 'issuer_name must not be "default", which is reserved');
-  const key = issuerNameKey(name);
+  const key = issuerNameIndexKey(name);
   if (state.get(key) !== undefined)
     throw new LockstepError('invalid-input', `issuer name already in use: issuer_name "${name}" is in use`);
   return [{ kind: 'absent', key }];
 }
 
 /** Builds a reply, omitting `warnings` if there are none. */
-export function buildReply(data: JsonObject, warnings: readonly string[]): Reply {
+export function buildReplyWithWarnings(data: JsonObject, warnings: readonly string[]): Reply {
   return warnings.length === 0 ? { data } : { data, warnings };
 }
 

@@ -140,9 +140,9 @@ export const generateIntermediateFields: {
   }),
 };
 
-export type SignedCaValues = CaSubjectValues & CaConstraintValues;
-export const signedCaFields: {
-  readonly [K in keyof SignedCaValues]: FieldSpec<SignedCaValues[K]>;
+export type CaCertificateValues = CaSubjectValues & CaConstraintValues;
+export const caCertificateFields: {
+  readonly [K in keyof CaCertificateValues]: FieldSpec<CaCertificateValues[K]>;
 } = { ...subjectFields, ...constraintFields };
 
 export function checkSignatureBits(values: Pick<CaSubjectValues, 'signature_bits'>): void {

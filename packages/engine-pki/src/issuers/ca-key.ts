@@ -11,7 +11,7 @@ import { generateUuid } from '@lockstep/contract/uuid';
 import { decodeStoredId } from '../apply.ts';
 import { parseKeyType } from '../certificates/issue-certificate.ts';
 import type { OutputFormatValues } from '../certificates/issue-fields.ts';
-import { caKeyStorageKey, caKeyPrefix, defaultKeyIdKey } from '../keys.ts';
+import { caKeyStorageKey, caKeyPrefix, defaultKeyIdStorageKey } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
 import { type CaKey, caKeyCodec, type PkiFact } from '../facts.generated.ts';
 import { checkResourceName } from '../roles/resource-name.ts';
@@ -44,7 +44,7 @@ export async function createCaKey(call: Call, values: Omit<CaKeyValues, 'key_ref
   const pair = await generateKey(call, spec);
   const record: CaKey = { name, type: spec.type, bits: spec.bits, pkcs8: pair.pkcs8 };
   const id = generateUuid(call.random);
-  const isFirst = call.state.get(defaultKeyIdKey) === undefined;
+  const isFirst = call.state.get(defaultKeyIdStorageKey) === undefined;
   return {
     id,
     name,
@@ -89,7 +89,7 @@ export async function requireCaKey(state: ReadableState, ref: string): Promise<S
 
 /** Returns the ID of the configured default key, falling back to the default issuer's key. */
 export function getDefaultKeyId(state: ReadableState): string | undefined {
-  const stored = state.get(defaultKeyIdKey);
+  const stored = state.get(defaultKeyIdStorageKey);
   return stored === undefined ? findIssuer(state, 'default')?.issuer.record.keyId : decodeStoredId(stored);
 }
 

@@ -1,8 +1,8 @@
 import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import type { PkiFact } from '../facts.generated.ts';
-import { issuerKey } from '../keys.ts';
-import { loadIssuersAndKeys, buildIssuerFacts } from './issuer-chains.ts';
+import { issuerStorageKey } from '../keys.ts';
+import { loadIssuersAndKeys, buildIssuerChangeFacts } from './issuer-chains.ts';
 import { findIssuer } from './load-issuer.ts';
 
 /**
@@ -18,8 +18,8 @@ export async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerPa
   const warning = `Deleted issuer ${id} (via issuer_ref ${issuer_ref}); this was configured as the default issuer. Operations without an explicit issuer will not work until a new default is configured.`;
   const rest = before.issuers.filter((known) => known.id !== id);
   return {
-    facts: [{ type: 'issuerDeleted', issuerId: id }, ...(await buildIssuerFacts(rest, []))],
-    expects: [before.unchanged, expectUnchanged(call.state, issuerKey(id)), ...expects],
+    facts: [{ type: 'issuerDeleted', issuerId: id }, ...(await buildIssuerChangeFacts(rest, []))],
+    expects: [before.unchanged, expectUnchanged(call.state, issuerStorageKey(id)), ...expects],
     reply: isDefault ? { warnings: [warning] } : {},
   };
 }

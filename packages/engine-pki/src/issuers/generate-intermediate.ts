@@ -1,14 +1,14 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { FieldSpec } from '@lockstep/contract/fields';
 import { buildCaBasicConstraints, buildSubjectAltName } from '@lockstep/x509/extensions';
-import { countNames } from '@lockstep/x509/general-names';
+import { countAlternativeNames } from '@lockstep/x509/general-names';
 import { encodePem } from '@lockstep/x509/pem';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCsr } from '@lockstep/x509/write-csr';
 import type { PkiFact } from '../facts.generated.ts';
 import { issuersPerMountMax } from '../limits.ts';
 import { loadIssuersAndKeys, checkIssuerAndKeyLimit } from './issuer-chains.ts';
-import { buildCaNames, getAiaWarnings, buildReply } from './ca-certificate.ts';
+import { buildCaSubjectAndSans, getAiaWarnings, buildReplyWithWarnings } from './ca-certificate.ts';
 import { type GenerateIntermediateValues, generateIntermediateFields, checkSignatureBits } from './ca-fields.ts';
 import { resolveCaKey, formatPrivateKey } from './ca-key.ts';
 
@@ -18,13 +18,15 @@ import { resolveCaKey, formatPrivateKey } from './ca-key.ts';
  */
 export async function generateIntermediate(call: Call, values: GenerateIntermediateValues): Promise<Decision<PkiFact>> {
   checkSignatureBits(values);
-  const { subject, names } = buildCaNames(values);
+  const { subject, names } = buildCaSubjectAndSans(values);
   const existing = await loadIssuersAndKeys(call.state);
   checkIssuerAndKeyLimit(issuersPerMountMax - 1, existing);
   const key = await resolveCaKey(call, values);
   const { alternatives } = names;
   const extensions = [
-    ...(countNames(alternatives) === 0 ? [] : [buildSubjectAltName(alternatives, { isSubjectEmpty: false })]),
+    ...(countAlternativeNames(alternatives) === 0
+      ? []
+      : [buildSubjectAltName(alternatives, { isSubjectEmpty: false })]),
     ...(values.add_basic_constraints ? [buildCaBasicConstraints(undefined)] : []),
   ];
   const algorithm = selectSignatureAlgorithm(key.signing.record, {
@@ -38,7 +40,7 @@ export async function generateIntermediate(call: Call, values: GenerateIntermedi
     isSecret: privateKey !== undefined,
     facts: key.facts,
     expects: [...(key.facts.length === 0 ? [] : [existing.unchanged]), ...key.expects],
-    reply: buildReply(
+    reply: buildReplyWithWarnings(
       {
         csr: values.format === 'pem_bundle' && privateKey !== undefined ? `${privateKey}\n${csr}` : csr,
         key_id: key.id,

@@ -4,11 +4,11 @@ import { hasOpenssl, runOpenssl } from '@lockstep/x509/csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { certificateCodec } from '../facts.generated.ts';
-import { certificateKey } from '../keys.ts';
+import { certificateStorageKey } from '../keys.ts';
 import {
   type RawFields,
   type TestPkiMount,
-  getString,
+  getStringField,
   createTestPkiMount,
   getReplyData,
 } from '../pki-mount.fixture.ts';
@@ -119,7 +119,7 @@ describe('a root', () => {
         ttl: '100h',
       }),
     );
-    const root = new X509Certificate(getString(created, 'certificate'));
+    const root = new X509Certificate(getStringField(created, 'certificate'));
     expect(root.ca).toBe(true);
     expect(root.verify(root.publicKey)).toBe(true);
     expect(root.checkIssued(root)).toBe(true);
@@ -157,11 +157,11 @@ describe('a root', () => {
         private_key_format: 'pkcs8',
       }),
     );
-    const key = createPrivateKey(getString(created, 'private_key'));
-    const root = new X509Certificate(getString(created, 'issuing_ca'));
+    const key = createPrivateKey(getStringField(created, 'private_key'));
+    const root = new X509Certificate(getStringField(created, 'issuing_ca'));
     expect(root.checkPrivateKey(key)).toBe(true);
     expect(created['private_key_type']).toBe('ec');
-    expect(getString(created, 'certificate')).toContain('BEGIN PRIVATE KEY');
+    expect(getStringField(created, 'certificate')).toContain('BEGIN PRIVATE KEY');
   });
 
   test('has name constraints that OpenSSL enforces', async ({ skip }) => {
@@ -169,8 +169,8 @@ describe('a root', () => {
     const freshMount = await createTestPkiMount({ root: { permitted_dns_domains: 'example.org' } });
     const leaf = getReplyData(await freshMount.request('write', 'issue/web', { common_name: 'a.example.com' }));
     const checked = runOpenssl(['verify', '-attime', String(freshMount.nowMs() / 1000), '-CAfile', 'r.pem', 'l.pem'], {
-      'r.pem': getString(freshMount.root, 'certificate'),
-      'l.pem': getString(leaf, 'certificate'),
+      'r.pem': getStringField(freshMount.root, 'certificate'),
+      'l.pem': getStringField(leaf, 'certificate'),
     });
     expect(checked.output).toContain('permitted subtree violation');
   });
@@ -185,8 +185,8 @@ describe('a root', () => {
     );
     const configured = await freshMount.request('read', 'config/issuers');
     expect(configured.data?.['default']).toBe(freshMount.root['issuer_id']);
-    const serial = getString(second, 'serial_number').replaceAll(':', '');
-    const stored = freshMount.state.readable.get(certificateKey(serial));
+    const serial = getStringField(second, 'serial_number').replaceAll(':', '');
+    const stored = freshMount.state.readable.get(certificateStorageKey(serial));
     expect(stored === undefined ? undefined : certificateCodec.decode(stored).issuerId).toBe(second['issuer_id']);
   });
 
@@ -208,6 +208,6 @@ describe('a root', () => {
         not_after: '9999-12-31T23:59:59Z',
       }),
     );
-    expect(new X509Certificate(getString(created, 'certificate')).validTo).toBe('Dec 31 23:59:59 9999 GMT');
+    expect(new X509Certificate(getStringField(created, 'certificate')).validTo).toBe('Dec 31 23:59:59 9999 GMT');
   });
 });

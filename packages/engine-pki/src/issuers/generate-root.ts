@@ -7,16 +7,16 @@ import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { computeRootValidity } from '../certificates/validity.ts';
-import { defaultIssuerKey, followsLatestIssuerKey } from '../keys.ts';
+import { defaultIssuerStorageKey, followLatestIssuerStorageKey } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
 import { type Issuer, issuerCodec, type PkiFact } from '../facts.generated.ts';
-import { loadIssuersAndKeys, buildIssuerFacts, checkIssuerAndKeyLimit } from './issuer-chains.ts';
+import { loadIssuersAndKeys, buildIssuerChangeFacts, checkIssuerAndKeyLimit } from './issuer-chains.ts';
 import {
   type CaNames,
   buildCaExtensions,
-  buildCaNames,
+  buildCaSubjectAndSans,
   reserveIssuerName,
-  buildReply,
+  buildReplyWithWarnings,
   getAiaWarnings,
 } from './ca-certificate.ts';
 import { checkSignatureBits, type GenerateRootValues } from './ca-fields.ts';
@@ -29,7 +29,7 @@ import { type ResolvedCaKey, resolveCaKey, formatPrivateKey } from './ca-key.ts'
 export async function generateRoot(call: Call, values: GenerateRootValues): Promise<Decision<PkiFact>> {
   checkSignatureBits(values);
   const nameExpects = reserveIssuerName(call.state, values.issuer_name);
-  const caNames = buildCaNames(values);
+  const caNames = buildCaSubjectAndSans(values);
   const validity = computeRootValidity(call, values);
   const existing = await loadIssuersAndKeys(call.state);
   checkIssuerAndKeyLimit(issuersPerMountMax - 1, existing);
@@ -45,12 +45,12 @@ export async function generateRoot(call: Call, values: GenerateRootValues): Prom
     isSecret: key.exportedKey !== undefined,
     facts: [
       ...key.facts,
-      ...(await buildIssuerFacts(existing.issuers, [{ id: issuerId, record }])),
-      ...buildDefaultIssuerFacts(call, issuerId),
+      ...(await buildIssuerChangeFacts(existing.issuers, [{ id: issuerId, record }])),
+      ...buildSetDefaultIssuerFacts(call, issuerId),
       { type: 'certificateIssued', serial, issuerId, notAfterSeconds, certificate, role: '-', names },
     ],
     expects: [existing.unchanged, ...nameExpects, ...key.expects],
-    reply: buildReply(
+    reply: buildReplyWithWarnings(
       {
         ...formatCertificate(certificate, key, values),
         expiration: notAfterSeconds,
@@ -74,9 +74,9 @@ export async function rotateRoot(call: Call, values: GenerateRootValues): Promis
  * Returns the change that makes this issuer the default. Returns no change if a default already exists and
  * `default_follows_latest_issuer` is off.
  */
-export function buildDefaultIssuerFacts(call: Pick<Call, 'state'>, issuerId: string): readonly PkiFact[] {
+export function buildSetDefaultIssuerFacts(call: Pick<Call, 'state'>, issuerId: string): readonly PkiFact[] {
   const keepsDefault =
-    call.state.get(defaultIssuerKey) !== undefined && call.state.get(followsLatestIssuerKey) === undefined;
+    call.state.get(defaultIssuerStorageKey) !== undefined && call.state.get(followLatestIssuerStorageKey) === undefined;
   return keepsDefault ? [] : [{ type: 'defaultIssuerSet', issuerId }];
 }
 

@@ -9,13 +9,18 @@ import type { PublicKey } from '@lockstep/x509/public-key';
 import { aliasField } from '@lockstep/contract/canonical';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { defaultKeyIdKey } from '../keys.ts';
+import { defaultKeyIdStorageKey } from '../keys.ts';
 import { pemBundleLengthMax, issuersPerMountMax } from '../limits.ts';
 import type { CaKey, Issuer, PkiFact } from '../facts.generated.ts';
-import { loadIssuersAndKeys, type IssuersAndKeys, buildIssuerFacts, checkIssuerAndKeyLimit } from './issuer-chains.ts';
-import { getAiaWarnings, buildReply } from './ca-certificate.ts';
+import {
+  loadIssuersAndKeys,
+  type IssuersAndKeys,
+  buildIssuerChangeFacts,
+  checkIssuerAndKeyLimit,
+} from './issuer-chains.ts';
+import { getAiaWarnings, buildReplyWithWarnings } from './ca-certificate.ts';
 import { checkKeyName } from './ca-key.ts';
-import { buildDefaultIssuerFacts, createIssuerRecord } from './generate-root.ts';
+import { buildSetDefaultIssuerFacts, createIssuerRecord } from './generate-root.ts';
 
 export interface PemBundleValues {
   readonly pem_bundle: string;
@@ -99,17 +104,17 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
     ...keys.flatMap(({ id, added: key }): readonly PkiFact[] =>
       key === undefined ? [] : [{ type: 'keyAdded', keyId: id, key }],
     ),
-    ...(firstKey !== undefined && call.state.get(defaultKeyIdKey) === undefined
+    ...(firstKey !== undefined && call.state.get(defaultKeyIdStorageKey) === undefined
       ? [{ type: 'defaultKeySet', keyId: firstKey.id } as const]
       : []),
     ...linked.map(({ id, issuer }): PkiFact => ({ type: 'issuerUpdated', issuerId: id, issuer: issuer.record })),
-    ...(await buildIssuerFacts(existing, added)),
-    ...(signer === undefined ? [] : buildDefaultIssuerFacts(call, signer.id)),
+    ...(await buildIssuerChangeFacts(existing, added)),
+    ...(signer === undefined ? [] : buildSetDefaultIssuerFacts(call, signer.id)),
   ];
   return {
     facts,
     expects: [before.unchanged],
-    reply: buildReply(
+    reply: buildReplyWithWarnings(
       {
         imported_issuers: listOrNull(added.map(({ id }) => id)),
         existing_issuers: listOrNull(issuers.filter(({ added: record }) => record === undefined).map(({ id }) => id)),

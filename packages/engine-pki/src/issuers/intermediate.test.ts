@@ -7,10 +7,10 @@ import { pki } from '../engine.ts';
 import {
   issue,
   type RawFields,
-  getString,
+  getStringField,
   createTestPkiMount,
   getReplyData,
-  buildWebRole,
+  buildTestRoleFields,
 } from '../pki-mount.fixture.ts';
 
 const createEmptyMount = (): EngineHarness => tryEngine(pki, { random: randomBytes, mountPath: 'pki/' });
@@ -40,9 +40,9 @@ function verifyWithOpenssl(mount: EngineHarness, leaf: RawFields, root: RawField
       'l.pem',
     ],
     {
-      'r.pem': getString(root, 'certificate'),
+      'r.pem': getStringField(root, 'certificate'),
       'c.pem': Array.isArray(chain) ? chain.join('\n') : '',
-      'l.pem': getString(leaf, 'certificate'),
+      'l.pem': getStringField(leaf, 'certificate'),
     },
   );
   return output.trim();
@@ -55,7 +55,7 @@ describe('an intermediate CA under an external root', () => {
   beforeAll(async () => {
     company = await createTestPkiMount({ root: { common_name: 'Company Root', ttl: '700h' } });
     mount = createEmptyMount();
-    csr = getString(
+    csr = getStringField(
       await write(mount, 'intermediate/generate/internal', { common_name: 'Ours', key_type: 'ec' }),
       'csr',
     );
@@ -63,16 +63,16 @@ describe('an intermediate CA under an external root', () => {
 
   test('issues certificates that chain to the root', async ({ skip }) => {
     const signed = await write(company, 'root/sign-intermediate', { csr, common_name: 'Ours', ttl: '600h' });
-    const bundle = `${getString(signed, 'certificate')}\n${getString(company.root, 'certificate')}`;
+    const bundle = `${getStringField(signed, 'certificate')}\n${getStringField(company.root, 'certificate')}`;
     const imported = await write(mount, 'intermediate/set-signed', { certificate: bundle });
     expect(imported).toMatchObject({ imported_issuers: [expect.any(String), expect.any(String)], imported_keys: null });
     expect(await write(mount, 'intermediate/set-signed', { certificate: bundle })).toMatchObject({
       imported_issuers: null,
       existing_issuers: imported['imported_issuers'],
     });
-    await mount.request('write', 'roles/web', buildWebRole({ key_type: 'ec' }));
+    await mount.request('write', 'roles/web', buildTestRoleFields({ key_type: 'ec' }));
     const leaf = await issue(mount, { common_name: 'a.example.com', ttl: '1h' });
-    expect(new X509Certificate(getString(leaf, 'certificate')).issuer).toBe('CN=Ours');
+    expect(new X509Certificate(getStringField(leaf, 'certificate')).issuer).toBe('CN=Ours');
     expect(leaf['ca_chain']).toHaveLength(2);
     const short = await issue(mount, { common_name: 'a.example.com', ttl: '1h', remove_roots_from_chain: true });
     expect(short['ca_chain']).toHaveLength(1);
@@ -84,7 +84,7 @@ describe('an intermediate CA under an external root', () => {
     const leaf = await issue(company, { common_name: 'a.example.com' });
     await expect(write(createEmptyMount(), 'intermediate/set-signed', leaf)).rejects.toThrow('is not a CA');
     const exported = await write(createEmptyMount(), 'root/generate/exported', { common_name: 'x', key_type: 'ec' });
-    const certificate = `${getString(exported, 'private_key')}\n${getString(exported, 'certificate')}`;
+    const certificate = `${getStringField(exported, 'private_key')}\n${getStringField(exported, 'certificate')}`;
     await expect(write(createEmptyMount(), 'intermediate/set-signed', { certificate })).rejects.toThrow(
       'private keys found',
     );
@@ -99,7 +99,7 @@ describe('an intermediate CA under an external root', () => {
         issuer_name: `short-${path}`,
       });
       const signed = await write(company, `issuer/short-${path}/sign-intermediate`, { csr, ...fields });
-      return runOpenssl(['x509', '-noout', '-text', '-in', 'c.pem'], { 'c.pem': getString(signed, 'certificate') })
+      return runOpenssl(['x509', '-noout', '-text', '-in', 'c.pem'], { 'c.pem': getStringField(signed, 'certificate') })
         .output;
     };
     if (hasOpenssl) expect(await signWithPathLength(2)).toContain('CA:TRUE, pathlen:1');
@@ -111,9 +111,9 @@ describe('an intermediate CA under an external root', () => {
 
   test('cannot issue without its private key', async () => {
     const keylessMount = createEmptyMount();
-    await write(keylessMount, 'issuers/import/cert', { pem_bundle: getString(company.root, 'certificate') });
+    await write(keylessMount, 'issuers/import/cert', { pem_bundle: getStringField(company.root, 'certificate') });
     expect((await keylessMount.request('read', 'config/issuers')).data?.['default']).toBe('');
-    await keylessMount.request('write', 'roles/web', buildWebRole({ key_type: 'ec' }));
+    await keylessMount.request('write', 'roles/web', buildTestRoleFields({ key_type: 'ec' }));
     const id = await getOnlyIssuerId(keylessMount);
     await expect(write(keylessMount, `issuer/${id}/issue/web`, { common_name: 'a.example.com' })).rejects.toThrow(
       'this mount has no key for it',
@@ -128,14 +128,14 @@ describe('an imported CA', () => {
       key_type: 'ec',
       ttl: '700h',
     });
-    const [key, certificate] = [getString(created, 'private_key'), getString(created, 'certificate')];
+    const [key, certificate] = [getStringField(created, 'private_key'), getStringField(created, 'certificate')];
     for (const parts of [[`${key}\n${certificate}`], [certificate, key], [key, certificate]]) {
       const mount = createEmptyMount();
       for (const part of parts) await write(mount, part === key ? 'keys/import' : 'config/ca', { pem_bundle: part });
       const id = await getOnlyIssuerId(mount);
-      await mount.request('write', 'roles/web', buildWebRole({ key_type: 'ec' }));
+      await mount.request('write', 'roles/web', buildTestRoleFields({ key_type: 'ec' }));
       const leaf = await issue(mount, { common_name: 'a.example.com' }, `issuer/${id}/issue/web`);
-      expect(new X509Certificate(getString(leaf, 'certificate')).issuer).toBe('CN=Old');
+      expect(new X509Certificate(getStringField(leaf, 'certificate')).issuer).toBe('CN=Old');
     }
   });
 
@@ -164,16 +164,16 @@ describe('root rotation', () => {
     const mount = await createTestPkiMount({ root: { common_name: 'Old', ttl: '700h' } });
     const next = await write(mount, 'root/rotate/internal', { common_name: 'New', key_type: 'ec', ttl: '700h' });
     expect(next['issuer_name']).toBe('next');
-    const csr = getString(
+    const csr = getStringField(
       await write(mount, 'intermediate/cross-sign', { common_name: 'New', key_ref: next['key_id'] }),
       'csr',
     );
     const crossed = await write(mount, 'root/sign-intermediate', { csr, common_name: 'New', ttl: '600h' });
-    await write(mount, 'intermediate/set-signed', { certificate: getString(crossed, 'certificate') });
+    await write(mount, 'intermediate/set-signed', { certificate: getStringField(crossed, 'certificate') });
     expect((await write(mount, 'root/replace'))['default']).toBe(next['issuer_id']);
     const fields = { common_name: 'a.example.com', ttl: '1h', remove_roots_from_chain: true };
     const leaf = await issue(mount, fields);
-    expect(new X509Certificate(getString(leaf, 'certificate')).issuer).toBe('CN=New');
+    expect(new X509Certificate(getStringField(leaf, 'certificate')).issuer).toBe('CN=New');
     if (!hasOpenssl) skip('openssl is not installed');
     expect(verifyWithOpenssl(mount, leaf, next)).toBe('l.pem: OK');
     expect(verifyWithOpenssl(mount, leaf, mount.root)).toBe('l.pem: OK');
@@ -183,12 +183,12 @@ describe('root rotation', () => {
     const mount = await createTestPkiMount({ root: { common_name: 'Ours', ttl: '700h' } });
     const otherMount = await createTestPkiMount({ root: { common_name: 'Theirs', ttl: '600h' } });
     const signed = await write(mount, 'root/sign-self-issued', {
-      certificate: getString(otherMount.root, 'certificate'),
+      certificate: getStringField(otherMount.root, 'certificate'),
     });
     const leaf = await issue(otherMount, { common_name: 'a.example.com', ttl: '1h' });
     if (!hasOpenssl) skip('openssl is not installed');
     expect(verifyWithOpenssl(mount, { ...leaf, ca_chain: [signed['certificate']] }, mount.root)).toBe('l.pem: OK');
-    const certificate = getString(leaf, 'certificate');
+    const certificate = getStringField(leaf, 'certificate');
     await expect(write(mount, 'root/sign-self-issued', { certificate })).rejects.toThrow('is not a CA certificate');
   });
 });

@@ -2,11 +2,11 @@
 import { type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
-import { chargeWork, filterYielding, mapYielding } from '@lockstep/contract/work-budget';
+import { chargeWorkBudget, filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import { isIssuedBy, isSelfIssued } from '@lockstep/x509/parse-certificate';
 import { derivePublicKey } from '@lockstep/x509/import-key';
 import type { PublicKey } from '@lockstep/x509/public-key';
-import { caChangeCounterKey, caKeyStorageKey, caKeyPrefix, issuerPrefix } from '../keys.ts';
+import { caChangeCounterStorageKey, caKeyStorageKey, caKeyPrefix, issuerPrefix } from '../keys.ts';
 import { caChainLengthMax, issuersPerMountMax } from '../limits.ts';
 import { type CaKey, caKeyCodec, type Issuer, type PkiFact } from '../facts.generated.ts';
 import { findIssuerById, type ParsedIssuer, parseIssuerRecord } from './load-issuer.ts';
@@ -35,7 +35,7 @@ const parseKey = memoizeParser((bytes): Omit<CaKeyEntry, 'id'> => {
 });
 
 export async function loadIssuersAndKeys(state: ReadableState): Promise<IssuersAndKeys> {
-  const expect = expectUnchanged(state, caChangeCounterKey);
+  const expect = expectUnchanged(state, caChangeCounterStorageKey);
   const issuerKeys = await state.keys({ prefix: issuerPrefix, limit: issuersPerMountMax });
   const keyKeys = await state.keys({ prefix: caKeyPrefix, limit: issuersPerMountMax });
   const issuers = await mapYielding(issuerKeys, (key) => {
@@ -57,7 +57,7 @@ export function checkIssuerAndKeyLimit(max: number, { issuers, keys }: Pick<Issu
 }
 
 /** Builds the facts that add new issuers and update existing issuers whose chains have changed. */
-export async function buildIssuerFacts(
+export async function buildIssuerChangeFacts(
   before: readonly IssuerEntry[],
   added: readonly { readonly id: string; readonly record: Issuer }[],
 ): Promise<readonly PkiFact[]> {
@@ -116,7 +116,7 @@ export function findParentIssuers(
   return filterYielding(named, ({ issuer: { certificate: parent } }) => {
     const pair = `${child.id} ${Buffer.from(parent.publicKey.spki).toString('base64')}`;
     const cached = verified.get(pair);
-    chargeWork('building issuer chains', cached === undefined ? 500_000 : 2_000);
+    chargeWorkBudget('building issuer chains', cached === undefined ? 500_000 : 2_000);
     const isParent = cached ?? isIssuedBy(certificate, parent);
     verified.set(pair, isParent);
     return isParent;

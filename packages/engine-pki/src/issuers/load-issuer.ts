@@ -11,9 +11,9 @@ import { decodeStoredId } from '../apply.ts';
 import {
   caKeyStorageKey,
   clusterConfigKey,
-  defaultIssuerKey,
-  issuerKey,
-  issuerNameKey,
+  defaultIssuerStorageKey,
+  issuerStorageKey,
+  issuerNameIndexKey,
   urlsConfigKey,
 } from '../keys.ts';
 import {
@@ -27,7 +27,7 @@ import {
 import { getCrlShard } from '../revocation/revoked-shards.ts';
 import { expandUrlTemplates } from '../settings/urls.ts';
 
-export interface ChainLink {
+export interface CaChainCertificate {
   readonly pem: string;
   readonly der: Uint8Array;
   readonly isRoot: boolean;
@@ -38,7 +38,7 @@ export interface ParsedIssuer {
   readonly certificate: ParsedCertificate;
   readonly pem: string;
   /** CA chain from this issuer towards its root, limited to the certificates in the mount. */
-  readonly chain: readonly ChainLink[];
+  readonly chain: readonly CaChainCertificate[];
   /** Encoded authority key identifier extension for the certificates that this issuer signs. */
   readonly authorityKeyId: Buffer;
   /** Encoded AIA and CRL URL extensions, if the issuer has its own URLs and they are not templated. */
@@ -80,17 +80,17 @@ const noExtensions = Buffer.alloc(0);
 
 /** Looks up an issuer by ID, name or `default`. Returns undefined if it does not exist. */
 export function findIssuer(state: ReadableState, ref: string): ResolvedIssuer | undefined {
-  const indexKey = ref === 'default' ? defaultIssuerKey : issuerNameKey(ref);
-  const isId = ref !== 'default' && state.get(issuerKey(ref)) !== undefined;
+  const indexKey = ref === 'default' ? defaultIssuerStorageKey : issuerNameIndexKey(ref);
+  const isId = ref !== 'default' && state.get(issuerStorageKey(ref)) !== undefined;
   const named = isId ? undefined : state.get(indexKey);
   const id = isId ? ref : named === undefined ? undefined : decodeStoredId(named);
   if (id === undefined) return undefined;
-  const bytes = state.get(issuerKey(id));
+  const bytes = state.get(issuerStorageKey(id));
   assert(bytes !== undefined, 'an indexed issuer must exist');
   return {
     id,
     issuer: parseIssuer(bytes),
-    expects: [expectUnchanged(state, issuerKey(id)), ...(isId ? [] : [expectUnchanged(state, indexKey)])],
+    expects: [expectUnchanged(state, issuerStorageKey(id)), ...(isId ? [] : [expectUnchanged(state, indexKey)])],
   };
 }
 
@@ -114,7 +114,7 @@ export function requireSigningIssuer(state: ReadableState, ref: string): Resolve
 }
 
 export function findIssuerById(state: ReadableState, id: string): ParsedIssuer | undefined {
-  const bytes = state.get(issuerKey(id));
+  const bytes = state.get(issuerStorageKey(id));
   return bytes === undefined ? undefined : parseIssuer(bytes);
 }
 

@@ -8,25 +8,27 @@ import type { PkiFact } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { decodeStoredId } from '../apply.ts';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
-import { defaultIssuerKey, issuerPrefix } from '../keys.ts';
+import { defaultIssuerStorageKey, issuerPrefix } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
 import { type ResolvedIssuer, findIssuer, findIssuerById, createNoDefaultIssuerError } from './load-issuer.ts';
-import { buildDerReply, emptyReply, buildPemReply } from '../certificates/read-certificates.ts';
+import { buildDerReply, emptyCertificateReply, buildPemReply } from '../certificates/read-certificates.ts';
 
 /** Returns the default issuer's certificate in DER, or an empty response if there is none. */
 export function readCaDer(call: Call): Decision<PkiFact> {
   const found = findIssuer(call.state, 'default');
-  return { reply: found === undefined ? emptyReply : buildDerReply(found.issuer.record.certificate) };
+  return { reply: found === undefined ? emptyCertificateReply : buildDerReply(found.issuer.record.certificate) };
 }
 
 export function readCaPem(call: Call): Decision<PkiFact> {
   const found = findIssuer(call.state, 'default');
-  return { reply: found === undefined ? emptyReply : buildPemReply([found.issuer.record.certificate]) };
+  return { reply: found === undefined ? emptyCertificateReply : buildPemReply([found.issuer.record.certificate]) };
 }
 
 export function readCaChain(call: Call): Decision<PkiFact> {
   const found = findIssuer(call.state, 'default');
-  return { reply: found === undefined ? emptyReply : buildPemReply(found.issuer.chain.map(({ der }) => der)) };
+  return {
+    reply: found === undefined ? emptyCertificateReply : buildPemReply(found.issuer.chain.map(({ der }) => der)),
+  };
 }
 
 /** Returns the default issuer's certificate and chain as JSON, for `cert/ca` and `cert/ca_chain`. */
@@ -50,7 +52,7 @@ export function readCaJson(call: Call): Decision<PkiFact> {
 export async function listIssuers(call: Call, page: PageRequest): Promise<Decision<PkiFact>> {
   const ids = await listPage(call.state, issuerPrefix, page, issuersPerMountMax);
   if (ids.length === 0) throw new LockstepError('not-found', '');
-  const storedDefault = call.state.get(defaultIssuerKey);
+  const storedDefault = call.state.get(defaultIssuerStorageKey);
   const defaultId = storedDefault === undefined ? '' : decodeStoredId(storedDefault);
   const info = ids.map((id): readonly [string, JsonObject] => {
     const issuer = findIssuerById(call.state, id);

@@ -12,9 +12,15 @@ import { writeCertificate } from '@lockstep/x509/write-certificate';
 import type { OutputFormatValues, IssuerPathParams } from '../certificates/issue-fields.ts';
 import { computeIntermediateValidity } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
-import { certificateKey } from '../keys.ts';
-import { buildCaExtensions, type CaNames, buildCaNames, getAiaWarnings, buildReply } from './ca-certificate.ts';
-import { checkSignatureBits, type SignedCaValues, signedCaFields } from './ca-fields.ts';
+import { certificateStorageKey } from '../keys.ts';
+import {
+  buildCaExtensions,
+  type CaNames,
+  buildCaSubjectAndSans,
+  getAiaWarnings,
+  buildReplyWithWarnings,
+} from './ca-certificate.ts';
+import { checkSignatureBits, type CaCertificateValues, caCertificateFields } from './ca-fields.ts';
 import {
   type ResolvedIssuer,
   getIssuerUrlExtensions,
@@ -23,7 +29,7 @@ import {
   getIssuerSigningKey,
 } from './load-issuer.ts';
 
-export interface SignIntermediateValues extends SignedCaValues {
+export interface SignIntermediateValues extends CaCertificateValues {
   readonly csr: string;
   readonly use_csr_values: boolean;
   readonly skid: string;
@@ -31,7 +37,7 @@ export interface SignIntermediateValues extends SignedCaValues {
 export const signIntermediateFields: {
   readonly [K in keyof SignIntermediateValues]: FieldSpec<SignIntermediateValues[K]>;
 } = {
-  ...signedCaFields,
+  ...caCertificateFields,
   csr: textField({ default: '', max: csrPemLengthMax, description: 'PEM-encoded CSR (PKCS #10)' }),
   use_csr_values: booleanField({
     default: false,
@@ -50,7 +56,9 @@ export function signIntermediate(call: Call, values: SignIntermediateValues & Is
   const found = requireSigningIssuer(call.state, values.issuer_ref ?? 'default');
   const { id, issuer, expects } = found;
   const csr = verifyCsr(values.csr);
-  const caNames = values.use_csr_values ? getCsrNames(csr, values) : buildCaNames(applyDefaultCommonName(values, csr));
+  const caNames = values.use_csr_values
+    ? getCsrNames(csr, values)
+    : buildCaSubjectAndSans(applyDefaultCommonName(values, csr));
   const validity = computeIntermediateValidity(call, issuer, values);
   const serialBytes = generateSerial(call.random);
   const key = getIssuerSigningKey(call.state, issuer);
@@ -77,8 +85,8 @@ export function signIntermediate(call: Call, values: SignIntermediateValues & Is
   const names = [...new Set([...(commonName === undefined ? [] : [commonName]), ...alternatives.dns])];
   return {
     facts: [{ type: 'certificateIssued', serial, issuerId: id, notAfterSeconds, certificate, role: '-', names }],
-    expects: [...expects, { kind: 'absent', key: certificateKey(serial) }],
-    reply: buildReply(
+    expects: [...expects, { kind: 'absent', key: certificateStorageKey(serial) }],
+    reply: buildReplyWithWarnings(
       {
         ...formatCertificate(certificate, found, values),
         serial_number: formatSerial(serial),
@@ -112,7 +120,7 @@ function applyDefaultCommonName<T extends SignIntermediateValues>(values: T, csr
 
 /** Returns the CSR's subject verbatim. Its names get the same validation as request fields. */
 function getCsrNames(csr: VerifiedCsr, values: SignIntermediateValues): CaNames {
-  const { names } = buildCaNames({
+  const { names } = buildCaSubjectAndSans({
     ...values,
     common_name: csr.commonName,
     alt_names: csr.names,

@@ -12,7 +12,7 @@ import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import type { PkiFact } from '../facts.generated.ts';
-import { certificateKey } from '../keys.ts';
+import { certificateStorageKey } from '../keys.ts';
 import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from './load-issuer.ts';
 
 export interface SignSelfIssuedValues {
@@ -75,7 +75,7 @@ export function signSelfIssued(call: Call, values: SignSelfIssuedValues & Issuer
         names: original.names,
       },
     ],
-    expects: [...expects, { kind: 'absent', key: certificateKey(serial) }],
+    expects: [...expects, { kind: 'absent', key: certificateStorageKey(serial) }],
     reply: { data: { certificate: encodePem('CERTIFICATE', certificate), issuing_ca: issuer.pem } },
   };
 }

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, listField, textField } from '@lockstep/contract/fields';
 import { findSignatureAlgorithmByName } from '@lockstep/x509/sign-der';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
-import { issuerKey } from '../keys.ts';
+import { issuerStorageKey } from '../keys.ts';
 import { caChainLengthMax } from '../limits.ts';
 import { type Issuer, issuerCodec, type PkiFact, storedUrlsCodec } from '../facts.generated.ts';
 import { mergeUrls, urlTemplatingField, type UrlValues, urlFields } from '../settings/urls.ts';
@@ -67,7 +67,7 @@ async function decideIssuerUpdate(
   before: Settings,
 ): Promise<Decision<PkiFact>> {
   const { id, issuer } = requireExistingIssuer(call, values.issuer_ref);
-  const expects: Expectation[] = [expectUnchanged(call.state, issuerKey(id))];
+  const expects: Expectation[] = [expectUnchanged(call.state, issuerStorageKey(id))];
   const name = values.issuer_name ?? before.name;
   if (name !== issuer.record.name) expects.push(...reserveIssuerName(call.state, name));
   const urls = mergeUrls(before.urls ?? storedUrlsCodec.initial, values, values.enable_aia_url_templating);

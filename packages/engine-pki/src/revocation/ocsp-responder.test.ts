@@ -3,15 +3,15 @@ import { derNull, encode, integer, integerFromBytes, octetString, sequence } fro
 import { ocspCertIdsMax, ocspRequestBytesMax } from '@lockstep/x509/limits';
 import * as oids from '@lockstep/x509/oids';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
-import { hasCerttool, hasOpenssl, runOpenssl, runWithFiles } from '@lockstep/x509/csr.fixture';
+import { hasCerttool, hasOpenssl, runOpenssl, runCommandWithTempFiles } from '@lockstep/x509/csr.fixture';
 import { beforeEach, describe, expect, test } from 'vitest';
 import {
   issue,
   type RawFields,
   type TestPkiMount,
-  getString,
+  getStringField,
   createTestPkiMount,
-  buildWebRole,
+  buildTestRoleFields,
 } from '../pki-mount.fixture.ts';
 import { handleOcspPost } from './ocsp-responder.ts';
 
@@ -40,7 +40,7 @@ async function get(body: Uint8Array): Promise<HttpResponse> {
 
 /** Sends an OCSP request built by OpenSSL, and returns OpenSSL's output for the response. */
 async function queryWithOpenssl(leaf: RawFields, send = post): Promise<string> {
-  const files = { 'r.pem': getString(leaf, 'issuing_ca'), 'l.pem': getString(leaf, 'certificate') };
+  const files = { 'r.pem': getStringField(leaf, 'issuing_ca'), 'l.pem': getStringField(leaf, 'certificate') };
   const request = runOpenssl(['ocsp', '-issuer', 'r.pem', '-cert', 'l.pem', '-reqout', 'made'], files).outputFile;
   const { body } = await send(request);
   const read = runOpenssl(
@@ -83,7 +83,7 @@ describe('openssl', () => {
       issuer_name: 'other',
       key_type: 'ec',
     });
-    await mount.request('write', 'roles/other', buildWebRole({ issuer_ref: 'other' }));
+    await mount.request('write', 'roles/other', buildTestRoleFields({ issuer_ref: 'other' }));
     const leaf = await issue(mount, { common_name: 'a.example.com' }, 'issue/other');
     expect(await queryWithOpenssl(leaf)).toMatch(/Cert Status: good[^]*Response verify OK/);
   });
@@ -92,11 +92,11 @@ describe('openssl', () => {
 test('GnuTLS verifies the response', async ({ skip }) => {
   if (!hasOpenssl || !hasCerttool) skip('openssl or certtool is not installed');
   const leaf = await issue(mount, { common_name: 'a.example.com' });
-  const files = { 'r.pem': getString(leaf, 'issuing_ca'), 'l.pem': getString(leaf, 'certificate') };
+  const files = { 'r.pem': getStringField(leaf, 'issuing_ca'), 'l.pem': getStringField(leaf, 'certificate') };
   const request = runOpenssl(['ocsp', '-issuer', 'r.pem', '-cert', 'l.pem', '-reqout', 'made'], files).outputFile;
   const { body } = await post(request);
   const args = ['--verify-response', '--load-signer', 'r.pem', '--load-response', 'a.der'];
-  expect(runWithFiles('ocsptool', args, { ...files, 'a.der': body }).output).toContain(
+  expect(runCommandWithTempFiles('ocsptool', args, { ...files, 'a.der': body }).output).toContain(
     'Verifying OCSP Response: Success',
   );
 });

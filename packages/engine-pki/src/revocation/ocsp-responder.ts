@@ -15,11 +15,11 @@ import {
 } from '@lockstep/x509/ocsp';
 import { decodeCrlConfig } from '../apply.ts';
 import { findIssuer, findIssuerById, type ParsedIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
-import { certificateKey, crlConfigKey, issuerPrefix } from '../keys.ts';
+import { certificateStorageKey, crlConfigKey, issuerPrefix } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { getCrlSettings } from '../settings/crl-config.ts';
-import { getRevocationAlgorithm } from './revocation-algorithm.ts';
+import { getCrlAndOcspSignatureAlgorithm } from './revocation-algorithm.ts';
 
 export interface OcspPathParams {
   readonly req: string;
@@ -77,7 +77,7 @@ async function respondToOcsp(call: Call, der: Uint8Array | undefined): Promise<D
       nonce: request.nonce,
     },
     key,
-    getRevocationAlgorithm(responder, key),
+    getCrlAndOcspSignatureAlgorithm(responder, key),
   );
   return { reply: { raw: { contentType, body } } };
 }
@@ -128,7 +128,7 @@ function getCertificateStatus(
   certId: CertificateId,
 ): OcspSingleResponse['status'] {
   if (!isIssuerOf(responder.certificate, certId)) return 'unknown';
-  const bytes = state.get(certificateKey(certId.serial));
+  const bytes = state.get(certificateStorageKey(certId.serial));
   if (bytes === undefined) return 'good';
   const { issuerId, revokedAtMs } = certificateCodec.decode(bytes);
   const issuer = findIssuerById(state, issuerId);

@@ -8,7 +8,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { crlConfigKey } from '../keys.ts';
 import { revocationCountKey } from '../keys.ts';
 import { CrlEntryCache } from './revoked-entries.ts';
-import { issue, type TestPkiMount, getString, createTestPkiMount, getReplyData } from '../pki-mount.fixture.ts';
+import { issue, type TestPkiMount, getStringField, createTestPkiMount, getReplyData } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeEach(async () => {
@@ -26,7 +26,7 @@ const getCrlNumber = (crl: x509.X509Crl): bigint => {
   return BigInt(`0x${value.subarray(2).toString('hex')}`);
 };
 async function issueAndRevoke(engine: EngineHarness, ttl = '24h'): Promise<string> {
-  const serial = getString(await issue(engine, { common_name: 'a.example.com', ttl }), 'serial_number');
+  const serial = getStringField(await issue(engine, { common_name: 'a.example.com', ttl }), 'serial_number');
   await engine.request('write', 'revoke', { serial_number: serial });
   return serial.replaceAll(':', '');
 }
@@ -72,15 +72,15 @@ describe('a CRL', () => {
       const bad = await issue(freshMount, { common_name: 'b.example.com' });
       await freshMount.request('write', 'revoke', { serial_number: bad['serial_number'] });
       freshMount.advance(1000);
-      const crl = getString(getReplyData(await freshMount.request('read', 'cert/crl')), 'certificate');
-      const root = getString(freshMount.root, 'certificate');
+      const crl = getStringField(getReplyData(await freshMount.request('read', 'cert/crl')), 'certificate');
+      const root = getStringField(freshMount.root, 'certificate');
       expect(await new x509.X509Crl(crl).verify({ publicKey: new x509.X509Certificate(root) })).toBe(true);
       if (!hasOpenssl) skip('openssl is not installed');
       const files = {
         'r.pem': root,
         'c.pem': crl,
-        'good.pem': getString(good, 'certificate'),
-        'bad.pem': getString(bad, 'certificate'),
+        'good.pem': getStringField(good, 'certificate'),
+        'bad.pem': getStringField(bad, 'certificate'),
       };
       expect(runOpenssl(['crl', '-in', 'c.pem', '-noout', '-CAfile', 'r.pem'], files).output).toContain('verify OK');
       const check = (name: string): string =>
@@ -294,7 +294,7 @@ describe('with auto_rebuild', () => {
 
 describe('the CA certificate', () => {
   test('is the same on every endpoint', async () => {
-    const root = new X509Certificate(getString(mount.root, 'certificate'));
+    const root = new X509Certificate(getStringField(mount.root, 'certificate'));
     const body = async (path: string): Promise<Buffer> =>
       Buffer.from((await mount.request('read', path)).raw?.body ?? []);
     const id = String(mount.root['issuer_id']);

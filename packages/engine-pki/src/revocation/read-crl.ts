@@ -22,13 +22,13 @@ import {
   resolveIssuerUrls,
 } from '../issuers/load-issuer.ts';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
-import { emptyReply } from '../certificates/read-certificates.ts';
-import { crlConfigKey, issuerKey } from '../keys.ts';
+import { emptyCertificateReply } from '../certificates/read-certificates.ts';
+import { crlConfigKey, issuerStorageKey } from '../keys.ts';
 import { crlShardCount } from '../limits.ts';
 import type { CrlConfig, PkiFact } from '../facts.generated.ts';
 import { getCrlSettings } from '../settings/crl-config.ts';
 import { getCompleteCrlVersion, getDeltaCrlVersion, type CrlVersion, encodeCrlNumber } from './crl-version.ts';
-import { getRevocationAlgorithm } from './revocation-algorithm.ts';
+import { getCrlAndOcspSignatureAlgorithm } from './revocation-algorithm.ts';
 import { CrlEntryCache, getRevocationCount } from './revoked-entries.ts';
 import { CrlShardCache } from './revoked-shards.ts';
 
@@ -47,14 +47,14 @@ export const shardPathFields: { readonly shard: FieldSpec<number> } = {
 export const createCrlDerHandler = (kind: Kind): Read => {
   return async (call, { issuer_ref }) => {
     const crl = await getCurrentCrl(call, kind, issuer_ref ?? 'default');
-    return crl === undefined ? { reply: emptyReply } : toDerResponse(crl);
+    return crl === undefined ? { reply: emptyCertificateReply } : toDerResponse(crl);
   };
 };
 
 export const createCrlPemHandler = (kind: Kind): Read => {
   return async (call, { issuer_ref }) => {
     const crl = await getCurrentCrl(call, kind, issuer_ref ?? 'default');
-    return crl === undefined ? { reply: emptyReply } : toPemResponse(crl);
+    return crl === undefined ? { reply: emptyCertificateReply } : toPemResponse(crl);
   };
 };
 
@@ -136,7 +136,7 @@ async function getCurrentCrl(call: Call, scope: Scope, ref: string): Promise<Crl
   const { state } = call;
   const found = findIssuer(state, ref);
   if (found === undefined && ref === 'default') return undefined;
-  const bytes = found === undefined ? undefined : state.get(issuerKey(found.id));
+  const bytes = found === undefined ? undefined : state.get(issuerStorageKey(found.id));
   if (found === undefined || bytes === undefined || found.issuer.record.keyId === '')
     throw new LockstepError('not-found', '');
   if (found.issuer.record.mayNotSignCrls)
@@ -220,7 +220,7 @@ async function signCrl(
   { entries, config, base, delta, distributionPoints, rollbackMs }: CrlParams,
 ): Promise<Buffer> {
   const key = getIssuerSigningKey(state, issuer);
-  const algorithm = getRevocationAlgorithm(issuer, key);
+  const algorithm = getCrlAndOcspSignatureAlgorithm(issuer, key);
   const version = delta ?? base;
   const notAfterSecondsMin = version.atSeconds - config.expirySeconds;
   const after = delta === undefined ? 0 : base.lastOrdinal;

@@ -5,9 +5,9 @@ import {
   issue,
   type RawFields,
   type TestPkiMount,
-  getString,
+  getStringField,
   createTestPkiMount,
-  buildWebRole,
+  buildTestRoleFields,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
@@ -15,7 +15,7 @@ beforeEach(async () => {
   mount = await createTestPkiMount();
 });
 
-const getSerial = (values: RawFields): string => getString(values, 'serial_number');
+const getSerial = (values: RawFields): string => getStringField(values, 'serial_number');
 async function readRevocationTime(engine: EngineHarness, serial: string): Promise<unknown> {
   return (await engine.request('read', `cert/${serial}`)).data?.['revocation_time'];
 }
@@ -105,7 +105,10 @@ describe('a revocation', () => {
   test.each(['ec', 'ed25519', 'rsa'])(
     'accepts and stores an unstored certificate from an issuer of type %s',
     async (key_type) => {
-      const freshMount = await createTestPkiMount({ root: { key_type }, role: buildWebRole({ no_store: true }) });
+      const freshMount = await createTestPkiMount({
+        root: { key_type },
+        role: buildTestRoleFields({ no_store: true }),
+      });
       const created = await issue(freshMount, { common_name: 'a.example.com' });
       await expect(freshMount.request('read', `cert/${getSerial(created)}`)).rejects.toMatchObject({
         code: 'not-found',

@@ -11,7 +11,7 @@ import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { decodeCrlConfig } from '../apply.ts';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import type { CertificateRevoked } from '../facts.ts';
-import { certificateKey, crlConfigKey, issuerPrefix } from '../keys.ts';
+import { certificateStorageKey, crlConfigKey, issuerPrefix } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { getCrlSettings } from '../settings/crl-config.ts';
@@ -62,7 +62,7 @@ export function decideRevocation(call: Call, revoked: CertificateRevoked): Decis
  * stored.
  */
 export function buildRevocationFact(state: ReadableState, serial: string): CertificateRevoked | undefined {
-  const stored = state.get(certificateKey(serial));
+  const stored = state.get(certificateStorageKey(serial));
   if (stored === undefined) return undefined;
   const { issuerId, notAfterSeconds } = certificateCodec.decode(stored);
   return { type: 'certificateRevoked', serial, issuerId, notAfterSeconds, certificate: undefined };
@@ -89,7 +89,7 @@ export async function resolveRevocationRequest(call: Call, values: RevokeValues)
 async function resolvePresentedCertificate(call: Call, text: string): Promise<CertificateRevoked> {
   const der = decodePem(text, { field: 'certificate', labels: ['CERTIFICATE'], bytesMax: certificateBytesMax });
   const certificate = parseCertificate(der, 'certificate');
-  const stored = call.state.get(certificateKey(certificate.serial));
+  const stored = call.state.get(certificateStorageKey(certificate.serial));
   const fact = buildRevocationFact(call.state, certificate.serial);
   if (stored !== undefined && fact !== undefined) {
     if (Buffer.compare(certificateCodec.decode(stored).certificate, der) === 0) return fact;

@@ -4,10 +4,10 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import {
   issue,
   type RawFields,
-  getString,
+  getStringField,
   type TestPkiMount,
   createTestPkiMount,
-  buildWebRole,
+  buildTestRoleFields,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
@@ -32,7 +32,7 @@ describe('revoke-with-key', () => {
   });
 
   test('accepts an unstored certificate', async () => {
-    await mount.request('write', 'roles/gone', buildWebRole({ no_store: true, key_type: 'ec' }));
+    await mount.request('write', 'roles/gone', buildTestRoleFields({ no_store: true, key_type: 'ec' }));
     const { certificate, private_key } = await issue(mount, { common_name: 'a.example.com' }, 'issue/gone');
     await expect(revoke({ certificate, private_key: leaf['private_key'] })).rejects.toThrow('does not match');
     expect(await revoke({ certificate, private_key })).toMatchObject({ state: 'revoked' });
@@ -41,7 +41,7 @@ describe('revoke-with-key', () => {
   test('reports an invalid key without echoing it', async () => {
     const { serial_number } = other;
     await expect(revoke({ serial_number })).rejects.toThrow('private_key is required');
-    const private_key = getString(other, 'private_key').replace('MHc', 'MHd');
+    const private_key = getStringField(other, 'private_key').replace('MHc', 'MHd');
     const message = await revoke({ serial_number, private_key }).catch((error: unknown) => String(error));
     expect(message).toContain('unable to parse provided private key');
     expect(message).not.toContain(private_key.slice(40, 60));
@@ -55,7 +55,7 @@ test.each([
   ['ec', 521],
   ['ed25519', 0],
 ])("rejects a forged %s %i key that carries the certificate's public half", async (key_type, key_bits) => {
-  await mount.request('write', 'roles/typed', buildWebRole({ key_type, key_bits }));
+  await mount.request('write', 'roles/typed', buildTestRoleFields({ key_type, key_bits }));
   const { certificate, serial_number, private_key } = await issue(
     mount,
     { common_name: 'a.example.com' },

@@ -5,7 +5,7 @@ import { certificatePemLengthMax } from '@lockstep/x509/limits';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
-import { certificateKey } from '../keys.ts';
+import { certificateStorageKey } from '../keys.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { decideRevocation, resolveRevocationRequest, revokeFields, type RevokeValues } from './revoke-certificate.ts';
 
@@ -27,7 +27,7 @@ export const revokeWithKeyFields: { readonly [K in keyof RevokeWithKeyValues]: F
  */
 export async function revokeWithKey(call: Call, values: RevokeWithKeyValues): Promise<Decision<PkiFact>> {
   const revoked = await resolveRevocationRequest(call, values);
-  const stored = call.state.get(certificateKey(revoked.serial));
+  const stored = call.state.get(certificateStorageKey(revoked.serial));
   const der = revoked.certificate ?? (stored === undefined ? undefined : certificateCodec.decode(stored).certificate);
   if (der === undefined || !isMatchingKey(values.private_key, der))
     throw new LockstepError('invalid-input', 'provided private key does not match the certificate to revoke');

@@ -6,7 +6,7 @@ import {
   type Revocation,
   parseRevocationKey,
   revocationCountKey,
-  revocationStartKey,
+  revocationScanStartKey,
   issuerRevocationsPrefix,
 } from '../keys.ts';
 import { crlEntriesMax, crlPageSize, crlCompactionEntriesMin } from '../limits.ts';
@@ -166,7 +166,7 @@ export async function readRevocationPage(
 ): Promise<readonly Revocation[]> {
   const range = {
     prefix: issuerRevocationsPrefix(issuerId),
-    from: revocationStartKey(issuerId, ordinal),
+    from: revocationScanStartKey(issuerId, ordinal),
     limit: crlPageSize,
   };
   return (await state.keys(range)).map(parseRevocationKey);

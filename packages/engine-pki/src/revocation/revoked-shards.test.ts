@@ -3,7 +3,7 @@ import { hasOpenssl, runOpenssl } from '@lockstep/x509/csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeEach, expect, test } from 'vitest';
 import { crlShardCount } from '../limits.ts';
-import { issue, type TestPkiMount, getString, createTestPkiMount } from '../pki-mount.fixture.ts';
+import { issue, type TestPkiMount, getStringField, createTestPkiMount } from '../pki-mount.fixture.ts';
 import { getCrlShard } from './revoked-shards.ts';
 
 const urlTemplate = 'http://crl.example.com/issuer/{{issuer_id}}/crl/shard/{{crl_shard}}/der';
@@ -16,8 +16,8 @@ beforeEach(async () => {
 
 async function issueLeaf(): Promise<{ readonly pem: string; readonly serial: string; readonly shard: number }> {
   const issued = await issue(mount, { common_name: 'a.example.com' });
-  const serial = getString(issued, 'serial_number');
-  return { pem: getString(issued, 'certificate'), serial, shard: getCrlShard(serial.replaceAll(':', '')) };
+  const serial = getStringField(issued, 'serial_number');
+  return { pem: getStringField(issued, 'certificate'), serial, shard: getCrlShard(serial.replaceAll(':', '')) };
 }
 
 async function readShard(shard: number): Promise<string> {
@@ -46,7 +46,7 @@ test('OpenSSL accepts only the certificate’s own shard', async ({ skip }) => {
   if (!hasOpenssl) skip('openssl is not installed');
   const [good, bad] = [await issueLeaf(), await issueLeaf()];
   await mount.request('write', 'revoke', { serial_number: bad.serial });
-  const root = getString(mount.root, 'certificate');
+  const root = getStringField(mount.root, 'certificate');
   const verify = async (certificate: typeof good, shard: number): Promise<string> => {
     const files = { 'r.pem': root, 'l.pem': certificate.pem, 'c.pem': await readShard(shard) };
     return runOpenssl(['verify', '-crl_check', '-CAfile', 'r.pem', '-CRLfile', 'c.pem', 'l.pem'], files).output;

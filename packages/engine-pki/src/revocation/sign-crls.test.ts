@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import {
   issue,
   type RawFields,
-  getString,
+  getStringField,
   type TestPkiMount,
   createTestPkiMount,
   getReplyData,
@@ -18,15 +18,15 @@ beforeAll(async () => {
 const sign = async (path: string, fields: RawFields, engine = mount): Promise<RawFields> =>
   getReplyData(await engine.request('write', `issuer/default/${path}`, { format: 'der', ...fields }));
 const listSerials = (created: RawFields): readonly string[] =>
-  readCrl(Buffer.from(getString(created, 'crl'), 'base64'), 'crl').entries.map(({ serial }) => serial);
+  readCrl(Buffer.from(getStringField(created, 'crl'), 'base64'), 'crl').entries.map(({ serial }) => serial);
 
 describe('CRL signing', () => {
   test('merges CRLs of the same issuer without duplicates', async () => {
     const { serial_number } = await issue(mount, { common_name: 'a.example.com' });
     await mount.request('write', 'revoke', { serial_number });
-    const own = getString(getReplyData(await mount.request('read', 'cert/crl')), 'certificate');
+    const own = getStringField(getReplyData(await mount.request('read', 'cert/crl')), 'certificate');
     const revoked_certs = [{ serial_number: '0a:0b', revocation_time: '2026-01-01T00:00:00Z' }];
-    const other = getString(await sign('sign-revocation-list', { revoked_certs, format: 'pem' }), 'crl');
+    const other = getStringField(await sign('sign-revocation-list', { revoked_certs, format: 'pem' }), 'crl');
     const merged = await sign('resign-crls', { crls: [own, other, other], crl_number: 7 });
     expect(listSerials(merged)).toEqual([String(serial_number).replaceAll(':', ''), '0a0b']);
     const otherMount = await createTestPkiMount();
@@ -36,7 +36,7 @@ describe('CRL signing', () => {
   test('produces a custom CRL that OpenSSL accepts', async ({ skip }) => {
     if (!hasOpenssl) skip('openssl is not installed');
     const created = await sign('sign-revocation-list', { format: 'pem', crl_number: 5, delta_crl_base_number: 4 });
-    const files = { 'c.pem': getString(created, 'crl'), 'r.pem': getString(mount.root, 'certificate') };
+    const files = { 'c.pem': getStringField(created, 'crl'), 'r.pem': getStringField(mount.root, 'certificate') };
     const { output } = runOpenssl(['crl', '-in', 'c.pem', '-CAfile', 'r.pem', '-noout', '-text'], files);
     expect(output).toMatch(/Delta CRL Indicator: critical\s+4[^]*verify OK/);
   });

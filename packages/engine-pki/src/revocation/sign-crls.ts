@@ -18,7 +18,7 @@ import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { parseTime } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { crlExpirySecondsDefault, mergedCrlBytesMax, mergedCrlsMax, signedCrlEntriesMax } from '../limits.ts';
-import { getRevocationAlgorithm } from './revocation-algorithm.ts';
+import { getCrlAndOcspSignatureAlgorithm } from './revocation-algorithm.ts';
 
 interface CrlValues {
   readonly crl_number: number;
@@ -173,7 +173,7 @@ async function signCrl(
       ],
     },
     key,
-    getRevocationAlgorithm(issuer, key),
+    getCrlAndOcspSignatureAlgorithm(issuer, key),
   );
   return {
     expects,

@@ -1,7 +1,7 @@
 import { listLengthMax } from '@lockstep/contract/fields';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { uriLengthMax } from '../limits.ts';
-import { issue, type TestPkiMount, createTestPkiMount, buildWebRole } from '../pki-mount.fixture.ts';
+import { issue, type TestPkiMount, createTestPkiMount, buildTestRoleFields } from '../pki-mount.fixture.ts';
 
 /** Maximum time that name matching may block the event loop, with a margin for busy machines. */
 const blockedMsMax = 1_000;
@@ -16,7 +16,7 @@ describe('name matching takes bounded time', () => {
 
   test('with 40 patterns and 30 long URIs that almost match', async () => {
     const allowed_uri_sans = Array.from({ length: 40 }, (_, i) => `*${'a'.repeat(1000 + i)}b${'a'.repeat(500)}*`);
-    await mount.request('write', 'roles/slow', buildWebRole({ allowed_uri_sans }));
+    await mount.request('write', 'roles/slow', buildTestRoleFields({ allowed_uri_sans }));
     const uri_sans = Array.from({ length: 30 }, (_, i) => `u:${run.slice(i)}`);
     const start = performance.now();
     await expect(issue(mount, { common_name: 'a.example.com', uri_sans }, 'issue/slow')).rejects.toThrow(
@@ -27,7 +27,7 @@ describe('name matching takes bounded time', () => {
 
   test('by rejecting larger inputs before matching', async () => {
     const allowed_uri_sans = Array.from({ length: listLengthMax }, (_, i) => `*${'a'.repeat(300)}${i}`);
-    await mount.request('write', 'roles/slow', buildWebRole({ allowed_uri_sans }));
+    await mount.request('write', 'roles/slow', buildTestRoleFields({ allowed_uri_sans }));
     const uri_sans = Array.from({ length: 30 }, (_, i) => `u:${run.slice(i)}`);
     const start = performance.now();
     await expect(issue(mount, { common_name: 'a.example.com', uri_sans }, 'issue/slow')).rejects.toMatchObject({

@@ -9,10 +9,10 @@ import {
   type AlternativeNames,
   type IpNetwork,
   type OtherName,
-  countNames,
+  countAlternativeNames,
   parseIpNetwork,
 } from '@lockstep/x509/general-names';
-import { normalizeHostname, type ParsedName, parseName } from '@lockstep/x509/hostnames';
+import { normalizeHostname, type ParsedHostOrEmail, parseHostOrEmail } from '@lockstep/x509/hostnames';
 import { namesPerCertificateMax } from '@lockstep/x509/limits';
 import { hasControlCharacter } from '@lockstep/x509/subject';
 import { commonNameLengthMax, otherNameLengthMax, uriLengthMax } from '../limits.ts';
@@ -72,7 +72,7 @@ export function checkNames(requested: RequestedNames, rules: NameRules): Validat
   const commonName = checkCommonName(requested.commonName, rules);
   const dns: string[] = [];
   const emails: string[] = [];
-  const add = (parsed: ParsedName): void => {
+  const add = (parsed: ParsedHostOrEmail): void => {
     const list = parsed.kind === 'email' ? emails : dns;
     if (!list.includes(parsed.name)) list.push(parsed.name);
   };
@@ -94,7 +94,7 @@ export function checkNames(requested: RequestedNames, rules: NameRules): Validat
     uris: checkUris(requested.uris, rules),
     others: checkOtherNames(requested.others, rules),
   };
-  if (countNames(alternatives) > namesPerCertificateMax) rejectTooManyNames();
+  if (countAlternativeNames(alternatives) > namesPerCertificateMax) rejectTooManyNames();
   return { commonName: commonName?.name, alternatives };
 }
 
@@ -104,7 +104,7 @@ function rejectTooManyNames(): never {
 
 interface CommonName {
   readonly name: string;
-  readonly parsed: ParsedName | undefined;
+  readonly parsed: ParsedHostOrEmail | undefined;
   readonly isChecked: boolean;
 }
 
@@ -124,7 +124,7 @@ function checkCommonName(name: string | undefined, rules: NameRules): CommonName
       'invalid-input',
       `common_name must be at most ${commonNameLengthMax} characters long (RFC 5280)`,
     );
-  const parsed = parseName(name);
+  const parsed = parseHostOrEmail(name);
   if (role.cn_validations.includes('disabled')) return { name, parsed, isChecked: false };
   const form = name.includes('@') ? 'email' : 'hostname';
   const violation = role.cn_validations.includes(form)
@@ -136,7 +136,11 @@ function checkCommonName(name: string | undefined, rules: NameRules): CommonName
 }
 
 /** Returns the reason that the role forbids a common name, or undefined if the name is allowed. */
-function findCommonNameViolation(name: string, parsed: ParsedName | undefined, rules: NameRules): string | undefined {
+function findCommonNameViolation(
+  name: string,
+  parsed: ParsedHostOrEmail | undefined,
+  rules: NameRules,
+): string | undefined {
   if (parsed !== undefined) return findViolation(parsed, rules);
   const { role } = rules;
   if (name.includes('*') && !role.allow_wildcard_certificates) return 'wildcards are not allowed';
@@ -151,11 +155,11 @@ function findCommonNameViolation(name: string, parsed: ParsedName | undefined, r
   return isListed ? undefined : 'it is not among the allowed domains';
 }
 
-function checkSan(name: string, rules: NameRules): ParsedName {
+function checkSan(name: string, rules: NameRules): ParsedHostOrEmail {
   const kind = name.includes('@') ? 'email address' : 'subject alternate name';
   if (hasControlCharacter(name))
     throw new LockstepError('invalid-input', `a ${kind} must not contain control characters`);
-  const parsed = parseName(name);
+  const parsed = parseHostOrEmail(name);
   const violation = parsed === undefined ? explainInvalidName(name) : findViolation(parsed, rules);
   if (parsed === undefined || violation !== undefined)
     throw new LockstepError('invalid-input', `${kind} ${name} not allowed by this role: ${violation}`);
@@ -169,7 +173,7 @@ function explainInvalidName(name: string): string {
 }
 
 /** Returns the reason that the role forbids a name, or undefined if it is allowed. */
-function findViolation({ name, kind, host }: ParsedName, rules: NameRules): string | undefined {
+function findViolation({ name, kind, host }: ParsedHostOrEmail, rules: NameRules): string | undefined {
   const { role } = rules;
   if (kind === 'wildcard' && !role.allow_wildcard_certificates) return 'wildcards are not allowed';
   if (role.allow_any_name) return undefined;
@@ -184,7 +188,7 @@ function findViolation({ name, kind, host }: ParsedName, rules: NameRules): stri
   return isAllowed ? undefined : 'it is not among the allowed domains';
 }
 
-function isLocal(host: string, kind: ParsedName['kind'], role: Role): boolean {
+function isLocal(host: string, kind: ParsedHostOrEmail['kind'], role: Role): boolean {
   for (const local of ['localhost', 'localdomain']) {
     if (kind !== 'wildcard' && host === local) return true;
     if (role.allow_subdomains && (host.endsWith(`.${local}`) || (kind === 'wildcard' && host === local))) return true;

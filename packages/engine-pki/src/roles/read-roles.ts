@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { roleKey, rolePrefix } from '../keys.ts';
-import { buildListReply, type PaginationParams, readKeyPage } from '../certificates/list-page.ts';
+import { buildListReply, type PaginationParams, readStorageKeyPage } from '../certificates/list-page.ts';
 import { type PkiFact, roleCodec } from '../facts.generated.ts';
 import { formatRole } from './write-role.ts';
 
@@ -17,5 +17,5 @@ export function deleteRole(call: Call, { name }: { readonly name: string }): Dec
 }
 
 export async function listRoles(call: Call, page: PaginationParams): Promise<Decision<PkiFact>> {
-  return buildListReply(await readKeyPage(call.state, rolePrefix, page), (rest) => rest);
+  return buildListReply(await readStorageKeyPage(call.state, rolePrefix, page), (rest) => rest);
 }

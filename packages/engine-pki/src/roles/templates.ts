@@ -1,7 +1,7 @@
 // Identity templates in a role's allowed domains and URIs, such as `{{identity.entity.name}}.example.com`.
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { emptyIdentity, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
+import { emptyIdentity, parseIdentityTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
 import type { Role } from '../facts.generated.ts';
 import { type NameRules, parseNameRules } from './name-rules.ts';
 import type { RoleProfile } from './role-profile.ts';
@@ -52,8 +52,8 @@ function isSafeValue(value: string | undefined, role: Role): boolean {
   return !value.includes('*') || role.allow_globs_in_identity_templates;
 }
 
-function parse(field: string, text: string): ReturnType<typeof parseTemplate> {
-  return parseTemplate(text, (rule) => {
+function parse(field: string, text: string): ReturnType<typeof parseIdentityTemplate> {
+  return parseIdentityTemplate(text, (rule) => {
     throw new LockstepError('invalid-input', `${field}: "${text}" ${rule}`, { field });
   });
 }

@@ -6,7 +6,7 @@ import {
   parseIssuedCertificate,
   type RawFields,
   type TestPkiMount,
-  getString,
+  getStringField,
   createTestPkiMount,
   getReplyData,
 } from '../pki-mount.fixture.ts';
@@ -144,7 +144,7 @@ describe('settings', () => {
     const listed = await mount.request('list', 'issuers');
     expect(listed.data?.['keys']).toHaveLength(2);
     expect(listed.data?.['key_info']).toMatchObject({
-      [getString(getReplyData(second), 'issuer_id')]: { issuer_name: 'second', is_default: true },
+      [getStringField(getReplyData(second), 'issuer_id')]: { issuer_name: 'second', is_default: true },
     });
   });
 
@@ -184,7 +184,7 @@ describe('URLs with templates', () => {
     await mount.request('write', 'config/cluster', { aia_path: 'http://pki.example.com/v1/pki/' });
     const { raw } = parseIssuedCertificate(await issue(mount, { common_name: 'a.example.com' }));
     expect(raw.toString('latin1')).toContain(
-      `http://pki.example.com/v1/pki/issuer/${getString(mount.root, 'issuer_id')}/crl/der`,
+      `http://pki.example.com/v1/pki/issuer/${getStringField(mount.root, 'issuer_id')}/crl/der`,
     );
   });
 });

@@ -6,7 +6,13 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { decodeStoredId } from '../apply.ts';
 import { getDefaultKeyId, requireCaKey } from '../issuers/ca-key.ts';
 import { getMountUrls, requireIssuer } from '../issuers/load-issuer.ts';
-import { caKeyStorageKey, clusterConfigKey, defaultIssuerKey, followsLatestIssuerKey, urlsConfigKey } from '../keys.ts';
+import {
+  caKeyStorageKey,
+  clusterConfigKey,
+  defaultIssuerStorageKey,
+  followLatestIssuerStorageKey,
+  urlsConfigKey,
+} from '../keys.ts';
 import { resourceNameLengthMax, uriLengthMax } from '../limits.ts';
 import { type ClusterAddress, clusterAddressCodec, type PkiFact, type StoredUrls } from '../facts.generated.ts';
 import { mergeUrls, urlTemplatingField, type UrlValues, urlFields } from './urls.ts';
@@ -23,7 +29,7 @@ export const issuersConfigFields: { readonly [K in keyof IssuersConfig]: FieldSp
 };
 
 export function readIssuersConfig(call: Call): Decision<PkiFact> {
-  const storedDefault = call.state.get(defaultIssuerKey);
+  const storedDefault = call.state.get(defaultIssuerStorageKey);
   return {
     reply: { data: formatIssuersConfig(call, storedDefault === undefined ? '' : decodeStoredId(storedDefault)) },
   };
@@ -31,7 +37,7 @@ export function readIssuersConfig(call: Call): Decision<PkiFact> {
 
 const formatIssuersConfig = (call: Call, id: string): JsonObject => ({
   default: id,
-  default_follows_latest_issuer: call.state.get(followsLatestIssuerKey) !== undefined,
+  default_follows_latest_issuer: call.state.get(followLatestIssuerStorageKey) !== undefined,
 });
 
 export function writeIssuersConfig(call: Call, values: IssuersConfig): Decision<PkiFact> {

@@ -1,10 +1,16 @@
 // Finds the expired records that tidy may delete: those whose retention period (`safety_buffer`) has also passed.
 import type { Call, Expectation } from '@lockstep/contract/engine';
 import { decodeCrlConfig } from '../apply.ts';
-import { loadIssuersAndKeys, buildIssuerFacts } from '../issuers/issuer-chains.ts';
+import { loadIssuersAndKeys, buildIssuerChangeFacts } from '../issuers/issuer-chains.ts';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { accountPrefix } from '../acme/keys.ts';
-import { certificateKey, crlConfigKey, legacyExpiryPrefix, inventoryPrefix, parseInventoryKeySuffix } from '../keys.ts';
+import {
+  certificateStorageKey,
+  crlConfigKey,
+  legacyExpiryPrefix,
+  certificateIndexPrefix,
+  parseCertificateIndexKey,
+} from '../keys.ts';
 import { crlTimeGranularitySeconds, tidyRangeReadsPerStepMax } from '../limits.ts';
 import { certificateCodec, type PkiFact, type TidyOptions } from '../facts.generated.ts';
 import { findUnusedAccounts } from './unused-accounts.ts';
@@ -32,17 +38,17 @@ export async function scanExpiredRecords(call: Call, from: string, work: TidyOpt
   if (!work.certificates && !work.revokedCertificates) return { expired, revoked, accounts: [], next: nextPhase };
   const cutoffs = computeCutoffs(call, work);
   const latest = Math.max(cutoffs.expired, cutoffs.revoked);
-  let at: string | undefined = from === '' ? inventoryPrefix : from;
+  let at: string | undefined = from === '' ? certificateIndexPrefix : from;
   let seen = 0;
   for (let skips = 0; at !== undefined && skips < tidyRangeReadsPerStepMax && seen < work.pageSize; skips++) {
-    const prefix: string = at.startsWith(legacyExpiryPrefix) ? legacyExpiryPrefix : inventoryPrefix;
+    const prefix: string = at.startsWith(legacyExpiryPrefix) ? legacyExpiryPrefix : certificateIndexPrefix;
     const limit = work.pageSize - seen;
     const keys = await call.state.keys({ prefix, from: at, limit });
     const group = getGroup(keys[0] ?? '');
-    const due = keys.filter((key) => getGroup(key) === group && parseInventoryKeySuffix(key).notAfterSeconds < latest);
+    const due = keys.filter((key) => getGroup(key) === group && parseCertificateIndexKey(key).notAfterSeconds < latest);
     for (const key of due) {
-      const { serial, notAfterSeconds } = parseInventoryKeySuffix(key);
-      const stored = call.state.get(certificateKey(serial));
+      const { serial, notAfterSeconds } = parseCertificateIndexKey(key);
+      const stored = call.state.get(certificateStorageKey(serial));
       const isRevoked = stored !== undefined && certificateCodec.decode(stored).revokedAtMs !== undefined;
       if (isRevoked && work.revokedCertificates && notAfterSeconds < cutoffs.revoked) revoked.push(serial);
       if (!isRevoked && work.certificates && notAfterSeconds < cutoffs.expired) expired.push(serial);
@@ -51,7 +57,7 @@ export async function scanExpiredRecords(call: Call, from: string, work: TidyOpt
     const last = due.at(-1);
     if (last !== undefined && due.length === limit) at = `${last}0`;
     else if (keys.length > 0) at = keyAfterGroup(group);
-    else at = prefix === inventoryPrefix ? legacyExpiryPrefix : undefined;
+    else at = prefix === certificateIndexPrefix ? legacyExpiryPrefix : undefined;
   }
   return { expired, revoked, accounts: [], next: at ?? nextPhase };
 }
@@ -87,7 +93,7 @@ export async function deleteExpiredIssuers(
   return {
     facts: [
       ...expired.map(({ id }): PkiFact => ({ type: 'issuerDeleted', issuerId: id })),
-      ...(await buildIssuerFacts(rest, [])),
+      ...(await buildIssuerChangeFacts(rest, [])),
     ],
     expects: [unchanged],
     count: expired.length,

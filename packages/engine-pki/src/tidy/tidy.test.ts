@@ -3,23 +3,23 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import {
   issue,
   type RawFields,
-  getString,
+  getStringField,
   type TestPkiMount,
   createTestPkiMount,
   getReplyData,
-  buildWebRole,
+  buildTestRoleFields,
 } from '../pki-mount.fixture.ts';
 
 let mount: TestPkiMount;
 beforeEach(async () => {
   mount = await createTestPkiMount({ root: { ttl: '700h' } });
-  await mount.request('write', 'roles/web.2', buildWebRole({}));
+  await mount.request('write', 'roles/web.2', buildTestRoleFields({}));
 });
 
 const advanceHours = (count: number): void => mount.advance(count * 3600_000);
 
 async function issueAndRevoke(fields: RawFields): Promise<string> {
-  const serial = getString(await issue(mount, fields), 'serial_number');
+  const serial = getStringField(await issue(mount, fields), 'serial_number');
   await mount.request('write', 'revoke', { serial_number: serial });
   return serial;
 }
@@ -52,7 +52,7 @@ describe('tidy', () => {
     for (const path of ['issue/web', 'issue/web.2'])
       for (let at = 0; at < 3; at++) await issue(mount, { common_name: `a${at}.example.com`, ttl: '1h' }, path);
     await issueAndRevoke({ common_name: 'r.example.com', ttl: '1h' });
-    const good = getString(await issue(mount, { common_name: 'good.example.com', ttl: '200h' }), 'serial_number');
+    const good = getStringField(await issue(mount, { common_name: 'good.example.com', ttl: '200h' }), 'serial_number');
     advanceHours(2);
     expect(await runTidy({ tidy_cert_store: true, safety_buffer: '2h' })).toMatchObject({
       cert_store_deleted_count: 0,
@@ -62,7 +62,7 @@ describe('tidy', () => {
     expect(first).toMatchObject({ state: 'Finished', cert_store_deleted_count: 6, revoked_cert_deleted_count: 0 });
     const second = await runTidy({ tidy_revoked_certs: true });
     expect(second).toMatchObject({ cert_store_deleted_count: 0, revoked_cert_deleted_count: 1 });
-    expect(await listKeys('certs')).toEqual([good, getString(mount.root, 'serial_number')].toSorted());
+    expect(await listKeys('certs')).toEqual([good, getStringField(mount.root, 'serial_number')].toSorted());
     expect(await listKeys('certs/revoked')).toEqual([]);
     // Six new storage entries remain: four for the unexpired certificate, one for the tidy status and one for the
     // revocation counter.

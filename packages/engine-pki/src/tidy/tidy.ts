@@ -19,7 +19,7 @@ import {
 import { deleteExpiredIssuers, scanExpiredRecords } from './expired.ts';
 import {
   hasTidyOperation,
-  tidyOperationsHint,
+  noTidyOperationHint,
   type TidyValues,
   tidyFields,
   defaultTidyOptions,
@@ -34,7 +34,7 @@ export function startTidy(call: Call, values: TidyValues): Decision<PkiFact> {
     http: { status: 202, headers: {} },
   });
   if (!hasTidyOperation(work))
-    return { reply: acceptedReply(`Manual tidy requested but no tidy operations were set. ${tidyOperationsHint}`) };
+    return { reply: acceptedReply(`Manual tidy requested but no tidy operations were set. ${noTidyOperationHint}`) };
   if (getLastRun(call.state)?.state === 'running')
     return { reply: acceptedReply('Tidy operation already in progress.') };
   return {
@@ -64,7 +64,7 @@ function getAutoTidySettings(state: ReadableState): AutoTidy {
 }
 
 /** Runs one step of the current tidy operation, or starts a scheduled one. */
-export async function advanceTidy(call: Call): Promise<Decision<PkiFact>> {
+export async function runTidyStep(call: Call): Promise<Decision<PkiFact>> {
   const expects = [expectUnchanged(call.state, tidyStatusKey)];
   const run = getLastRun(call.state);
   if (run?.state !== 'running' || run.options === undefined) {
@@ -169,7 +169,7 @@ export function writeAutoTidy(call: Call, values: AutoTidyValues): Decision<PkiF
   if (settings.isEnabled && !hasTidyOperation(work))
     throw new LockstepError(
       'invalid-input',
-      `Auto-tidy enabled but no tidy operations were requested. ${tidyOperationsHint}`,
+      `Auto-tidy enabled but no tidy operations were requested. ${noTidyOperationHint}`,
     );
   return {
     facts: [{ type: 'autoTidyConfigured', settings }],

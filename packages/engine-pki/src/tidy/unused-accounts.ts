@@ -1,6 +1,6 @@
 import { readCounter } from '@lockstep/contract/counter';
 import type { Call } from '@lockstep/contract/engine';
-import { accountPrefix, accountLastUsedKey, ordersByAccountPrefix } from '../acme/keys.ts';
+import { accountPrefix, accountLastUsedStorageKey, ordersByAccountPrefix } from '../acme/keys.ts';
 import { acmeTtlSecondsMax } from '../acme/limits.ts';
 import { acmeAccountCodec, type TidyOptions } from '../facts.generated.ts';
 
@@ -18,7 +18,7 @@ export async function findUnusedAccounts(
   for (const key of keys) {
     const id = key.slice(accountPrefix.length);
     const stored = state.get(key);
-    const used = state.get(accountLastUsedKey(id));
+    const used = state.get(accountLastUsedStorageKey(id));
     if (stored === undefined) continue;
     const unusedSinceMs =
       used === undefined ? acmeAccountCodec.decode(stored).createdMs : readCounter(used) + acmeTtlSecondsMax * 1000;

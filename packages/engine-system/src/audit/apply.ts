@@ -3,7 +3,7 @@ import { auditChainsPerNodeMax } from '../limits.ts';
 import {
   auditDevicesKey,
   auditedHeadersKey,
-  chainHeadsKey,
+  auditChainHeadsStorageKey,
   readAuditDevices,
   readAuditedHeaders,
   readAuditChainHeads,
@@ -16,7 +16,7 @@ import {
   storedHeadsCodec,
 } from './facts.generated.ts';
 
-export function apply(state: WritableState, fact: AuditFact): undefined {
+export function applyAuditFact(state: WritableState, fact: AuditFact): undefined {
   switch (fact.type) {
     case 'deviceEnabled': {
       const others = readAuditDevices(state).filter(({ name }) => name !== fact.name);
@@ -30,7 +30,10 @@ export function apply(state: WritableState, fact: AuditFact): undefined {
     }
     case 'chainHeadsReported': {
       const heads = fact.heads.reduce(mergeHead, readAuditChainHeads(state, fact.node));
-      state.put(chainHeadsKey(fact.node), storedHeadsCodec.encode({ heads: heads.slice(-auditChainsPerNodeMax) }));
+      state.put(
+        auditChainHeadsStorageKey(fact.node),
+        storedHeadsCodec.encode({ heads: heads.slice(-auditChainsPerNodeMax) }),
+      );
       return undefined;
     }
     case 'auditedHeaderSet': {

@@ -11,10 +11,10 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
-import { auditedHeadersMax, auditHeadsResponseNodesMax } from '../limits.ts';
-import { apply } from './apply.ts';
+import { auditedHeadersMax, nodesPerAuditResponseMax } from '../limits.ts';
+import { applyAuditFact } from './apply.ts';
 import { type AuditFact, auditFacts } from './facts.generated.ts';
-import { auditedHeadersKey, chainHeadsPrefix, readAuditedHeaders, readAuditChainHeads } from './records.ts';
+import { auditedHeadersKey, auditChainHeadsPrefix, readAuditedHeaders, readAuditChainHeads } from './records.ts';
 
 const route = createRouteFactory<AuditFact>();
 const header = caseInsensitiveField(
@@ -35,9 +35,9 @@ export const auditEngine: Engine = defineEngine<AuditFact>({
       needsSudo: true,
       fields: {},
       handle: async ({ state }) => {
-        const keys = await state.keys({ prefix: chainHeadsPrefix, limit: auditHeadsResponseNodesMax });
+        const keys = await state.keys({ prefix: auditChainHeadsPrefix, limit: nodesPerAuditResponseMax });
         const heads = keys.flatMap((key) => {
-          const node = key.slice(chainHeadsPrefix.length);
+          const node = key.slice(auditChainHeadsPrefix.length);
           return readAuditChainHeads(state, Number(node)).map(({ device, run, sequence, hash, timeMs }) => {
             return { node, device, run, sequence, hash, time: new Date(timeMs).toISOString() };
           });
@@ -46,7 +46,7 @@ export const auditEngine: Engine = defineEngine<AuditFact>({
       },
     }),
   ],
-  apply,
+  apply: applyAuditFact,
 });
 
 function createHeaderRoutes(): readonly Route<AuditFact>[] {

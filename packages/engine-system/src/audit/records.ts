@@ -12,14 +12,14 @@ import {
 export const auditDevicesKey = 'devices';
 /** Storage key of the list of audited headers. */
 export const auditedHeadersKey = 'headers';
-export const chainHeadsPrefix = 'heads/';
+export const auditChainHeadsPrefix = 'heads/';
 
 /**
  * Returns the storage key of a node's audit chain heads. A head identifies the latest entry of a hash-chained audit
  * log.
  */
-export function chainHeadsKey(node: number): string {
-  return `${chainHeadsPrefix}${node}`;
+export function auditChainHeadsStorageKey(node: number): string {
+  return `${auditChainHeadsPrefix}${node}`;
 }
 
 type Readable = Pick<ReadableState, 'get'>;
@@ -40,6 +40,6 @@ export function readAuditedHeaders(state: Readable): readonly AuditHeaderConfig[
 }
 
 export function readAuditChainHeads(state: Readable, node: number): readonly ChainHead[] {
-  const stored = state.get(chainHeadsKey(node));
+  const stored = state.get(auditChainHeadsStorageKey(node));
   return stored === undefined ? none : storedHeadsCodec.decode(stored).heads;
 }

@@ -3,31 +3,31 @@ import type { WritableState } from '@lockstep/contract/state';
 import { appendToWriteJournal, deleteWriteJournal, startWriteJournal } from './journal.ts';
 import {
   forwardedMountsKey,
-  writeHoldExpiryKey,
+  resumeWritesJobKey,
   isMountForwarded,
-  sourceVaultKey,
+  sourceVaultStorageKey,
   readForwardedMounts,
 } from './records.ts';
 import { type ForwardedMount, type ForwardingFact, oldVaultCodec, storedMountsCodec } from './facts.generated.ts';
 
-export function apply(state: WritableState, fact: ForwardingFact): JsonObject | undefined {
+export function applyForwardingFact(state: WritableState, fact: ForwardingFact): JsonObject | undefined {
   switch (fact.type) {
     case 'oldVaultConfigured':
-      state.put(sourceVaultKey, oldVaultCodec.encode(fact));
+      state.put(sourceVaultStorageKey, oldVaultCodec.encode(fact));
       return undefined;
     case 'oldVaultRemoved':
       for (const { path } of readForwardedMounts(state)) {
-        state.wake(writeHoldExpiryKey(path), undefined);
+        state.wake(resumeWritesJobKey(path), undefined);
         deleteWriteJournal(state, path);
       }
-      state.delete(sourceVaultKey);
+      state.delete(sourceVaultStorageKey);
       state.delete(forwardedMountsKey);
       return undefined;
     case 'mountForwarded':
-      state.wake(writeHoldExpiryKey(fact.path), fact.heldUntilMs === 0 ? undefined : fact.heldUntilMs);
+      state.wake(resumeWritesJobKey(fact.path), fact.heldUntilMs === 0 ? undefined : fact.heldUntilMs);
       return putMounts(state, [...listOtherMounts(state, fact.path), toForwardedMount(fact)]);
     case 'mountMoved':
-      state.wake(writeHoldExpiryKey(fact.path), undefined);
+      state.wake(resumeWritesJobKey(fact.path), undefined);
       deleteWriteJournal(state, fact.path);
       return putMounts(state, listOtherMounts(state, fact.path));
     case 'journalStarted':

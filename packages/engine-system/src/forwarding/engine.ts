@@ -1,5 +1,5 @@
 import { defineEngine, type Engine } from '@lockstep/contract/engine';
-import { apply } from './apply.ts';
+import { applyForwardingFact } from './apply.ts';
 import { type ForwardingFact, forwardingFacts } from './facts.generated.ts';
 
 /**
@@ -11,5 +11,5 @@ export const forwardingEngine: Engine = defineEngine<ForwardingFact>({
   description: 'mounts forwarded to the old Vault',
   facts: forwardingFacts,
   routes: [],
-  apply,
+  apply: applyForwardingFact,
 });

@@ -13,7 +13,7 @@ export const writeJournalCapacity = 4_096;
 type Readable = Pick<ReadableState, 'get'>;
 
 /** Returns the storage key of a mount's write journal header, which holds the journal's ID and write count. */
-export function journalKey(mount: string): string {
+export function writeJournalStorageKey(mount: string): string {
   return `journal/${mount}`;
 }
 
@@ -23,7 +23,7 @@ function slotKey(mount: string, position: number): string {
 
 /** Returns the ID and write count of a mount's write journal, or undefined if the mount has no journal. */
 export function readWriteJournalHeader(state: Readable, mount: string): StoredJournal | undefined {
-  const stored = state.get(journalKey(mount));
+  const stored = state.get(writeJournalStorageKey(mount));
   return stored === undefined ? undefined : storedJournalCodec.decode(stored);
 }
 
@@ -40,19 +40,19 @@ export function listPathsWrittenAfter(state: Readable, mount: string, count: num
 
 export function startWriteJournal(state: WritableState, mount: string, id: string): undefined {
   deleteWriteJournal(state, mount);
-  state.put(journalKey(mount), storedJournalCodec.encode({ id, count: 0 }));
+  state.put(writeJournalStorageKey(mount), storedJournalCodec.encode({ id, count: 0 }));
 }
 
 export function appendToWriteJournal(state: WritableState, mount: string, path: string): undefined {
   const journal = readWriteJournalHeader(state, mount);
   if (journal === undefined) return;
   state.put(slotKey(mount, journal.count), new TextEncoder().encode(path));
-  state.put(journalKey(mount), storedJournalCodec.encode({ ...journal, count: journal.count + 1 }));
+  state.put(writeJournalStorageKey(mount), storedJournalCodec.encode({ ...journal, count: journal.count + 1 }));
 }
 
 export function deleteWriteJournal(state: WritableState, mount: string): undefined {
   const journal = readWriteJournalHeader(state, mount);
   if (journal === undefined) return;
   for (let at = 0; at < Math.min(journal.count, writeJournalCapacity); at++) state.delete(slotKey(mount, at));
-  state.delete(journalKey(mount));
+  state.delete(writeJournalStorageKey(mount));
 }

@@ -2,16 +2,16 @@ import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type ForwardedMount, type OldVault, oldVaultCodec, storedMountsCodec } from './facts.generated.ts';
 
 /** Storage key of the connection settings for the Vault server being migrated from. */
-export const sourceVaultKey = 'old-vault';
+export const sourceVaultStorageKey = 'old-vault';
 export const forwardedMountsKey = 'mounts';
 
 /** A migration can pause writes to a mount. Returns the key of the scheduled job that resumes them. */
-export function writeHoldExpiryKey(path: string): string {
+export function resumeWritesJobKey(path: string): string {
   return `hold/${path}`;
 }
 
 /** Extracts the mount path from a key built by `resumeWritesJobKey`. Returns undefined for any other key. */
-export function parseWriteHoldExpiryKey(dueKey: string): string | undefined {
+export function parseResumeWritesJobKey(dueKey: string): string | undefined {
   return dueKey.startsWith('hold/') ? dueKey.slice('hold/'.length) : undefined;
 }
 
@@ -24,8 +24,8 @@ const parseMounts = memoizeParser((bytes) => storedMountsCodec.decode(bytes).mou
 /**
  * Returns the connection settings for the Vault server being migrated from, or undefined if no migration is configured.
  */
-export function readSourceVault(state: Readable): OldVault | undefined {
-  const stored = state.get(sourceVaultKey);
+export function readSourceVaultConfig(state: Readable): OldVault | undefined {
+  const stored = state.get(sourceVaultStorageKey);
   return stored === undefined ? undefined : parseVault(stored);
 }
 

@@ -9,7 +9,7 @@ import { leaseCountKey, tokenLeasesPrefix, leaseKey, totalLeaseCountKey } from '
  * Applies a lease change to the state. If it creates a lease, returns the lease ID, which lets a retry of the request
  * revoke that lease.
  */
-export function apply(state: WritableState, fact: LeaseFact, at: FactApplyContext): JsonObject | undefined {
+export function applyLeaseFact(state: WritableState, fact: LeaseFact, at: FactApplyContext): JsonObject | undefined {
   switch (fact.type) {
     case 'leaseCreated':
       return createLease(state, fact);

@@ -1,5 +1,5 @@
 import { defineEngine, type Engine } from '@lockstep/contract/engine';
-import { apply } from './apply.ts';
+import { applyLeaseFact } from './apply.ts';
 import { type LeaseFact, leaseFacts } from './facts.generated.ts';
 
 /**
@@ -11,5 +11,5 @@ export const leaseEngine: Engine = defineEngine<LeaseFact>({
   description: 'leases of issued credentials',
   facts: leaseFacts,
   routes: [],
-  apply,
+  apply: applyLeaseFact,
 });

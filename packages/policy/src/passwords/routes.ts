@@ -7,7 +7,7 @@ import { parsePolicyName } from '@lockstep/contract/policy-name';
 import type { ReadableState } from '@lockstep/contract/state';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import type { PolicyFact } from '../facts.generated.ts';
-import { passwordPolicyKey, passwordPolicyPrefix } from '../keys.ts';
+import { passwordPolicyStorageKey, passwordPolicyPrefix } from '../keys.ts';
 import { policiesPerNamespaceMax, policyBytesMax } from '../limits.ts';
 import { parsePasswordPolicy } from './password-policy.ts';
 
@@ -29,7 +29,7 @@ export function loadPasswordPolicy(state: Pick<ReadableState, 'get'>, rawName: s
 }
 
 function requireText(state: Pick<ReadableState, 'get'>, rawName: string): string {
-  const stored = state.get(passwordPolicyKey(parsePolicyName('name', rawName)));
+  const stored = state.get(passwordPolicyStorageKey(parsePolicyName('name', rawName)));
   if (stored === undefined) throw new LockstepError('not-found', 'policy does not exist');
   return Buffer.from(stored).toString();
 }
@@ -47,7 +47,7 @@ function writePasswordPolicy(
 
 function deletePasswordPolicy(call: Call, fields: { readonly name: string }): Decision<PolicyFact> {
   const normalizedName = parsePolicyName('name', fields.name);
-  if (call.state.get(passwordPolicyKey(normalizedName)) === undefined) return { reply: {} };
+  if (call.state.get(passwordPolicyStorageKey(normalizedName)) === undefined) return { reply: {} };
   return { facts: [{ type: 'passwordPolicyDeleted', name: normalizedName }], reply: {} };
 }
 

@@ -2,8 +2,8 @@ import { MountId } from '@lockstep/contract/ids';
 import { findMountById } from '@lockstep/engine-system/mount-table';
 import { disabledMountKey } from '@lockstep/engine-system/keys';
 import { jobDeferredCodec, type HostFact } from './facts.generated.ts';
-import { externalCallsAllowedKey } from './external-calls.ts';
-import { jobRetryKey, setJobRunTime, getJobRunTime } from '@lockstep/storage/schedule-index';
+import { externalCallsAllowedStorageKey } from './external-calls.ts';
+import { jobRetryStorageKey, setJobRunTime, getJobRunTime } from '@lockstep/storage/schedule-index';
 import { deleteIdempotencyRecord } from './idempotency.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { EntryWriter } from '@lockstep/storage/state-db';
@@ -31,7 +31,7 @@ export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
       const host = writer.mount(internalMountId);
       // Unschedule the completed job, unless it was rescheduled to another time while it ran.
       if (getJobRunTime(host, fact) === fact.atMs) setJobRunTime(host, fact, undefined);
-      host.delete(jobRetryKey(fact));
+      host.delete(jobRetryStorageKey(fact));
       return undefined;
     }
     case 'jobDeferred': {
@@ -39,7 +39,7 @@ export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
       // The job was completed or canceled in the meantime.
       if (getJobRunTime(host, fact) === undefined) return undefined;
       setJobRunTime(host, fact, fact.atMs);
-      host.put(jobRetryKey(fact), jobDeferredCodec.encode(fact));
+      host.put(jobRetryStorageKey(fact), jobDeferredCodec.encode(fact));
       return undefined;
     }
     case 'eventsPublished':
@@ -48,7 +48,7 @@ export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
     case 'externalCallsAllowed':
       writer
         .mount(internalMountId)
-        .put(externalCallsAllowedKey, Buffer.from(`${fact.clusterId}/${fact.restoredIndex}`));
+        .put(externalCallsAllowedStorageKey, Buffer.from(`${fact.clusterId}/${fact.restoredIndex}`));
       return undefined;
     default:
       return fact satisfies never;

@@ -12,7 +12,7 @@ import { resolveEventMetadata } from './event-history.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { OutdatedBuild } from './outdated-build.ts';
 import type { EntryWriter } from '@lockstep/storage/state-db';
-import type { HostExpectation, Transaction } from './transaction.ts';
+import type { TransactionExpectation, Transaction } from './transaction.ts';
 
 export type FactResult = JsonObject | undefined;
 
@@ -23,7 +23,7 @@ export type TransactionResult =
   | {
       readonly kind: 'conflict';
       readonly expect:
-        | HostExpectation
+        | TransactionExpectation
         | { readonly kind: 'mount-gone'; readonly mount: MountId }
         | { readonly kind: 'restored' };
     }

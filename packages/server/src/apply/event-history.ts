@@ -11,7 +11,7 @@ import {
 import { eventHistoryBytesMax } from '../limits.ts';
 
 /** Log index and time of the last snapshot restore. Both are 0 if there was none. */
-export interface LastRestore {
+export interface LastSnapshotRestore {
   readonly restoredIndex: number;
   readonly restoredMs: number;
 }
@@ -44,7 +44,7 @@ type PointState = Pick<ReadableState, 'get'>;
 export function appendEvents(
   state: Pick<WritableState, 'get' | 'put' | 'delete'>,
   entry: EventBlock,
-  restore: LastRestore,
+  restore: LastSnapshotRestore,
   bytesMax: number = eventHistoryBytesMax,
 ): void {
   if (entry.events.length === 0) return;
@@ -82,7 +82,10 @@ export function resolveEventMetadata(record: EventRecord, result: JsonObject | u
 }
 
 /** Reads the bounds of the stored event history. Events from before the last snapshot restore count as dropped. */
-export function readEventHistoryBounds(state: PointState, { restoredIndex, restoredMs }: LastRestore): EventBlocks {
+export function readEventHistoryBounds(
+  state: PointState,
+  { restoredIndex, restoredMs }: LastSnapshotRestore,
+): EventBlocks {
   const stored = state.get(blocksKey);
   const bounds = stored === undefined ? noBlocks : parseBlocks(stored);
   if (bounds.restoredMs === restoredMs) return bounds;
@@ -90,7 +93,7 @@ export function readEventHistoryBounds(state: PointState, { restoredIndex, resto
 }
 
 /** Returns the oldest position from which a subscriber can resume without missing events. */
-export function getOldestEventPosition(state: PointState, restore: LastRestore): EventPosition {
+export function getOldestEventPosition(state: PointState, restore: LastSnapshotRestore): EventPosition {
   const { droppedIndex, droppedCount } = readEventHistoryBounds(state, restore);
   return { index: droppedIndex, count: droppedCount };
 }
@@ -112,7 +115,7 @@ function requireBlock(state: PointState, number: number): EventBlock {
 export function findEventBlockAfter(
   state: PointState,
   position: EventPosition,
-  restore: LastRestore,
+  restore: LastSnapshotRestore,
 ): EventBlock | undefined {
   const bounds = readEventHistoryBounds(state, restore);
   requireRetained(bounds, position);

@@ -2,16 +2,16 @@ import { isTokenAlive } from '@lockstep/auth/token/lookup';
 import { readCounter } from '@lockstep/contract/counter';
 import type { MountId } from '@lockstep/contract/ids';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
-import type { HostExpectation } from './transaction.ts';
+import type { TransactionExpectation } from './transaction.ts';
 
 /** Read access to single keys in any mount. */
-export interface MountKeyReader {
+export interface MountStorageReader {
   readonly get: (mount: MountId, key: string) => Uint8Array | undefined;
   readonly version: (mount: MountId, key: string) => number;
 }
 
 /** Returns true if the expectation holds in `state` at log time `timeMs`. */
-export function isExpectationMet(state: MountKeyReader, expect: HostExpectation, timeMs: number): boolean {
+export function isExpectationMet(state: MountStorageReader, expect: TransactionExpectation, timeMs: number): boolean {
   switch (expect.kind) {
     case 'unchanged':
       return state.version(expect.mount, expect.key) === expect.version;

@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 
 /** Storage key that records that an operator ran `lockstep lease resume`. See {@link areExternalCallsAllowed}. */
-export const externalCallsAllowedKey = 'outside-calls';
+export const externalCallsAllowedStorageKey = 'outside-calls';
 
 /**
  * Returns whether this cluster may change external systems such as databases. After a snapshot restore or forced
@@ -14,7 +14,7 @@ export function areExternalCallsAllowed(
   options: { readonly rollbackIndex: number; readonly clusterId: string },
 ): boolean {
   if (options.rollbackIndex === 0) return true;
-  const allowed = host.get(externalCallsAllowedKey);
+  const allowed = host.get(externalCallsAllowedStorageKey);
   return allowed !== undefined && Buffer.from(allowed).toString() === `${options.clusterId}/${options.rollbackIndex}`;
 }
 

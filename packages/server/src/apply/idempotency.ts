@@ -20,7 +20,7 @@ export interface IdempotentOutcome {
  * Returns the storage key of an idempotency record: an HMAC of the request's idempotency key, token, path and body. A
  * plain hash could expose a password in the body, because storage keys are not encrypted.
  */
-export function idempotencyStateKey(scope: {
+export function idempotencyRecordStorageKey(scope: {
   readonly salt: Uint8Array;
   readonly idempotencyKey: string;
   readonly tokenId: string;
@@ -76,7 +76,7 @@ export function writeIdempotencyRecord(
   });
   const host = writer.mount(internalMountId);
   host.put(record.key, value);
-  host.put(expiryIndexKey(timeMs + idempotencyTtlMs, record.key), new Uint8Array(0));
+  host.put(idempotencyExpiryStorageKey(timeMs + idempotencyTtlMs, record.key), new Uint8Array(0));
   return true;
 }
 
@@ -84,7 +84,7 @@ const expiryPrefix = 'due/';
 const expiryHeadLength = expiryPrefix.length + 15 + 1;
 
 /** Builds a storage key that sorts by expiry time. Fifteen digits suffice until the year 33658. */
-export function expiryIndexKey(timeMs: number, key: string): string {
+export function idempotencyExpiryStorageKey(timeMs: number, key: string): string {
   return `${expiryPrefix}${String(timeMs).padStart(15, '0')}/${key}`;
 }
 

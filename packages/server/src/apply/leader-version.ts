@@ -5,7 +5,7 @@ import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from './transaction.ts';
 
 /** Returns the fact that adds this build to the version history, unless it is already listed. */
-export function buildLeaderVersionFacts(
+export function buildVersionHistoryFacts(
   system: Pick<ReadableState, 'get'>,
   factVersion: number,
 ): readonly FactRecord[] {

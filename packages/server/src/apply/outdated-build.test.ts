@@ -1,6 +1,6 @@
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { LogIndex, MountId, TimeMs } from '@lockstep/contract/ids';
-import { encodeFactVersionRaised } from '@lockstep/engine-system/fact-version';
+import { encodeFactVersionUpgrade } from '@lockstep/engine-system/fact-version';
 import { mountDefaults } from '@lockstep/engine-system/facts';
 import { policyFacts } from '@lockstep/policy/facts.generated';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
@@ -63,7 +63,7 @@ test.each<readonly [string, readonly FactRecord[], RegExp]>([
   ],
   [
     'that raises the version beyond this build’s',
-    [record(rootNamespaceMounts.system, encodeFactVersionRaised(newestFactVersion + 1))],
+    [record(rootNamespaceMounts.system, encodeFactVersionUpgrade(newestFactVersion + 1))],
     /uses fact version/,
   ],
 ])('a fact %s stops the node', (_, facts, reason) => {

@@ -1,7 +1,7 @@
 import { LogIndex, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import type { TransactionResult } from './apply-transaction.ts';
-import { cachedEntryResultsMax } from '../limits.ts';
+import { cachedApplyResultsMax } from '../limits.ts';
 import { PendingWrites, type WriteOutcome } from './pending-writes.ts';
 
 const applied: TransactionResult = { kind: 'applied', results: [{ version: 1 }] };
@@ -46,8 +46,8 @@ test('finds the result if the leader’s response arrives after apply', () => {
 });
 
 test.each([
-  { after: cachedEntryResultsMax - 1, kind: 'applied' },
-  { after: cachedEntryResultsMax, kind: 'unknown' },
+  { after: cachedApplyResultsMax - 1, kind: 'applied' },
+  { after: cachedApplyResultsMax, kind: 'unknown' },
 ])('a wait that starts $after entries late reports $kind', ({ after, kind }) => {
   const pendingWrites = newPendingWrites();
   for (let index = 1; index <= 1 + after; index++) pendingWrites.entryApplied(LogIndex(index), Term(1), [applied]);

@@ -1,7 +1,7 @@
 import type { LogIndex, Term } from '@lockstep/contract/ids';
 import type { TransactionResult } from './apply-transaction.ts';
 import { EventNotifier } from './event-notifier.ts';
-import { cachedEntryResultsMax } from '../limits.ts';
+import { cachedApplyResultsMax } from '../limits.ts';
 import { DeadlineTracker } from './wait.ts';
 
 /** The outcome of a proposed transaction, as known to this node. */
@@ -89,7 +89,7 @@ export class PendingWrites {
     this.#applied = index;
     const entry = { term, results };
     this.#recent.set(index, entry);
-    this.#recent.delete(index - cachedEntryResultsMax);
+    this.#recent.delete(index - cachedApplyResultsMax);
     const list = this.#waiting.get(index) ?? [];
     this.#waiting.delete(index);
     for (const waiter of list) waiter.done(resolveOutcome(entry, waiter.term, waiter.ordinal));

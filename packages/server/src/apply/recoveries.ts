@@ -1,6 +1,6 @@
 import type { Json } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import { forcedRecoveriesKey } from '@lockstep/engine-system/keys';
+import { recoveryHistoryStorageKey } from '@lockstep/engine-system/keys';
 import { recoveriesCodec, type Recovery } from '@lockstep/contract/log.generated';
 import { recoveryHistoryEntriesMax } from '../limits.ts';
 
@@ -11,7 +11,7 @@ import { recoveryHistoryEntriesMax } from '../limits.ts';
 export function recordRecovery(state: WritableState, recovery: Recovery | undefined): void {
   if (recovery === undefined) return;
   const recoveries = [...readRecoveries(state), recovery].slice(-recoveryHistoryEntriesMax);
-  state.put(forcedRecoveriesKey, recoveriesCodec.encode({ recoveries }));
+  state.put(recoveryHistoryStorageKey, recoveriesCodec.encode({ recoveries }));
 }
 
 /** Formats the recovery history for `sys/cluster/members`, oldest first. */
@@ -31,6 +31,6 @@ export function buildRecoveryHistoryReply(state: Pick<WritableState, 'get'>): Js
 }
 
 function readRecoveries(state: Pick<WritableState, 'get'>): readonly Recovery[] {
-  const stored = state.get(forcedRecoveriesKey);
+  const stored = state.get(recoveryHistoryStorageKey);
   return stored === undefined ? [] : recoveriesCodec.decode(stored).recoveries;
 }

@@ -27,7 +27,7 @@ import { findEngineForMountId } from './mount-engines.ts';
 /**
  * Installs snapshot restores once they are committed. Later log entries are not applied until the restore completes.
  */
-export interface RestoreTracker {
+export interface SnapshotRestoreTracker {
   readonly pending: PendingRestore | undefined;
   readonly begin: (pending: PendingRestore) => void;
   /** Drops the pending restore if a Raft snapshot at `index` already includes it. */
@@ -44,7 +44,7 @@ export class NodeStateMachine implements StateMachine {
   readonly #pendingWrites: PendingWrites;
   readonly #onFatal: (error: unknown) => void;
   readonly #onSealConfiguration: () => void;
-  readonly #restores: RestoreTracker;
+  readonly #restores: SnapshotRestoreTracker;
   readonly #onDivergence: () => void;
   /** Committed seal configuration changes that must wait for an earlier snapshot restore to complete. */
   #deferredControl: CommittedEntry[] = [];
@@ -56,7 +56,7 @@ export class NodeStateMachine implements StateMachine {
     readonly pendingWrites: PendingWrites;
     readonly onFatal: (error: unknown) => void;
     readonly onSealConfiguration: () => void;
-    readonly restores: RestoreTracker;
+    readonly restores: SnapshotRestoreTracker;
     /** Called if another node's state differs and no majority shows which state is correct. */
     readonly onDivergence: () => void;
   }) {

@@ -7,7 +7,7 @@ import { OutdatedBuild } from './outdated-build.ts';
 /**
  * A condition that must hold for a transaction to be applied. It comes from a mount's engine or from the server itself.
  */
-export type HostExpectation =
+export type TransactionExpectation =
   | (Expectation & { readonly mount: MountId })
   | { readonly kind: 'token-alive'; readonly tokenId: string }
   /** Met if the timestamp of the log entry is earlier than `timeMs`. */
@@ -21,7 +21,7 @@ export interface FactRecord {
 
 /** All changes of one request, applied atomically. */
 export interface Transaction {
-  readonly expects: readonly HostExpectation[];
+  readonly expects: readonly TransactionExpectation[];
   readonly facts: readonly FactRecord[];
   readonly idempotency: IdempotencyRequest | undefined;
   /**
@@ -33,7 +33,7 @@ export interface Transaction {
 
 const kinds = ['unchanged', 'absent', 'below', 'token-alive', 'before'] as const;
 
-function toWire(expect: HostExpectation): ExpectWire {
+function toWire(expect: TransactionExpectation): ExpectWire {
   const kind = kinds.indexOf(expect.kind) + 1;
   switch (expect.kind) {
     case 'unchanged':
@@ -51,7 +51,7 @@ function toWire(expect: HostExpectation): ExpectWire {
   }
 }
 
-function fromWire(wire: ExpectWire): HostExpectation {
+function fromWire(wire: ExpectWire): TransactionExpectation {
   const mount = wire.mount as MountId;
   const kind = kinds[wire.kind - 1];
   switch (kind) {

@@ -12,7 +12,7 @@ export const ballastFileName = 'ballast';
  * A filler file that reserves disk space. An operator can delete it on a full disk to make room for cleanup. It is
  * created, or recreated, only while plenty of space is free.
  */
-export class Ballast {
+export class BallastFile {
   readonly #directory: string;
   readonly #bytes: number;
   readonly #log: Logger;

@@ -5,7 +5,7 @@ import { NodeId } from '@lockstep/contract/ids';
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { createLogger } from '../telemetry/log.ts';
-import { Ballast, ballastFileName } from './ballast.ts';
+import { BallastFile, ballastFileName } from './ballast.ts';
 import { HighWaterMarkFile, highWaterMarkFileName } from './high-water-mark-file.ts';
 import { ballastHeadroomFactor, highWaterMarkFileBytesMax } from './limits.ts';
 import { readQuarantineReason, writeQuarantineReason } from './quarantine-file.ts';
@@ -69,11 +69,11 @@ describe('ballast file', () => {
   const enough = 1_000 + ballastHeadroomFactor * bytes;
 
   test('is created only if twice its size is free above the warning threshold', async () => {
-    const ballast = new Ballast({ directory, bytes, log });
+    const ballast = new BallastFile({ directory, bytes, log });
     ballast.maybeCreate(space(enough - 1));
     await ballast.close();
     expect(readdirSync(directory)).toEqual([]);
-    const another = new Ballast({ directory, bytes, log });
+    const another = new BallastFile({ directory, bytes, log });
     another.maybeCreate(space(enough));
     await expect.poll(() => existsSync(join(directory, ballastFileName)), { timeout: 5_000 }).toBe(true);
     expect(readFileSync(join(directory, ballastFileName)).length).toBe(bytes);
@@ -82,21 +82,21 @@ describe('ballast file', () => {
   });
 
   test('is not created if its size is zero', async () => {
-    const ballast = new Ballast({ directory, bytes: 0, log });
+    const ballast = new BallastFile({ directory, bytes: 0, log });
     ballast.maybeCreate(space(2 ** 40));
     await ballast.close();
     expect(readdirSync(directory)).toEqual([]);
   });
 
   test('leaves no partial file if the node stops during creation', async () => {
-    const ballast = new Ballast({ directory, bytes: 200 * bytes, log });
+    const ballast = new BallastFile({ directory, bytes: 200 * bytes, log });
     ballast.maybeCreate(space(2 ** 40));
     await ballast.close();
     expect(readdirSync(directory)).toEqual([]);
   });
 
   test('logs a creation failure without throwing', async () => {
-    const ballast = new Ballast({ directory: join(directory, 'none'), bytes, log });
+    const ballast = new BallastFile({ directory: join(directory, 'none'), bytes, log });
     ballast.maybeCreate(space(enough));
     await ballast.close();
     expect(logged.join()).toContain('ballast-failed');

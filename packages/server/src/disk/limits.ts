@@ -1,19 +1,19 @@
 const MiB = 1024 * 1024;
 
 /** Default free disk space below which a node warns. Leaves a day or two to react on a busy cluster. */
-export const defaultDiskWarnFreeBytes: number = 1024 * MiB;
+export const defaultLowDiskWarningBytes: number = 1024 * MiB;
 
 /**
  * Default free disk space below which client writes are rejected. Covers LevelDB's write buffers for the log and the
  * state (96 MiB), one compaction, and one second of writes at the peak rate.
  */
-export const defaultWriteStopFreeBytes: number = 256 * MiB;
+export const defaultDiskFullThresholdBytes: number = 256 * MiB;
 
 /**
  * Lowest allowed setting for the free disk space below which client writes are rejected. Internal writes continue until
  * a quarter of that space remains. LevelDB needs the remainder for compaction.
  */
-export const writeStopFreeBytesMin: number = 64 * MiB;
+export const diskFullThresholdBytesMin: number = 64 * MiB;
 
 /**
  * Default size of the ballast file, which reserves disk space. Deleting it frees enough for LevelDB to open and process

@@ -2,7 +2,7 @@ import { statfs } from 'node:fs/promises';
 import { FreeSpaceMonitor } from '@lockstep/core/disk/free-space';
 import type { NodeOptions } from '@lockstep/core/node-options';
 import type { Logger } from '../telemetry/log.ts';
-import { Ballast } from './ballast.ts';
+import { BallastFile } from './ballast.ts';
 import { HighWaterMarkFile } from './high-water-mark-file.ts';
 import { readQuarantineReason, writeQuarantineReason } from './quarantine-file.ts';
 
@@ -14,7 +14,7 @@ export interface DiskConfig {
   readonly ballastBytes: number;
 }
 
-export interface NodeDiskOptions {
+export interface DiskMonitoringOptions {
   readonly directory: string;
   /** Subdirectories that may be on separate file systems. */
   readonly subdirectories: readonly string[];
@@ -28,14 +28,17 @@ export interface NodeDiskOptions {
 /**
  * Options that let the Raft node monitor free disk space and detect disks that were rolled back to an earlier state.
  */
-export type NodeDisk = Required<Pick<NodeOptions, 'diskSpace' | 'memory' | 'onQuarantine'>> & {
+export type DiskMonitoring = Required<Pick<NodeOptions, 'diskSpace' | 'memory' | 'onQuarantine'>> & {
   readonly quarantine: string | undefined;
 };
 
 /** Starts monitoring the disk of the data directory, and registers cleanup with `opened`. */
-export async function openNodeDisk(options: NodeDiskOptions, opened: AsyncDisposableStack): Promise<NodeDisk> {
+export async function startDiskMonitoring(
+  options: DiskMonitoringOptions,
+  opened: AsyncDisposableStack,
+): Promise<DiskMonitoring> {
   const { directory, subdirectories, config, log, setTimer, freeBytes } = options;
-  const ballast = new Ballast({ directory, bytes: config.ballastBytes, log });
+  const ballast = new BallastFile({ directory, bytes: config.ballastBytes, log });
   opened.defer(() => ballast.close());
   const memory = new HighWaterMarkFile(directory, log);
   opened.defer(() => memory.close());

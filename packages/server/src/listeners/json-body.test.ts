@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseJsonObject, scanJson } from './json-body.ts';
-import { jsonDepthMax, jsonReadsPerByteMax, jsonTokensMax } from './limits.ts';
+import { jsonDepthMax, jsonScanPassesMax, jsonTokensMax } from './limits.ts';
 
 const parse = (text: string): unknown => parseJsonObject(Buffer.from(text));
 const buildNested = (depth: number): string => `${'{"a":'.repeat(depth)}1${'}'.repeat(depth)}`;
@@ -98,7 +98,7 @@ describe('bounds', () => {
     const bytes = Buffer.from(text);
     expect(() => parseJsonObject(bytes)).toThrow('request body');
     expect(countByteReads(bytes)).toBeGreaterThan(jsonDepthMax);
-    expect(countByteReads(bytes)).toBeLessThanOrEqual(bytes.length * jsonReadsPerByteMax);
+    expect(countByteReads(bytes)).toBeLessThanOrEqual(bytes.length * jsonScanPassesMax);
   });
 
   test('scans arbitrary input in linear time', () => {
@@ -106,7 +106,7 @@ describe('bounds', () => {
     fc.assert(
       fc.property(fc.array(pieces, { maxLength: 400 }), (parts) => {
         const bytes = Buffer.from(parts.join(''));
-        expect(countByteReads(bytes)).toBeLessThanOrEqual(bytes.length * jsonReadsPerByteMax);
+        expect(countByteReads(bytes)).toBeLessThanOrEqual(bytes.length * jsonScanPassesMax);
       }),
       { numRuns: 2_000 },
     );

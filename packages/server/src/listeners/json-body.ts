@@ -46,7 +46,7 @@ export interface JsonScanCost {
 
 /**
  * Enforces the depth and token limits, validates numbers, and reports whether any string could be a prototype-polluting
- * key. Reads each byte at most `jsonReadsPerByteMax` times.
+ * key. Reads each byte at most `jsonScanPassesMax` times.
  */
 export function scanJson(bytes: Buffer, cost: JsonScanCost): { readonly isSuspicious: boolean } {
   let depth = 0;

@@ -56,7 +56,7 @@ export const jsonDepthMax = 64;
 export const jsonTokensMax: number = 32 * KiB;
 
 /** Maximum number of times the JSON scan reads each byte, which keeps its cost linear. Enforced by tests. */
-export const jsonReadsPerByteMax = 3;
+export const jsonScanPassesMax = 3;
 
 /**
  * Longest timeout that a client may request. It is below the socket's idle timeout, so that the response can still be
@@ -108,7 +108,7 @@ export const grpcSessionMegabytesMax = 10;
  * Payload size of a streamed message: below the clients' default limit of 4 MiB, and large enough to amortize the
  * overhead.
  */
-export const grpcMessageDataBytes: number = 256 * KiB;
+export const grpcStreamChunkBytes: number = 256 * KiB;
 /** Interval between keepalive pings on an idle gRPC connection. */
 export const grpcKeepaliveMs = 60_000;
 /** Time to wait for a keepalive acknowledgement before closing the connection. */
@@ -136,6 +136,6 @@ export const subscriberPingIntervalMs = 30_000;
  * Maximum bytes that an event subscriber may send between two server pings. The limit is needed because rate limit
  * quotas do not cover WebSocket frames.
  */
-export const subscriberBytesPerPingIntervalMax: number = 16 * KiB;
+export const inboundBytesBetweenPingsMax: number = 16 * KiB;
 /** Maximum size of a WebSocket close reason: 125 bytes minus the status code (RFC 6455, section 5.5). */
 export const webSocketCloseReasonBytesMax = 123;

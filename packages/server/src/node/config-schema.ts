@@ -4,9 +4,9 @@ import { createAuditApiRestrictionsSchema, createAuditDevicesSchema } from '../f
 import {
   defaultBallastFileBytes,
   ballastFileBytesMax,
-  defaultWriteStopFreeBytes,
-  writeStopFreeBytesMin,
-  defaultDiskWarnFreeBytes,
+  defaultDiskFullThresholdBytes,
+  diskFullThresholdBytesMin,
+  defaultLowDiskWarningBytes,
 } from '../disk/limits.ts';
 import { createAutoJoinSchema } from '../features/cluster/auto-join/read-config.ts';
 import { type ConfigContext, type EnvironmentVariables, createSealsSchema } from '../features/seals/seal-config.ts';
@@ -23,7 +23,7 @@ import {
   createPatternSchema,
   nonEmptyStringSchema,
   rejectConfigValue,
-  createSectionSchema,
+  createConfigSectionSchema,
   sha256HexSchema,
 } from '../config-reader.ts';
 import {
@@ -52,9 +52,9 @@ export function createDynamicNodeSchema(context: ConfigContext): z.ZodType<Dynam
     /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
     'at most 63 letters, digits, dots, dashes and underscores',
   );
-  return createSectionSchema({
+  return createConfigSectionSchema({
     ...commonKeys(context),
-    node: createSectionSchema({ name: name.describe('Name of this node.') }).describe('Identity of this node.'),
+    node: createConfigSectionSchema({ name: name.describe('Name of this node.') }).describe('Identity of this node.'),
     http: createDynamicListenerSchema('http', context).describe('Listener for the HTTP API.'),
     grpc: createDynamicListenerSchema('grpc', context).describe('Listener for the gRPC API.'),
     peer: dynamicPeerSchema.describe('Listener for traffic between nodes.'),
@@ -91,7 +91,7 @@ const identityKeys = {
   name: nonEmptyStringSchema.describe('Name of the node.'),
 };
 
-const memberSchema = createSectionSchema({
+const memberSchema = createConfigSectionSchema({
   ...identityKeys,
   peer_address: addressSchema.describe('The `host:port` of the peer listener.'),
   pin: createPatternSchema(/^[0-9a-f]{64}$/, '64 hexadecimal digits (the SHA-256 of its public key)').describe(
@@ -112,15 +112,15 @@ const memberSchema = createSectionSchema({
 
 /** Schema of a configuration that lists the cluster's initial `members`. */
 export function createStaticNodeSchema(context: ConfigContext): z.ZodType<NodeConfig> {
-  return createSectionSchema({
+  return createConfigSectionSchema({
     ...commonKeys(context),
     cluster_id: createPatternSchema(/^[0-9a-f]{32}$/, '32 hexadecimal digits').describe(
       'Cluster ID, the same on every node.',
     ),
-    node: createSectionSchema(identityKeys).describe('Identity of this node.'),
+    node: createConfigSectionSchema(identityKeys).describe('Identity of this node.'),
     http: createStaticListenerSchema('http', context).describe('Listener for the HTTP API.'),
     grpc: createStaticListenerSchema('grpc', context).describe('Listener for the gRPC API.'),
-    peer: createSectionSchema({
+    peer: createConfigSectionSchema({
       address: addressSchema.describe('The `host:port` to listen on.'),
       cert_file: createFileContentSchema(context.file).describe('PEM file with the peer certificate of this node.'),
       key_file: createFileContentSchema(context.file).describe(
@@ -151,7 +151,7 @@ export function createStaticNodeSchema(context: ConfigContext): z.ZodType<NodeCo
 
 function commonKeys(context: ConfigContext) {
   const { file, env, isDev } = context;
-  const plugin = createSectionSchema({
+  const plugin = createConfigSectionSchema({
     name: identifierSchema.describe('The `plugin_name` that database connections use.'),
     path: createFilePathSchema(file).describe('Path of the plugin.'),
     sha256: sha256HexSchema.describe('Expected SHA-256 of the plugin file.'),
@@ -208,11 +208,13 @@ function toCommonConfig(given: z.output<z.ZodObject<ReturnType<typeof commonKeys
 function diskSchema(isDev: boolean): z.ZodType<DiskConfig> {
   const rule = (min: number, max = Number.MAX_SAFE_INTEGER): string =>
     `must be a whole number of bytes from ${min} to ${max}`;
-  const threshold = z.int(rule(writeStopFreeBytesMin)).min(writeStopFreeBytesMin).nullish();
-  return createSectionSchema({
-    warn_free_bytes: threshold.describe(`Free space below which the node warns. Default: ${defaultDiskWarnFreeBytes}.`),
+  const threshold = z.int(rule(diskFullThresholdBytesMin)).min(diskFullThresholdBytesMin).nullish();
+  return createConfigSectionSchema({
+    warn_free_bytes: threshold.describe(
+      `Free space below which the node warns. Default: ${defaultLowDiskWarningBytes}.`,
+    ),
     stop_free_bytes: threshold.describe(
-      `Free space below which the disk counts as full. Default: ${defaultWriteStopFreeBytes}.`,
+      `Free space below which the disk counts as full. Default: ${defaultDiskFullThresholdBytes}.`,
     ),
     ballast_bytes: z
       .int(rule(0, ballastFileBytesMax))
@@ -226,8 +228,8 @@ function diskSchema(isDev: boolean): z.ZodType<DiskConfig> {
     .nullish()
     .transform(
       withConfigErrors((given) => {
-        const stop = given?.stop_free_bytes ?? defaultWriteStopFreeBytes;
-        const warn = given?.warn_free_bytes ?? Math.max(defaultDiskWarnFreeBytes, stop);
+        const stop = given?.stop_free_bytes ?? defaultDiskFullThresholdBytes;
+        const warn = given?.warn_free_bytes ?? Math.max(defaultLowDiskWarningBytes, stop);
         if (warn < stop) rejectConfigValue(['warn_free_bytes'], rule(stop));
         // The nodes of a development cluster share the developer's disk, so they reserve no space.
         const ballast = given?.ballast_bytes ?? (isDev ? 0 : defaultBallastFileBytes);

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
-import { encodeFactVersionRaised } from '@lockstep/engine-system/fact-version';
+import { encodeFactVersionUpgrade } from '@lockstep/engine-system/fact-version';
 import { Barrier } from '@lockstep/seal/barrier';
 import { initialiseSeals } from '@lockstep/seal/initialise';
 import { encryptWithPgp, type PgpKey, formatShares } from '@lockstep/seal/pgp-keys';
@@ -11,7 +11,7 @@ import type { Random } from '@lockstep/seal/random';
 import type { SealMethod } from '@lockstep/seal/root-key';
 import { type SealConfiguration, shamirSealType } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry, bootstrapLogPosition } from '../apply/control-entry.ts';
-import { buildLeaderVersionFacts } from '../apply/leader-version.ts';
+import { buildVersionHistoryFacts } from '../apply/leader-version.ts';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../apply/transaction.ts';
 
@@ -50,9 +50,9 @@ export async function prepareClusterInitialization(options: {
       {
         mount: rootNamespaceMounts.system,
         factVersion: newestFactVersion,
-        fact: encodeFactVersionRaised(newestFactVersion),
+        fact: encodeFactVersionUpgrade(newestFactVersion),
       },
-      ...buildLeaderVersionFacts({ get: () => undefined }, newestFactVersion),
+      ...buildVersionHistoryFacts({ get: () => undefined }, newestFactVersion),
       ...facts.map((fact) => ({ mount: rootNamespaceMounts.token, factVersion: newestFactVersion, fact })),
     ],
     idempotency: undefined,

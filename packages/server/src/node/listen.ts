@@ -3,7 +3,7 @@ import { type GrpcListener, startGrpcListener } from '../listeners/grpc/grpc-ser
 import { createConsoleHandler } from '../listeners/http/console-pages.ts';
 import { type HttpListener, startHttpListener } from '../listeners/http/http-server.ts';
 import { shutdownRequestWaitMs, shutdownBackgroundWaitMs } from '../limits.ts';
-import { createJoinSniResolver } from './open-members.ts';
+import { createTlsResolverForJoiningNodes } from './open-members.ts';
 import type { ListenerConfig } from './config.ts';
 import { logCertificateValidityErrors } from './listener-certificate.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
@@ -32,7 +32,7 @@ export async function startListeners(
   // On shutdown, once the listeners have drained, limit how long background work may wait for Raft.
   opened.defer(() => pendingWrites.waits.shorten(shutdownBackgroundWaitMs));
   const stateIndex = { clusterId: config.clusterId, applied: () => pendingWrites.appliedIndex };
-  const contextFor = createJoinSniResolver(node);
+  const contextFor = createTlsResolverForJoiningNodes(node);
   const { requiresTls13 } = config.http;
   const http = await startHttpListener({
     ...common,

@@ -6,7 +6,7 @@ import {
   nonEmptyStringSchema,
   readReferencedFile,
   rejectConfigValue,
-  createSectionSchema,
+  createConfigSectionSchema,
 } from '../config-reader.ts';
 import { findCertificateProblem } from './listener-certificate.ts';
 
@@ -66,7 +66,7 @@ type Settings = z.output<z.ZodObject<typeof httpKeys>>;
 
 /** Returns the schema of the `http` or `grpc` setting for a node with a static member list. */
 export function createStaticListenerSchema(protocol: Protocol, context: ListenerContext): z.ZodType<ListenerConfig> {
-  return createSectionSchema(listenerKeys[protocol]).transform(
+  return createConfigSectionSchema(listenerKeys[protocol]).transform(
     withConfigErrors((given) => ({ ...toListener(given), tls: loadTls(given, context) })),
   );
 }
@@ -79,7 +79,7 @@ export function createDynamicListenerSchema(
   protocol: Protocol,
   context: ListenerContext,
 ): z.ZodType<Advertised<DynamicListenerConfig>> {
-  return createSectionSchema({ ...listenerKeys[protocol], advertise }).transform(
+  return createConfigSectionSchema({ ...listenerKeys[protocol], advertise }).transform(
     withConfigErrors((given): Advertised<DynamicListenerConfig> => {
       const hasTls = [given.tls_cert_file, given.tls_key_file, given.tls_disable].some((value) => value !== undefined);
       const tls = hasTls ? loadTls(given, context) : 'node-certificate';
@@ -89,9 +89,10 @@ export function createDynamicListenerSchema(
 }
 
 /** Schema of the `peer` listener setting for a node without a static member list. */
-export const dynamicPeerSchema: z.ZodType<Advertised<Address>> = createSectionSchema({ address, advertise }).transform(
-  withConfigErrors((given) => ({ listener: given.address, advertised: resolveAdvertised(given) })),
-);
+export const dynamicPeerSchema: z.ZodType<Advertised<Address>> = createConfigSectionSchema({
+  address,
+  advertise,
+}).transform(withConfigErrors((given) => ({ listener: given.address, advertised: resolveAdvertised(given) })));
 
 function toListener(given: Settings): Omit<ListenerConfig, 'tls'> {
   return {

@@ -10,7 +10,7 @@ import { listMemberIds } from '@lockstep/core/raft/membership';
 import type { NodeConfig } from './config.ts';
 import type { DataDirectory } from '../disk/data-directory.ts';
 import { version } from '../version.ts';
-import type { NodeDisk } from '../disk/node-disk.ts';
+import type { DiskMonitoring } from '../disk/node-disk.ts';
 import type { Logger, LogFields } from '../telemetry/log.ts';
 import type { NodeStateMachine } from '../apply/state-machine.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
@@ -26,7 +26,7 @@ interface ConsensusDependencies {
   readonly machine: NodeStateMachine;
   readonly restores: RestoreInstaller;
   readonly directory: DataDirectory;
-  readonly disk: NodeDisk;
+  readonly disk: DiskMonitoring;
   readonly autopilot: AutopilotHost;
   readonly onHostRequest: NonNullable<NodeOptions['onHostRequest']>;
   readonly opened: OpenedLog;

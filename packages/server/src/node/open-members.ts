@@ -27,7 +27,9 @@ export function createBootstrapCaReader(config: NodeConfig): () => ClusterCa | u
 }
 
 /** Returns an SNI resolver that selects the TLS context for joining nodes. */
-export function createJoinSniResolver(node: NodeContext): (serverName: string) => Promise<SecureContext | undefined> {
+export function createTlsResolverForJoiningNodes(
+  node: NodeContext,
+): (serverName: string) => Promise<SecureContext | undefined> {
   const { config, sealController, host, wallMs, log } = node;
   const folder = new NodeIdentityStore(config.dataDirectory);
   const authority = (): ClusterCa | undefined =>

@@ -9,7 +9,7 @@ import { openAudit } from './open-audit.ts';
 import type { NodeConfig } from './config.ts';
 import { decodeActiveSealConfiguration, type PendingRestore } from '../apply/control-entry.ts';
 import { DataDirectory } from '../disk/data-directory.ts';
-import { getFreeDiskBytes, openNodeDisk } from '../disk/node-disk.ts';
+import { getFreeDiskBytes, startDiskMonitoring } from '../disk/node-disk.ts';
 import { startEventDelivery } from './open-events.ts';
 import { Host } from '../request/host.ts';
 import { stateFsyncIntervalMs } from '../limits.ts';
@@ -123,7 +123,7 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const { state, sealController, unsealer, machine, snapshots } = components;
   const { dataDirectory, disk: diskConfig } = config;
   const diskParts = [directory.stateDirectory];
-  const disk = await openNodeDisk(
+  const disk = await startDiskMonitoring(
     { directory: dataDirectory, subdirectories: diskParts, config: diskConfig, log, setTimer, freeBytes },
     opened,
   );

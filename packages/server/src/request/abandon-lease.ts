@@ -3,8 +3,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leaseKey } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
-import type { HostExpectation } from '../apply/transaction.ts';
-import { undeliveredLeaseRevokeRetryMs, requestDeadlineMs } from '../limits.ts';
+import type { TransactionExpectation } from '../apply/transaction.ts';
+import { leaseRevocationRetryDelayMs, requestDeadlineMs } from '../limits.ts';
 import type { Host } from './host.ts';
 
 /**
@@ -19,13 +19,13 @@ export async function revokeUndeliveredLease(host: Host, lease: Lease): Promise<
     } catch (error) {
       // A node that was paused may not know the leader yet.
       if (!(error instanceof LockstepError) || performance.now() > deadline) throw error;
-      await setTimeout(undeliveredLeaseRevokeRetryMs, undefined, { ref: false });
+      await setTimeout(leaseRevocationRetryDelayMs, undefined, { ref: false });
     }
   }
 }
 
 async function recordAbandoned(host: Host, lease: Lease, deadline: number): Promise<void> {
-  const record = async (fact: LeaseFact, expects: readonly HostExpectation[]): Promise<void> => {
+  const record = async (fact: LeaseFact, expects: readonly TransactionExpectation[]): Promise<void> => {
     const facts = [{ mount: host.mounts.lease, factVersion: host.factVersion, fact: leaseFacts.encode(fact) }];
     await host.recordFacts({ facts, expects }, deadline);
   };

@@ -7,7 +7,7 @@ import { emptyIdentity } from '@lockstep/contract/identity-template';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { RouteLookup } from '@lockstep/contract/route-table';
 import { mountsKey } from '@lockstep/engine-system/keys';
-import { listAclPathChecks, type PolicyPath } from '@lockstep/policy/policy-path';
+import { listRequiredAclChecks, type PolicyPath } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from './api-request.ts';
 import { toTemplateIdentity } from './caller-acl.ts';
 import { isNodeLocalPath } from './describe/node-paths.ts';
@@ -15,7 +15,7 @@ import { type Principal, authenticateRequest } from './authenticate.ts';
 import type { Host } from './host.ts';
 import { requireAllowedByPolicy } from './require-allowed.ts';
 import { type ResolvedMount, resolveMount } from './resolve-mount.ts';
-import type { HostExpectation } from '../apply/transaction.ts';
+import type { TransactionExpectation } from '../apply/transaction.ts';
 import { createInvalidWrappingTokenError } from './no-wrapping-token.ts';
 import { canonicalizeRequestTarget } from './canonicalize.ts';
 
@@ -29,11 +29,11 @@ export interface AdmittedRequest {
   readonly fields: { readonly [name: string]: unknown };
   readonly call: Call;
   readonly unknownFields: readonly string[];
-  readonly expects: readonly HostExpectation[];
+  readonly expects: readonly TransactionExpectation[];
   /** Log index of the last snapshot restore when the request was authorized, or 0. */
   readonly restoredIndex: number;
   /** Precondition that the mount table is unchanged. Needed when issuing a lease, whose id contains the mount path. */
-  readonly mountsUnchanged: HostExpectation;
+  readonly mountsUnchanged: TransactionExpectation;
 }
 
 /**
@@ -48,7 +48,7 @@ export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadl
   const acl = principal?.acl;
   const mount = resolveMount(host, request.operation, request.path);
   const version = host.state(host.mounts.system).version(mountsKey);
-  const mountsUnchanged: HostExpectation = { kind: 'unchanged', mount: host.mounts.system, key: mountsKey, version };
+  const mountsUnchanged = { kind: 'unchanged', mount: host.mounts.system, key: mountsKey, version } as const;
   const found = mount?.routes.find(request.operation, mount.relativePath);
   const isPublic = found?.kind === 'found' && found.match.route.isPublic;
   if (!isPublic && token === undefined) throw unauthenticatedError(request);
@@ -177,7 +177,7 @@ function buildCaller({ token, acl, identity }: Principal, target: PolicyPath): C
     policies: token.policies,
     isRoot: token.policies.includes('root'),
     get hasSudo() {
-      return listAclPathChecks(acl, target).every((check) => check.acl.allowsSudo(check.path));
+      return listRequiredAclChecks(acl, target).every((check) => check.acl.allowsSudo(check.path));
     },
     entityId: token.entityId,
     // Computed lazily, because few roles use identity templates.

@@ -1,5 +1,5 @@
 import { isBatchToken, openBatchToken } from '@lockstep/auth/token/batch-token';
-import { authenticate, getTokenLineage, mayHaveRolledBackUseCount, type Token } from '@lockstep/auth/token/lookup';
+import { authenticateToken, getTokenLineage, isUseCountUnreliable, type Token } from '@lockstep/auth/token/lookup';
 import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
 import { type Identity, resolveIdentity } from '@lockstep/auth/identity/read-identity';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
@@ -9,10 +9,10 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { ReadableState } from '@lockstep/contract/state';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';
-import type { HostExpectation } from '../apply/transaction.ts';
+import type { TransactionExpectation } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
 import { buildSourceVaultIdentity, type SourceVaultToken } from './old-identity.ts';
-import { type VersionedIdentity, listPolicyKeys } from './caller-acl.ts';
+import { type VersionedIdentity, listPolicyStorageKeys } from './caller-acl.ts';
 import type { Host } from './host.ts';
 
 /**
@@ -28,7 +28,7 @@ export interface Permissions {
   /** Names of all effective policies, from the token and its identity. */
   readonly policies: readonly string[];
   readonly identity: Identity | undefined;
-  readonly expects: readonly HostExpectation[];
+  readonly expects: readonly TransactionExpectation[];
 }
 
 /**
@@ -49,11 +49,11 @@ export function authenticateRequest(host: Host, request: ApiRequest, now: TimeMs
 /** Returns the service or batch token for a presented secret, if it is valid. */
 export function findValidToken(host: Host, presented: Secret, nowMs: number): Token | undefined {
   const state = host.state(host.mounts.token);
-  const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticate(state, presented, nowMs);
+  const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticateToken(state, presented, nowMs);
   if (token === undefined) return undefined;
   const rollbackMs = host.rollback.timeMs;
   const isInvalid = (item: Token): boolean =>
-    isAuthMethodDisabled(host, item) || mayHaveRolledBackUseCount(item, rollbackMs);
+    isAuthMethodDisabled(host, item) || isUseCountUnreliable(item, rollbackMs);
   return getTokenLineage(state, token).some(isInvalid) ? undefined : token;
 }
 
@@ -70,9 +70,9 @@ function isAuthMethodDisabled(host: Host, { loginMount }: Token): boolean {
  * Builds preconditions that require the token to still be valid. Batch tokens are not stored, so their expiry time and
  * parent token are checked instead.
  */
-function expectTokenValid(token: Token): readonly HostExpectation[] {
+function expectTokenValid(token: Token): readonly TransactionExpectation[] {
   if (!isBatchToken(token)) return [{ kind: 'token-alive', tokenId: token.id }];
-  const parent: readonly HostExpectation[] =
+  const parent: readonly TransactionExpectation[] =
     token.parentId === '' ? [] : [{ kind: 'token-alive', tokenId: token.parentId }];
   return [{ kind: 'before', timeMs: token.expiresMs }, ...parent];
 }
@@ -104,8 +104,8 @@ export function resolvePermissions(
     identity: owner?.identity,
     acl: expanded?.acl ?? withOldEntity(host, baseAcl, token.oldEntity),
     expects: [
-      ...listPolicyKeys(names).map(
-        (key): HostExpectation => expectUnchanged(host.mounts.policy, key, policies.version(key)),
+      ...listPolicyStorageKeys(names).map(
+        (key): TransactionExpectation => expectUnchanged(host.mounts.policy, key, policies.version(key)),
       ),
       ...(owner === undefined
         ? []
@@ -156,8 +156,8 @@ function expectIdentityUnchanged(
   host: Host,
   { identity, versions, aliasVersions }: VersionedIdentity,
   { hasAliases }: { readonly hasAliases: boolean },
-): readonly HostExpectation[] {
-  const expectVersions = (keys: readonly string[], keyVersions: readonly number[]): readonly HostExpectation[] =>
+): readonly TransactionExpectation[] {
+  const expectVersions = (keys: readonly string[], keyVersions: readonly number[]): readonly TransactionExpectation[] =>
     keys.map((key, index) => expectUnchanged(host.mounts.identity, key, keyVersions[index] ?? 0));
   return [
     ...expectVersions(identity.keys, versions),
@@ -165,7 +165,7 @@ function expectIdentityUnchanged(
   ];
 }
 
-function expectUnchanged(mount: MountId, key: string, version: number): HostExpectation {
+function expectUnchanged(mount: MountId, key: string, version: number): TransactionExpectation {
   return { kind: 'unchanged', mount, key, version };
 }
 

@@ -2,7 +2,7 @@ import { type Identity, toMetadataMap } from '@lockstep/auth/identity/read-ident
 import type { ReadableState } from '@lockstep/contract/state';
 import { type Acl, buildAcl } from '@lockstep/policy/acl';
 import type { TemplateAlias, TemplateIdentity } from '@lockstep/contract/identity-template';
-import { policyKey } from '@lockstep/policy/keys';
+import { policyStorageKey } from '@lockstep/policy/keys';
 import { readPolicies } from '@lockstep/policy/read-policy';
 
 /** Maximum distinct policy sets with a cached ACL. Far more than a cluster has roles. */
@@ -114,6 +114,6 @@ export function toTemplateIdentity(
 }
 
 /** Returns the state keys of the named policies, except the built-in `root`. */
-export function listPolicyKeys(names: readonly string[]): readonly string[] {
-  return names.filter((name) => name !== 'root').map(policyKey);
+export function listPolicyStorageKeys(names: readonly string[]): readonly string[] {
+  return names.filter((name) => name !== 'root').map(policyStorageKey);
 }

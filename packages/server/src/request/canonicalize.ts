@@ -42,7 +42,7 @@ export function canonicalizeRequestTarget(
 }
 
 /** Returns the request's path without normalization, for the ACL check of a request that matches no engine route. */
-export function getLiteralRequestTarget(request: Requested): CanonicalRequestTarget {
+export function getUnnormalizedRequestTarget(request: Requested): CanonicalRequestTarget {
   return { path: policyPath(request), fields: {}, pathParameters: {} };
 }
 

@@ -1,4 +1,4 @@
-import { hasDependentsKey, usesKey } from '@lockstep/auth/token/keys';
+import { dependentsFlagStorageKey, tokenUseCountStorageKey } from '@lockstep/auth/token/keys';
 import { isTokenAlive } from '@lockstep/auth/token/lookup';
 import { resolveLoginEntity } from '@lockstep/auth/identity/log-in-entity';
 import { previewStateAfterFacts } from '@lockstep/auth/identity/preview-facts';
@@ -17,7 +17,7 @@ import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
-import type { FactRecord, HostExpectation } from '../apply/transaction.ts';
+import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts';
 import { createExternalCallsPausedError } from '../apply/external-calls.ts';
 import type { ApiRequest } from './api-request.ts';
 import type { AdmittedRequest } from './admit.ts';
@@ -27,7 +27,7 @@ import type { Host } from './host.ts';
 /** The token or lease issued for a request, with the facts and preconditions that store it. */
 export interface CredentialGrants {
   readonly facts: readonly FactRecord[];
-  readonly expects: readonly HostExpectation[];
+  readonly expects: readonly TransactionExpectation[];
   readonly lease: Lease | undefined;
   readonly login: LoginToken | undefined;
 }
@@ -56,7 +56,7 @@ export function buildCredentialGrants(
   if (hasExternalEffect && !host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
   const newLease = lease === undefined ? undefined : buildLease(options, lease);
   const quotaExpects = newLease === undefined ? [] : checkLeaseQuotas(host, options.admitted.mount.view);
-  const entity = login === undefined ? undefined : bindLoginEntity(host, options.admitted, login);
+  const entity = login === undefined ? undefined : findOrCreateLoginEntity(host, options.admitted, login);
   const token =
     login === undefined ? undefined : grantLogin(host, { ...options, entityId: entity?.entityId ?? '' }, login);
   rejectIdempotentBatchLogin(options.request, token);
@@ -85,7 +85,7 @@ function toTokenFactRecord(host: Host, { fact }: { readonly fact: Uint8Array }):
 }
 
 /** Finds or creates the entity for a login, and returns the facts and expectations to record. */
-export function bindLoginEntity(
+export function findOrCreateLoginEntity(
   host: Host,
   { call, mount }: { readonly call: Call; readonly mount: { readonly view: MountView } },
   login: Pick<LoginGrant, 'alias' | 'groups'>,
@@ -94,7 +94,7 @@ export function bindLoginEntity(
   /** The identity policies after the login's membership changes. */
   readonly policies: readonly string[];
   readonly facts: readonly FactRecord[];
-  readonly expects: readonly HostExpectation[];
+  readonly expects: readonly TransactionExpectation[];
 } {
   const state = trackReadVersions(host.state(host.mounts.identity));
   const { accessor: mountAccessor } = mount.view;
@@ -187,7 +187,7 @@ function buildLease(
  * Enforces the per-mount and global lease count quotas. Returns preconditions that stop concurrent requests from
  * exceeding a quota.
  */
-function checkLeaseQuotas(host: Host, { id, path }: MountView): readonly HostExpectation[] {
+function checkLeaseQuotas(host: Host, { id, path }: MountView): readonly TransactionExpectation[] {
   const quotas = readQuotas(host.state(host.mounts.system)).filter(
     (quota) => quota.kind === 'lease-count' && (quota.path === '' || quota.path === path),
   );
@@ -212,7 +212,7 @@ function buildLeaseFacts(host: Host, newLease: Lease): readonly FactRecord[] {
 /** Marks a token as owning leases or cubbyhole data, so that they are cleaned up when it expires or is revoked. */
 function markHasDependents(host: Host, tokenId: string): readonly FactRecord[] {
   if (isBatchToken({ id: tokenId })) return [];
-  if (host.state(host.mounts.token).get(hasDependentsKey(tokenId)) !== undefined) return [];
+  if (host.state(host.mounts.token).get(dependentsFlagStorageKey(tokenId)) !== undefined) return [];
   return [toTokenFactRecord(host, { fact: tokenFacts.encode({ type: 'tokenDependentAdded', id: tokenId }) })];
 }
 
@@ -241,7 +241,7 @@ export function addCredentialsToReply(
 }
 
 /** Builds the facts that revoke the tokens and leases of an earlier request with the same idempotency key. */
-export function buildReplacedCredentialRevocations(
+export function buildCredentialRevocationFacts(
   host: Host,
   results: readonly (JsonObject | undefined)[] | undefined,
 ): readonly FactRecord[] {
@@ -264,23 +264,23 @@ export function buildReplacedCredentialRevocations(
  *
  * @returns Preconditions that repeat this check when the transaction is applied.
  */
-export function requireTokensReplaceableOnRetry(
+export function requireTokensValidAndUnused(
   host: Host,
   results: readonly (JsonObject | undefined)[],
   nowMs: number,
-): readonly HostExpectation[] {
+): readonly TransactionExpectation[] {
   const mount = host.mounts.token;
   const ids = results.map((result) => result?.['issuedTokenId']).filter((id) => typeof id === 'string');
-  return ids.flatMap((tokenId): readonly HostExpectation[] => {
+  return ids.flatMap((tokenId): readonly TransactionExpectation[] => {
     const state = host.state(mount);
-    if (!isTokenAlive(state, tokenId, nowMs) || state.get(usesKey(tokenId)) !== undefined)
+    if (!isTokenAlive(state, tokenId, nowMs) || state.get(tokenUseCountStorageKey(tokenId)) !== undefined)
       throw new LockstepError(
         'failed-precondition',
         'the token issued under this idempotency key was revoked, has expired or was used; use a new key',
       );
     return [
       { kind: 'token-alive', tokenId },
-      { kind: 'absent', mount, key: usesKey(tokenId) },
+      { kind: 'absent', mount, key: tokenUseCountStorageKey(tokenId) },
     ];
   });
 }

@@ -1,4 +1,4 @@
-import type { TokenHost } from '@lockstep/auth/token/token-host';
+import type { TokenEngineHost } from '@lockstep/auth/token/token-host';
 import { createTokenEngine } from '@lockstep/auth/token/engine';
 import { type Token, buildTokenUsedFact } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, CallOrigin, Engine, MountView } from '@lockstep/contract/engine';
@@ -8,7 +8,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import { type ReadableState, trackReadVersions } from '@lockstep/contract/state';
 import type { StateRollback } from '@lockstep/contract/rollback';
 import { loadPasswordPolicy } from '@lockstep/policy/passwords/routes';
-import type { RefusedReason } from '@lockstep/core/peers/peers';
+import type { RequestRefusalReason } from '@lockstep/core/peers/peers';
 import type { Consensus } from '@lockstep/core/port';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
@@ -32,7 +32,7 @@ import { outboundFetch } from '../outbound-fetch.ts';
 import type { PendingWrites, WriteOutcome } from '../apply/pending-writes.ts';
 import { UnauthenticatedQueue } from './unauthenticated-queue.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
-import { encodeTransaction, type FactRecord, type HostExpectation } from '../apply/transaction.ts';
+import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../apply/transaction.ts';
 import { createClusterView } from './cluster-view.ts';
 import type { HostFeatures } from './host-features.ts';
 
@@ -68,7 +68,7 @@ export class Host {
   readonly mounts: BuiltInMounts = rootNamespaceMounts;
   readonly unauthenticatedQueue: UnauthenticatedQueue = new UnauthenticatedQueue();
   readonly features: HostFeatures;
-  readonly tokens: TokenHost;
+  readonly tokens: TokenEngineHost;
   readonly tokenEngine: Engine;
   readonly #options: HostOptions;
 
@@ -155,7 +155,7 @@ export class Host {
    * @throws {LockstepError} `contended` on a conflict, or `outcome-unknown` if the result is uncertain.
    */
   async recordFacts(
-    changes: { readonly facts: readonly FactRecord[]; readonly expects: readonly HostExpectation[] },
+    changes: { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] },
     deadline: number,
   ): Promise<readonly FactResult[]> {
     if (changes.facts.length === 0) return [];
@@ -172,7 +172,7 @@ export class Host {
   }
 
   /** Returns true if all expectations hold in the current local state. */
-  areExpectationsMet(expects: readonly HostExpectation[], now: TimeMs): boolean {
+  areExpectationsMet(expects: readonly TransactionExpectation[], now: TimeMs): boolean {
     const reader = {
       get: (mount: MountId, key: string) => this.state(mount).get(key),
       version: (mount: MountId, key: string) => this.state(mount).version(key),
@@ -285,7 +285,7 @@ export class Host {
    */
   buildTokenUse(token: Token | undefined): {
     readonly facts: readonly FactRecord[];
-    readonly expects: readonly HostExpectation[];
+    readonly expects: readonly TransactionExpectation[];
   } {
     const use = token === undefined ? undefined : buildTokenUsedFact(token);
     if (use === undefined) return { facts: [], expects: [] };
@@ -321,7 +321,7 @@ type ApiErrorBody = NonNullable<(ApiResponse & { readonly kind: 'error' })['body
 
 const retryableCodes: ReadonlySet<ErrorCode> = new Set(['no-leader', 'contended', 'rate-limited', 'unavailable']);
 
-function toConsensusError(reason: RefusedReason, consensus: Pick<Consensus, 'status'>): LockstepError {
+function toConsensusError(reason: RequestRefusalReason, consensus: Pick<Consensus, 'status'>): LockstepError {
   switch (reason) {
     case 'no-leader':
       return new LockstepError(

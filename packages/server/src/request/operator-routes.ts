@@ -4,7 +4,7 @@ import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
-import { counterScanBatchSize } from '../limits.ts';
+import { usageCountBatchSize } from '../limits.ts';
 import type { Host } from './host.ts';
 
 const route = createRouteFactory<never>();
@@ -57,7 +57,7 @@ async function countKeys(state: ReadableState, prefix: string, signal: AbortSign
   let total = 0;
   let from = prefix;
   while (!signal.aborted) {
-    const keys = await state.keys({ prefix, from, limit: counterScanBatchSize });
+    const keys = await state.keys({ prefix, from, limit: usageCountBatchSize });
     const last = keys.at(-1);
     if (last === undefined) return total;
     total += keys.length;

@@ -2,7 +2,7 @@ import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { diffExternalGroups } from '@lockstep/auth/identity/log-in-entity';
 import { requirePoliciesUnchanged } from '@lockstep/auth/token/issue-login';
 import type { Token } from '@lockstep/auth/token/lookup';
-import type { RenewedLogin } from '@lockstep/auth/token/token-host';
+import type { LoginRenewalResult } from '@lockstep/auth/token/token-host';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
@@ -17,7 +17,7 @@ import { findMountedEngine } from './resolve-mount.ts';
 export async function renewLoginToken(
   host: Host,
   options: { readonly call: Call; readonly token: Token; readonly seconds: number },
-): Promise<RenewedLogin> {
+): Promise<LoginRenewalResult> {
   const { call, token, seconds } = options;
   const mount = findMountedEngine(host.state(host.mounts.system), token.loginMount);
   if (mount?.engine.renew === undefined)

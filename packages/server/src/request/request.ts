@@ -9,13 +9,13 @@ import type { ApiResponse, ApiRequest } from './api-request.ts';
 import {
   hasIssuedCredentials,
   buildCredentialGrants,
-  requireTokensReplaceableOnRetry,
-  buildReplacedCredentialRevocations,
+  requireTokensValidAndUnused,
+  buildCredentialRevocationFacts,
   addCredentialsToReply,
 } from './grants.ts';
 import type { Host } from './host.ts';
-import { type IdempotentOutcome, readIdempotencyRecord, idempotencyStateKey } from '../apply/idempotency.ts';
-import { transactionAttemptsMax, idempotencyReplyBytesMax, disconnectDetectionMs } from '../limits.ts';
+import { type IdempotentOutcome, readIdempotencyRecord, idempotencyRecordStorageKey } from '../apply/idempotency.ts';
+import { transactionAttemptsMax, idempotencyReplyBytesMax, clientDisconnectCheckDelayMs } from '../limits.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
 import type { WriteOutcome } from '../apply/pending-writes.ts';
 import { buildEventFacts } from '../apply/event-facts.ts';
@@ -23,7 +23,7 @@ import { chargeRateLimitQuota } from './charge-quota.ts';
 import { runEffects } from './run-effects.ts';
 import { finalizeResponse } from './finalize-response.ts';
 import { consumeTokenUseOnFailure, type RequestProgress } from './token-uses.ts';
-import { encodeTransaction, type FactRecord, type HostExpectation } from '../apply/transaction.ts';
+import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../apply/transaction.ts';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import type { IdempotencyRequest } from '@lockstep/contract/log.generated';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
@@ -96,7 +96,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const mayReplay = route.onRepeat === 'replay' && !hasIssuedCredentials(previous?.results ?? []);
   if (previous !== undefined && mayReplay) return { kind: 'completed', reply: replayReply(previous) };
   if (previous !== undefined) await requireLiveRetry(attempt);
-  const replaceable = requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now);
+  const replaceable = requireTokensValidAndUnused(host, previous?.results ?? [], call.now);
   const decide = async (): Promise<Decision<Uint8Array>> =>
     await withWorkBudget(() => route.handle({ ...call, supersedes: previous?.results }, admitted.fields as never));
   const decision = await (admitted.caller === undefined
@@ -110,7 +110,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const grants = buildCredentialGrants(host, { request, admitted, decision });
   // Public routes don't count against a token's use limit.
   const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
-  const superseded = route.onRepeat === 'replay' ? buildReplacedCredentialRevocations(host, previous?.results) : [];
+  const superseded = route.onRepeat === 'replay' ? buildCredentialRevocationFacts(host, previous?.results) : [];
   const hostChanges = {
     facts: [...superseded, ...grants.facts, ...use.facts],
     expects: [...replaceable, ...grants.expects, ...use.expects],
@@ -159,7 +159,7 @@ async function requireLiveRetry({ request, number }: Attempt): Promise<void> {
       'a request with this idempotency key was applied concurrently; nothing was changed by this one, retry to replace the earlier result',
     );
   // Wait for any pending disconnect event. A busy node may read a request before noticing that the client is gone.
-  await setTimeout(disconnectDetectionMs);
+  await setTimeout(clientDisconnectCheckDelayMs);
   if (request.signal.aborted)
     throw new LockstepError('deadline-exceeded', 'the client has disconnected; nothing was changed by this request');
 }
@@ -214,7 +214,7 @@ function findIdempotencyRecord(
   admitted: AdmittedRequest,
 ): IdempotencyRecord | undefined {
   if (request.idempotencyKey === undefined) return undefined;
-  const key = idempotencyStateKey({
+  const key = idempotencyRecordStorageKey({
     salt: readSalt(host.state(host.mounts.token)),
     idempotencyKey: request.idempotencyKey,
     tokenId: admitted.caller?.tokenId ?? '',
@@ -242,13 +242,16 @@ interface TransactionInput {
   /** Facts and expectations that the server adds to those returned by the engine. */
   readonly hostChanges: {
     readonly facts: readonly FactRecord[];
-    readonly expects: readonly HostExpectation[];
+    readonly expects: readonly TransactionExpectation[];
     /** Whether these facts change anything besides the token's use count. */
     readonly hasGrants: boolean;
   };
 }
 
-function bindExpectations(admitted: AdmittedRequest, decision: Decision<Uint8Array>): readonly HostExpectation[] {
+function bindExpectations(
+  admitted: AdmittedRequest,
+  decision: Decision<Uint8Array>,
+): readonly TransactionExpectation[] {
   const mount = admitted.mount.view.id;
   return (decision.expects ?? []).map((expect) => ({ ...expect, mount }));
 }

@@ -5,10 +5,10 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import { withWorkBudgetSync } from '@lockstep/contract/work-budget';
 import type { Acl } from '@lockstep/policy/acl';
 import { findConstraintViolation, type AclRequestInput } from '@lockstep/policy/constraints';
-import { listAclPathChecks } from '@lockstep/policy/policy-path';
+import { listRequiredAclChecks } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from './api-request.ts';
 import type { Host } from './host.ts';
-import { type CanonicalRequestTarget, getLiteralRequestTarget } from './canonicalize.ts';
+import { type CanonicalRequestTarget, getUnnormalizedRequestTarget } from './canonicalize.ts';
 
 /** The capabilities that a request requires, and the caller's ACL. */
 export interface AccessCheck {
@@ -32,10 +32,10 @@ export function requireAllowedByPolicy(host: Host, request: ApiRequest, access: 
 }
 
 function checkPolicies(host: Host, request: ApiRequest, access: AccessCheck): void {
-  const { acl, now, anyOf, needsSudo, target = getLiteralRequestTarget(request) } = access;
+  const { acl, now, anyOf, needsSudo, target = getUnnormalizedRequestTarget(request) } = access;
   const { path } = target;
   const given = { ...getPolicyInput(request, access), fields: target.fields, pathParameters: target.pathParameters };
-  const failed = listAclPathChecks(acl, target).find(
+  const failed = listRequiredAclChecks(acl, target).find(
     (check) =>
       !anyOf.some((capability) => check.acl.allows(check.path, capability, given)) ||
       (needsSudo && !check.acl.allowsSudo(check.path)),

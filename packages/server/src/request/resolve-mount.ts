@@ -93,7 +93,7 @@ export function findMountedEngine(
  * Returns the engine that runs a mount's scheduled jobs. If several built-in engines share the mount, returns the one
  * with a job handler.
  */
-export function findScheduledJobEngine(
+export function findEngineForScheduledJob(
   host: Host,
   id: string,
 ): { readonly view: MountView; readonly engine: Engine; readonly leftMs?: number } | undefined {

@@ -2,7 +2,7 @@ import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
-import { effectStepsMax } from '../limits.ts';
+import { stepsPerExternalOperationMax } from '../limits.ts';
 import { buildEventFacts } from '../apply/event-facts.ts';
 import type { Host } from './host.ts';
 import { type RequestContext, revalidateRequest } from './finalize-response.ts';
@@ -46,7 +46,8 @@ export async function runEffectSteps(
   let { decision } = context;
   let reply: Reply = typeof decision.reply === 'function' ? {} : decision.reply;
   for (let step = 1; decision.effect !== undefined; step++) {
-    if (step > effectStepsMax) throw new Error(`an effect of ${mount} has more than ${effectStepsMax} steps`);
+    if (step > stepsPerExternalOperationMax)
+      throw new Error(`an effect of ${mount} has more than ${stepsPerExternalOperationMax} steps`);
     // The process may have been paused past the deadline.
     if (performance.now() > context.deadline)
       throw new LockstepError('deadline-exceeded', 'the request timed out; anything it created is being revoked');

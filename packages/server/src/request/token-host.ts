@@ -1,23 +1,23 @@
-import type { TokenHost } from '@lockstep/auth/token/token-host';
+import type { TokenEngineHost } from '@lockstep/auth/token/token-host';
 import { LockstepError } from '@lockstep/contract/errors';
 import { hasPolicy } from '@lockstep/policy/read-policy';
 import { requestDeadlineMs } from '../limits.ts';
 import { renewLoginToken } from './renew-login.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import { KeyringSealer } from './keyring-sealer.ts';
-import { bindLoginEntity } from './grants.ts';
+import { findOrCreateLoginEntity } from './grants.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
 
 /** Creates the node services that the token engine depends on. */
-export function createTokenHost(host: Host, sealController: SealController): TokenHost {
+export function createTokenHost(host: Host, sealController: SealController): TokenEngineHost {
   const sealer = new KeyringSealer(sealController, 'token');
   return {
     identityPolicies: (entityId) => listIdentityPolicies(readIdentity(host, entityId)),
     unknownPolicies: (names) => names.filter((name) => !hasPolicy(host.state(host.mounts.policy), name)),
     resolveAliasEntity: async (call, name) => {
       const login = { alias: { name, metadata: {} }, groups: [] };
-      const { entityId, facts, expects } = bindLoginEntity(host, { call, mount: { view: call.mount } }, login);
+      const { entityId, facts, expects } = findOrCreateLoginEntity(host, { call, mount: { view: call.mount } }, login);
       await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);
       return entityId;
     },

@@ -2,7 +2,7 @@ import type { Token } from '@lockstep/auth/token/lookup';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
-import { encodeTransaction, type HostExpectation } from '../apply/transaction.ts';
+import { encodeTransaction, type TransactionExpectation } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
 import { findValidToken } from './authenticate.ts';
 import type { Host } from './host.ts';
@@ -17,7 +17,7 @@ export async function consumeTokenUse(host: Host, token: Token, deadline: number
   const { restoredIndex } = host;
   const { facts, expects } = host.buildTokenUse(token);
   if (facts.length === 0) return;
-  const alive: HostExpectation = { kind: 'token-alive', tokenId: token.id };
+  const alive: TransactionExpectation = { kind: 'token-alive', tokenId: token.id };
   const transaction = encodeTransaction({ facts, expects: [...expects, alive], idempotency: undefined, restoredIndex });
   const { kind } = await host.record(transaction, deadline, { allowedWhenDiskFull: false });
   if (kind === 'applied') return;

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { crc32, createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
-import { decompressionAllowanceBytes, archiveExpansionRatioMax } from './limits.ts';
+import { extraDecompressedBytesMax, decompressionRatioMax } from './limits.ts';
 
 // Wraps a snapshot file in the archive format that Vault clients expect: a gzipped tar with a non-empty
 // SHA256SUMS.sealed. The gzip blocks are uncompressed (RFC 1951, section 3.2.4), because ciphertext does not compress.
@@ -143,7 +143,7 @@ async function* decompress(data: AsyncIterable<Uint8Array>): AsyncGenerator<Buff
     let bytes = 0;
     for await (const piece of pieces) {
       bytes += piece.length;
-      if (bytes > archiveExpansionRatioMax * gunzip.bytesWritten + decompressionAllowanceBytes)
+      if (bytes > decompressionRatioMax * gunzip.bytesWritten + extraDecompressedBytesMax)
         throw new LockstepError('invalid-input', 'the archive expands too much to be a snapshot');
       yield piece;
     }

@@ -18,6 +18,6 @@ export const takeSnapshotTimeoutMs = 60_000;
  * Bytes by which a decompressed archive may exceed the ratio limit. This allows for the header and tar padding, which
  * compress well.
  */
-export const decompressionAllowanceBytes: number = 2048 * KiB;
+export const extraDecompressedBytesMax: number = 2048 * KiB;
 /** Maximum ratio of an archive's decompressed size to its compressed size. */
-export const archiveExpansionRatioMax = 2;
+export const decompressionRatioMax = 2;

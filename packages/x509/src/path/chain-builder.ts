@@ -1,14 +1,14 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { intermediateCertificatesMax, pathValidationCostMax, signatureVerificationCost } from '../limits.ts';
 import { isSignedBy } from '../parse-certificate.ts';
-import { getHostnamesFromCommonName, satisfiesConstraints } from './name-constraints.ts';
+import { getHostnamesFromCommonName, satisfiesNameConstraints } from './name-constraints.ts';
 import type { PathCertificate } from './path-certificate.ts';
-import { satisfiesPolicies } from './policies.ts';
+import { satisfiesCertificatePolicies } from './policies.ts';
 
 /** A certification path, from the leaf to the trust anchor. */
 export type Chain = readonly PathCertificate[];
 
-export interface ChainRequest {
+export interface ChainBuilderOptions {
   readonly leaf: PathCertificate;
   /** Untrusted intermediate certificates, in any order. */
   readonly intermediates: readonly PathCertificate[];
@@ -30,12 +30,12 @@ const anyPurpose = '0604551d2500';
  */
 export class ChainBuilder {
   readonly #leaf: PathCertificate;
-  readonly #request: ChainRequest;
+  readonly #request: ChainBuilderOptions;
   readonly #candidates: readonly PathCertificate[];
   readonly #chainsByAnchor = new Map<string, readonly Chain[]>();
   #workLeft = pathValidationCostMax;
 
-  constructor(request: ChainRequest) {
+  constructor(request: ChainBuilderOptions) {
     this.#leaf = request.leaf;
     this.#request = request;
     const issuers = request.intermediates.slice(0, intermediateCertificatesMax).filter((one) => one.signsCertificates);
@@ -72,7 +72,7 @@ export class ChainBuilder {
       if (next !== this.#leaf) return this.#extend(next, path);
       const chain = [next, ...path];
       for (const { policy } of chain) this.#spend(chain.length * (policy.policies.size + policy.mappings.length));
-      return satisfiesPathLengths(path) && satisfiesPolicies(chain) ? [chain] : [];
+      return satisfiesPathLengths(path) && satisfiesCertificatePolicies(chain) ? [chain] : [];
     });
   }
 
@@ -84,7 +84,7 @@ export class ChainBuilder {
       if (nameConstraints === undefined) return true;
       const names = [...certificate.generalNames, ...(isLeaf ? getHostnamesFromCommonName(certificate) : [])];
       this.#spend((names.length + 1) * (nameConstraints.permitted.length + nameConstraints.excluded.length + 1));
-      return names.every((name) => satisfiesConstraints(name, nameConstraints));
+      return names.every((name) => satisfiesNameConstraints(name, nameConstraints));
     });
   }
 

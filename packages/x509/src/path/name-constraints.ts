@@ -33,7 +33,7 @@ const forms = {
  * Reports whether a CA's name constraints allow a name. A malformed or unsupported name fails if the CA constrains
  * names of that type.
  */
-export function satisfiesConstraints(name: GeneralName, subtrees: NameConstraintSubtrees): boolean {
+export function satisfiesNameConstraints(name: GeneralName, subtrees: NameConstraintSubtrees): boolean {
   const permitted = subtrees.permitted.filter(({ form }) => form === name.form);
   const excluded = subtrees.excluded.filter(({ form }) => form === name.form);
   if (permitted.length + excluded.length === 0) return true;

@@ -19,7 +19,7 @@ const anyPolicy = '0604551d2000';
  *
  * Tracks only the deepest level of the RFC's policy tree, because the full tree can grow exponentially (RFC 9618).
  */
-export function satisfiesPolicies(
+export function satisfiesCertificatePolicies(
   chain: readonly { readonly policy: PolicyExtensions; readonly isSelfIssued: boolean }[],
 ): boolean {
   const [anchor, ...path] = chain.toReversed();

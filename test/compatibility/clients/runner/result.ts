@@ -27,7 +27,7 @@ export function parseClientResult({ status, output }: ProgramResult): ClientResu
  * Updates a client's version and number of passed checks in the table of docs/reference/clients.md. Returns the updated
  * page.
  */
-export function updateResultRow(
+export function updateClientResultsTable(
   page: string,
   name: string,
   column: 'Lockstep' | 'OpenBao',

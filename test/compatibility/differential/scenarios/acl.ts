@@ -1,5 +1,5 @@
 import { type ApiRequest, type Fields, get, defineOperation, post, remove, type Scenario } from '../scenario.ts';
-import { delegateTokenRequest, buildEnableAuthRequests, passwordHashes, writePolicy } from './steps.ts';
+import { createDelegateTokenRequest, buildEnableAuthRequests, passwordHashes, writePolicy } from './steps.ts';
 
 const asDelegate = { token: '$delegate', isIndependent: true };
 const write = ['create', 'read', 'update', 'delete'];
@@ -32,13 +32,13 @@ function protect(capabilities: readonly string[]): ApiRequest {
  * Tests ACL bypass through path spelling: a token may manage all objects but one, and tries other spellings of the
  * protected object's name.
  */
-export const pathsScenario: Scenario = {
+export const aclPathBypassScenario: Scenario = {
   name: 'paths',
   setup: [
     ...buildEnableAuthRequests('userpass'),
     ...collections.map(([path, body]) => post(`${path}/guarded`, body)),
     protect(['read']),
-    delegateTokenRequest,
+    createDelegateTokenRequest,
   ],
   operations: [
     defineOperation('change rule', 1, [[['read'], ['deny'], ['create'], ['list']]], protect),
@@ -71,13 +71,13 @@ const constrain = (constraint: Fields): ApiRequest =>
   writePolicy('delegate', { [role]: { capabilities: write, ...constraint } });
 
 /** Tries to bypass a policy's parameter constraints with alternative spellings of parameter names and values. */
-export const parametersScenario: Scenario = {
+export const aclParameterBypassScenario: Scenario = {
   name: 'parameters',
   setup: [
     ...buildEnableAuthRequests('approle'),
     post(role, { token_bound_cidrs: ['127.0.0.0/8'] }),
     constrain({}),
-    delegateTokenRequest,
+    createDelegateTokenRequest,
   ],
   operations: fields.flatMap(([field, named, values]) => {
     const constraints = [

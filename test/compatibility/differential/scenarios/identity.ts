@@ -6,7 +6,7 @@ import {
   logIn,
   passwordHashes,
   samplePolicyLists,
-  defineRenewOperation,
+  defineTokenRenewalOperation,
 } from './steps.ts';
 
 const saveId = (variable: string): Pick<ApiRequest, 'save'> => ({ save: { [variable]: 'data.id' } });
@@ -55,7 +55,7 @@ export const entitiesScenario: Scenario = {
       post('identity/group/id/$parent', { member_group_ids: ids }),
     ),
     defineOperation('delete group', 1, [['$group', '$parent']], (id) => remove(`identity/group/id/${id}`)),
-    defineRenewOperation(2),
+    defineTokenRenewalOperation(2),
   ],
 };
 
@@ -92,6 +92,6 @@ export const externalGroupsScenario: Scenario = {
       post('identity/group/id/$group', { policies }),
     ),
     // A token renewal affects later requests here, because it refreshes the entity's external group memberships.
-    defineRenewOperation(2, { isIndependent: false }),
+    defineTokenRenewalOperation(2, { isIndependent: false }),
   ],
 };

@@ -17,7 +17,7 @@ import {
   secondLoopbackAddress,
   passwordHashes,
   samplePolicyLists,
-  defineRenewOperation,
+  defineTokenRenewalOperation,
 } from './steps.ts';
 
 const role = 'auth/$run/role/web';
@@ -48,7 +48,7 @@ function roleOperations(
     ),
     defineOperation('change token settings', 1, [spellings, tokenSettings], write),
     defineOperation('delete', 1, [spellings], (path) => remove(path)),
-    defineRenewOperation(4),
+    defineTokenRenewalOperation(4),
   ];
 }
 

@@ -53,7 +53,7 @@ export function writePolicy(name: string, rules: { readonly [path: string]: Fiel
 }
 
 /** Request that creates a token with the policy named `delegate` and stores it in the scenario variable `$delegate`. */
-export const delegateTokenRequest: ApiRequest = post(
+export const createDelegateTokenRequest: ApiRequest = post(
   'auth/token/create',
   { policies: ['delegate'] },
   saveTokenAs('delegate'),
@@ -67,7 +67,7 @@ export const jwtRole: Fields = {
 };
 
 /** Defines an operation that renews a token through `renew-self`, `renew` or `renew-accessor`. */
-export function defineRenewOperation(
+export function defineTokenRenewalOperation(
   weight: number,
   options: Pick<ApiRequest, 'isIndependent'> = { isIndependent: true },
 ): Operation {

@@ -1,10 +1,10 @@
 import { probedTokenVariables, policyResetRequests } from '../probes.ts';
 import { type ApiRequest, get, defineOperation, post, remove, type Scenario } from '../scenario.ts';
 import {
-  delegateTokenRequest,
+  createDelegateTokenRequest,
   secondLoopbackAddress,
   samplePolicyLists,
-  defineRenewOperation,
+  defineTokenRenewalOperation,
   saveTokenAs,
   writePolicy,
 } from './steps.ts';
@@ -40,7 +40,7 @@ export const tokensScenario: Scenario = {
           { token: '$token', isIndependent: true, ...saveTokenAs('otherToken') },
         ),
     ),
-    defineRenewOperation(3),
+    defineTokenRenewalOperation(3),
     defineOperation('revoke', 1, [['revoke', 'revoke-orphan'], probedTokenVariables], (path, variable) =>
       post(`auth/token/${path}`, { token: `$${variable}` }),
     ),
@@ -79,7 +79,7 @@ const createWithRole = (variable: string, policies: unknown): ApiRequest =>
 /** A non-root token creates tokens through a token role while that role is changed or deleted. */
 export const tokenRolesScenario: Scenario = {
   name: 'token-roles',
-  setup: [allowCreation, delegateTokenRequest, post(role, initialRole), createWithRole('token', ['admin'])],
+  setup: [allowCreation, createDelegateTokenRequest, post(role, initialRole), createWithRole('token', ['admin'])],
   operations: [
     defineOperation('create', 6, [probedTokenVariables, samplePolicyLists], createWithRole),
     defineOperation(
@@ -102,7 +102,7 @@ export const tokenRolesScenario: Scenario = {
     ),
     defineOperation('change role', 2, [roleSettings], (settings) => post(role, settings)),
     defineOperation('delete role', 1, [], () => remove(role)),
-    defineRenewOperation(4),
+    defineTokenRenewalOperation(4),
   ],
 };
 
@@ -118,7 +118,7 @@ const failingRequests = [
 ];
 
 /** Tests that both successful and failed requests count toward a token's use limit. */
-export const useLimitsScenario: Scenario = {
+export const limitedUseTokenScenario: Scenario = {
   name: 'use-limits',
   setup: [allowCreation, createLimited(2)],
   operations: [

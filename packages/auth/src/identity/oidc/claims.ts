@@ -1,9 +1,9 @@
 import { parseDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import { emptyIdentity, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
+import { emptyIdentity, parseIdentityTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
 import type { Json, JsonObject } from '@lockstep/contract/json';
-import { chargeWork } from '@lockstep/contract/work-budget';
+import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 
 /** Claims that a template must not set. */
 const reservedClaims = ['iat', 'aud', 'exp', 'iss', 'sub', 'namespace', 'nonce', 'auth_time', 'at_hash', 'c_hash'];
@@ -26,7 +26,7 @@ export function renderClaims(
     throw new LockstepError('invalid-input', 'error parsing template: unbalanced templating characters');
   const filled = template.replaceAll(/\{\{(.*?)\}\}/gs, (_all, name: string) => {
     const json = JSON.stringify(resolvePlaceholder(name.trim(), { identity, nowMs }));
-    chargeWork('expanding identity templates', 50 * json.length);
+    chargeWorkBudget('expanding identity templates', 50 * json.length);
     return json;
   });
   const claims = parseClaims(filled);
@@ -70,6 +70,6 @@ function resolvePlaceholder(
   const refuse = (rule: string): never => {
     throw fieldError('template', rule);
   };
-  const [lookup] = (parseTemplate(`{{${name}}}`, refuse) ?? []).filter((part) => typeof part === 'function');
+  const [lookup] = (parseIdentityTemplate(`{{${name}}}`, refuse) ?? []).filter((part) => typeof part === 'function');
   return lookup?.(identity) ?? '';
 }

@@ -6,7 +6,13 @@ import { oidcKeyPrefix } from '../keys.ts';
 import { clientIdsPerSigningKeyMax, oidcKeysOrRolesMax } from '../limits.ts';
 import type { IdentityFact, OidcKey } from '../facts.generated.ts';
 import { listRolesUsingKey } from './role-routes.ts';
-import { defaultKeyName, findSigningKey, signingKeyDefaults, rotateKey, ensureKeyVersions } from './signing-keys.ts';
+import {
+  defaultKeyName,
+  findSigningKey,
+  signingKeyDefaults,
+  rotateKey,
+  generateMissingKeyVersions,
+} from './signing-keys.ts';
 
 const route = createRouteFactory<IdentityFact>();
 export const signatureAlgorithms: readonly string[] = ['RS256', 'RS384', 'RS512', 'ES256', 'ES384', 'ES512', 'EdDSA'];
@@ -42,7 +48,7 @@ async function writeKey(call: Call, input: KeyInput): Promise<Decision<IdentityF
     );
   const key =
     updated.algorithm === before.algorithm
-      ? await ensureKeyVersions(call, { ...updated, nextRotationMs: getNextRotationMs(call, updated) })
+      ? await generateMissingKeyVersions(call, { ...updated, nextRotationMs: getNextRotationMs(call, updated) })
       : await rotateKey(call, updated, { verificationSeconds: updated.verificationSeconds, all: true });
   return { facts: [{ type: 'oidcKeyStored', ...key }], expects: [found.unchanged], reply: {} };
 }

@@ -10,11 +10,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, textField } from '@lockstep/contract/fields';
 import { memoizeParser } from '@lockstep/contract/state';
 import { roleNameField } from '../../roles/role-name.ts';
-import { oidcRoleKey, oidcRolePrefix } from '../keys.ts';
+import { oidcRoleStorageKey, oidcRolePrefix } from '../keys.ts';
 import { nameLengthMax, oidcKeysOrRolesMax } from '../limits.ts';
 import { validateClaimsTemplate } from './claims.ts';
 import { type IdentityFact, type OidcRole, oidcRoleCodec } from '../facts.generated.ts';
-import { findSigningKey, ensureKeyVersions } from './signing-keys.ts';
+import { findSigningKey, generateMissingKeyVersions } from './signing-keys.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const decode = memoizeParser((bytes) => oidcRoleCodec.decode(bytes));
@@ -24,7 +24,7 @@ export function findRole(
   call: Pick<Call, 'state'>,
   name: string,
 ): { readonly role: OidcRole | undefined; readonly unchanged: Expectation } {
-  const { value, unchanged } = observe(call.state, oidcRoleKey(name));
+  const { value, unchanged } = observe(call.state, oidcRoleStorageKey(name));
   return { role: value === undefined ? undefined : decode(value), unchanged };
 }
 
@@ -60,7 +60,8 @@ async function writeRole(call: Call, input: RoleInput): Promise<Decision<Identit
       "a role's token ttl cannot be longer than the verification_ttl of the key it references",
     );
   const facts: IdentityFact[] = [{ type: 'oidcRoleStored', ...role }];
-  if (key.versions.length === 0) facts.push({ type: 'oidcKeyStored', ...(await ensureKeyVersions(call, key)) });
+  if (key.versions.length === 0)
+    facts.push({ type: 'oidcKeyStored', ...(await generateMissingKeyVersions(call, key)) });
   return { facts, expects: [unchanged, sameKey], reply: {} };
 }
 

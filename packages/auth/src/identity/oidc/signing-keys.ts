@@ -2,7 +2,7 @@ import { type Call, type Decision, type Expectation, observe } from '@lockstep/c
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { oidcSigningKeyKey, oidcKeyPrefix } from '../keys.ts';
+import { oidcSigningKeyStorageKey, oidcKeyPrefix } from '../keys.ts';
 import { signingKeyVersionsMax, oidcKeysOrRolesMax } from '../limits.ts';
 import { type IdentityFact, type OidcKey, oidcKeyCodec, type OidcKeyVersion } from '../facts.generated.ts';
 
@@ -29,12 +29,12 @@ export function findSigningKey(
   call: Pick<Call, 'state'>,
   name: string,
 ): { readonly key: OidcKey | undefined; readonly unchanged: Expectation } {
-  const { value, unchanged } = observe(call.state, oidcSigningKeyKey(name));
+  const { value, unchanged } = observe(call.state, oidcSigningKeyStorageKey(name));
   return { key: value === undefined ? (name === defaultKeyName ? builtInKey : undefined) : decode(value), unchanged };
 }
 
 /** Generates any missing versions, so that the key has a current and a next version. */
-export async function ensureKeyVersions(call: Call, key: OidcKey): Promise<OidcKey> {
+export async function generateMissingKeyVersions(call: Call, key: OidcKey): Promise<OidcKey> {
   const versions = [...key.versions];
   while (versions.filter(isActiveKeyVersion).length < 2) versions.push(await generateVersion(call, key.algorithm));
   return {
@@ -81,7 +81,7 @@ export async function rotateKey(
       'failed-precondition',
       `key "${key.name}" was rotated ${signingKeyVersionsMax} times within its verification_ttl; try again later`,
     );
-  return await ensureKeyVersions(call, { ...key, versions, nextRotationMs: 0 });
+  return await generateMissingKeyVersions(call, { ...key, versions, nextRotationMs: 0 });
 }
 
 /** Rotates a key whose `rotation_period` has elapsed. */

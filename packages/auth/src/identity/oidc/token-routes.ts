@@ -13,7 +13,7 @@ import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { errors, jwtVerify, SignJWT } from 'jose';
 import { roleNameField } from '../../roles/role-name.ts';
-import { oidcConfigKey } from '../keys.ts';
+import { oidcConfigStorageKey } from '../keys.ts';
 import { jwksCacheSeconds, nameLengthMax, signedTokenLengthMax } from '../limits.ts';
 import { readEntity } from '../read-identity.ts';
 import { renderClaims } from './claims.ts';
@@ -25,7 +25,7 @@ import { findSigningKey, isActiveKeyVersion, listPublishedKeyVersions } from './
 const route = createRouteFactory<IdentityFact>();
 
 function readConfiguredIssuer(call: Pick<Call, 'state'>): string {
-  const { value } = observe(call.state, oidcConfigKey);
+  const { value } = observe(call.state, oidcConfigStorageKey);
   return value === undefined ? '' : oidcConfigCodec.decode(value).issuer;
 }
 

@@ -20,7 +20,7 @@ import {
   nonEmptyStringSchema,
   readReferencedFile,
   rejectConfigValue,
-  createSectionSchema,
+  createConfigSectionSchema,
 } from '../../config-reader.ts';
 import { prepareAuditDevice, auditDeviceTypeNames } from './prepare-device.ts';
 
@@ -65,7 +65,7 @@ const ageMs = z.union([z.string(), z.number()], ageRule).transform(
 );
 const atLeast = (min: number): z.ZodInt => z.int(`must be a whole number, at least ${min}`).min(min);
 
-const rotationSchema = createSectionSchema({
+const rotationSchema = createConfigSectionSchema({
   max_bytes: atLeast(fileRotationBytesMin)
     .default(fileRotationBytesDefault)
     .describe('Size at which the file is rotated.'),
@@ -83,7 +83,7 @@ const rotationSchema = createSectionSchema({
   }),
 );
 
-const deviceSchema = createSectionSchema({
+const deviceSchema = createConfigSectionSchema({
   type: z
     .enum(auditDeviceTypeNames, `must be ${auditDeviceTypeNames.join(', ')}`)
     .describe('Type of the audit device.'),
@@ -120,7 +120,7 @@ export function createAuditDevicesSchema(file: string): z.ZodType<readonly Audit
 
 /** Returns the schema of the `audit_by_api` setting. Paths are relative to the configuration file `file`. */
 export function createAuditApiRestrictionsSchema(file: string): z.ZodType<AuditApiRestrictions> {
-  return createSectionSchema({
+  return createConfigSectionSchema({
     directory: createFilePathSchema(file).optional().describe('Directory in which file devices may write.'),
     addresses: createListSchema(nonEmptyStringSchema)
       .default([])

@@ -16,7 +16,7 @@ import { mountDescriptionLengthMax, auditDevicesMax } from '@lockstep/engine-sys
 import type { AuditDeviceConfig } from './audit-config.ts';
 import type { NodeAuditDevices } from './node-devices.ts';
 import { createAuditQueryRoute } from './query-route.ts';
-import { getListedDeviceOptions } from './prepare-device.ts';
+import { formatAuditDeviceOptions } from './prepare-device.ts';
 
 export interface AuditRouteOptions {
   /** Devices defined in this node's configuration. */
@@ -62,7 +62,7 @@ function listRoute({ configured }: AuditRouteOptions): Route<AuditFact> {
           name: getDeviceName(device),
           type,
           description,
-          options: getListedDeviceOptions(device),
+          options: formatAuditDeviceOptions(device),
           isLocal: false,
         });
       });

@@ -1,16 +1,16 @@
 import { type AuditLineFormat, parseDeviceOptions } from '@lockstep/audit/line-format';
-import type { PreparedSink, SinkKind } from '@lockstep/audit/sink-kind';
+import type { ValidatedSinkConfig, AuditDeviceType } from '@lockstep/audit/sink-kind';
 import * as sinks from '@lockstep/audit/sinks';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { AuditDeviceConfig } from './audit-config.ts';
 
-const kinds: ReadonlyMap<string, SinkKind> = new Map(Object.values(sinks).map((sink) => [sink.kind, sink]));
+const kinds: ReadonlyMap<string, AuditDeviceType> = new Map(Object.values(sinks).map((sink) => [sink.kind, sink]));
 
 export const auditDeviceTypeNames: readonly string[] = [...kinds.keys()].sort();
 
 /** An audit device with validated options, ready to be opened. */
 export interface PreparedAuditDevice {
-  readonly sink: PreparedSink;
+  readonly sink: ValidatedSinkConfig;
   readonly form: AuditLineFormat;
   readonly prefix: string;
   readonly skipsTest: boolean;
@@ -27,6 +27,8 @@ export function prepareAuditDevice(device: AuditDeviceConfig): PreparedAuditDevi
 }
 
 /** Returns a device's options as `sys/audit` lists them. */
-export function getListedDeviceOptions({ options = {}, path }: AuditDeviceConfig): { readonly [name: string]: string } {
+export function formatAuditDeviceOptions({ options = {}, path }: AuditDeviceConfig): {
+  readonly [name: string]: string;
+} {
   return path === undefined ? options : { ...options, file_path: path };
 }

@@ -61,13 +61,13 @@ export async function sweepTokenDependents(host: Host): Promise<SweepBatch> {
  *
  * @param cursors - Lease scan position by mount id. Updated in place.
  */
-export async function sweepClosingMounts(host: Host, cursors: Map<string, string>): Promise<SweepBatch> {
+export async function sweepMountsBeingDisabled(host: Host, cursors: Map<string, string>): Promise<SweepBatch> {
   const closing = readMountTable(host.state(host.mounts.system)).all.filter((mount) => mount.isClosing);
   const facts: FactRecord[] = [];
   let keys = 0;
   // A mount whose leases cannot be revoked must not block the others.
   for (const mount of closing) {
-    const step = await sweepClosingMount(host, mount, cursors.get(mount.id) ?? '');
+    const step = await sweepMountBeingDisabled(host, mount, cursors.get(mount.id) ?? '');
     facts.push(...step.facts);
     keys += step.keys;
     if (step.next === '') cursors.delete(mount.id);
@@ -78,7 +78,7 @@ export async function sweepClosingMounts(host: Host, cursors: Map<string, string
 }
 
 /** Builds the next cleanup batch for a mount that is being disabled. Pass the previous batch's `next` as `after`. */
-export async function sweepClosingMount(
+export async function sweepMountBeingDisabled(
   host: Host,
   closing: Pick<MountRecord, 'id' | 'path'>,
   after: string,

@@ -7,14 +7,14 @@ import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
 import { mountsPurgedPerCleanupMax, cleanupBatchKeysMax, tokensScannedPerCleanupMax } from '../../limits.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { sweepMovedMount } from './sweep-moved.ts';
-import { sweepClosingMounts, sweepTokenDependents, sweepDetachedMounts } from './sweep-dependents.ts';
-import { buildLeaderVersionFacts } from '../../apply/leader-version.ts';
-import { encodeTransaction, type FactRecord, type HostExpectation } from '../../apply/transaction.ts';
+import { sweepMountsBeingDisabled, sweepTokenDependents, sweepDetachedMounts } from './sweep-dependents.ts';
+import { buildVersionHistoryFacts } from '../../apply/leader-version.ts';
+import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../../apply/transaction.ts';
 
 /** Deletions that fit in one transaction. */
 interface ConditionalBatch {
   readonly facts: readonly FactRecord[];
-  readonly expects: readonly HostExpectation[];
+  readonly expects: readonly TransactionExpectation[];
   readonly keys: number;
 }
 
@@ -59,7 +59,7 @@ export async function sweepExpiredRecords(
     limit: tokensScannedPerCleanupMax,
     rollbackMs,
   });
-  const closing = await sweepClosingMounts(host, cursor.closing);
+  const closing = await sweepMountsBeingDisabled(host, cursor.closing);
   const moved = await sweepMovedMount(host, cursor.moved);
   const batches = [
     { ...(await sweepIdempotencyRecords(host, now)), passed: () => undefined },
@@ -71,7 +71,7 @@ export async function sweepExpiredRecords(
     { ...(await sweepDetachedMounts(host, now)), expects: [], passed: () => undefined },
     { ...(await sweepDisabledMount(host)), passed: () => undefined },
     {
-      facts: buildLeaderVersionFacts(host.state(host.mounts.system), host.factVersion),
+      facts: buildVersionHistoryFacts(host.state(host.mounts.system), host.factVersion),
       expects: [],
       keys: 0,
       passed: () => undefined,

@@ -3,22 +3,22 @@ import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
-import { predatesRollback } from '@lockstep/contract/rollback';
+import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import type { Consensus } from '@lockstep/core/port';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import { findMemberById } from '@lockstep/core/raft/roster';
 import type { Member } from '@lockstep/core/raft/types';
 import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state';
-import { inviteKey } from '@lockstep/engine-system/keys';
+import { inviteStorageKey } from '@lockstep/engine-system/keys';
 import type { StoredInvite, SystemFact } from '@lockstep/engine-system/facts.generated';
 import { encodePem } from '@lockstep/x509/pem';
 import { verifyCsrDer } from '@lockstep/x509/verify-csr';
-import { fetchMembers, changeMembers } from './leader-requests.ts';
+import { fetchMembers, requestMembershipChange } from './leader-requests.ts';
 import { issueNodeCertificate } from './cluster-ca.ts';
 import type { JoinRateLimiter } from './join-rate-limiter.ts';
 import { listAdvertisedHosts } from './hosts.ts';
-import { type JoinClaim, computeJoinProof } from './join-token.ts';
+import { type JoiningNodeIdentity, computeJoinProof } from './join-token.ts';
 import { nodeNameLengthMax } from './limits.ts';
 
 export interface AdmitNodeDependencies {
@@ -101,7 +101,7 @@ export async function admitNode(
  */
 function isValidJoinProof(
   clusterId: string,
-  options: { readonly claim: JoinClaim; readonly found: StoredInvite | undefined; readonly proof: Buffer },
+  options: { readonly claim: JoiningNodeIdentity; readonly found: StoredInvite | undefined; readonly proof: Buffer },
 ): boolean {
   const expected = computeJoinProof(options.found?.key ?? Buffer.alloc(32), clusterId, options.claim);
   return options.proof.length === expected.length && timingSafeEqual(options.proof, expected);
@@ -122,8 +122,8 @@ async function consumeInvitation(
   }
   if (invite.expiresMs <= call.now)
     throw new LockstepError('denied', `the invitation expired at ${new Date(invite.expiresMs).toISOString()}`);
-  const key = inviteKey(invite.id);
-  if (predatesRollback(call, key))
+  const key = inviteStorageKey(invite.id);
+  if (wasWrittenBeforeRollback(call, key))
     throw new LockstepError('denied', 'the invitation predates a restore or recovery: create a new one');
   await deps.record(
     [{ type: 'inviteUsed', id: invite.id, node, pin }],
@@ -139,7 +139,7 @@ async function addLearner(consensus: Consensus, member: Member): Promise<void> {
     if (existing.pin === member.pin && existing.incarnation === member.incarnation) return;
     throw new LockstepError('failed-precondition', `node ${member.node} is a member already, with another key or disk`);
   }
-  await changeMembers(consensus, { steps: [{ kind: 'add-learner', node: member.node }], members: [member] });
+  await requestMembershipChange(consensus, { steps: [{ kind: 'add-learner', node: member.node }], members: [member] });
 }
 
 /** Lists the other members for a joining node. The node uses this list until it receives its first Raft snapshot. */
@@ -157,12 +157,12 @@ async function listPeers(consensus: Consensus, joiningNode: number): Promise<Jso
     }));
 }
 
-function buildMember(claim: JoinClaim, pin: string): Member {
+function buildMember(claim: JoiningNodeIdentity, pin: string): Member {
   const { node, incarnation, name, peerAddress, apiAddress, grpcAddress } = claim;
   return { node: NodeId(node), incarnation, name, peerAddress, apiAddress, grpcAddress, pin };
 }
 
-function parseJoinClaim(fields: AdmitNodeFields): JoinClaim {
+function parseJoinClaim(fields: AdmitNodeFields): JoiningNodeIdentity {
   const { peer_address: peerAddress, api_address: apiAddress, grpc_address: grpcAddress, name } = fields;
   const hostAndPort = /^(\[[0-9a-fA-F:]+\]|[A-Za-z0-9._-]+):\d{1,5}$/;
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name) || name.length > nodeNameLengthMax)

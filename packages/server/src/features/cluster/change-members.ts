@@ -10,7 +10,7 @@ import {
 import type { Consensus } from '@lockstep/core/port';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import type { MembershipStep } from '@lockstep/core/raft/types';
-import { fetchMembers, changeMembers, requestLeadershipTransfer } from './leader-requests.ts';
+import { fetchMembers, requestMembershipChange, requestLeadershipTransfer } from './leader-requests.ts';
 import { toLeaderRejectionError } from './member-errors.ts';
 import { buildMembershipChangeReply } from './member-replies.ts';
 
@@ -29,7 +29,7 @@ export interface MembershipChangeDependencies {
 }
 
 /** Promotes, demotes or removes a node, given by id or unique name. A dry run only returns the plan. */
-export async function changeMember(
+export async function changeNodeMembership(
   deps: MembershipChangeDependencies,
   request: { readonly kind: MembershipStep['kind']; readonly node: string } & MembershipChangeFields,
 ): Promise<Decision<never>> {
@@ -52,7 +52,7 @@ export async function executeMembershipChange(
   // longer write. If the change then fails, this record does not cause any voter to be demoted.
   await recordIntent(options.steps);
   const { votersMin } = rules;
-  const index = await changeMembers(consensus, {
+  const index = await requestMembershipChange(consensus, {
     ...request,
     votersMin,
     ...(ifMembershipIndex === undefined ? {} : { ifMembershipIndex }),

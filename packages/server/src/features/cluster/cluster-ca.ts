@@ -11,7 +11,7 @@ import {
   buildSubjectAltName,
   buildSubjectKeyIdentifier,
 } from '@lockstep/x509/extensions';
-import { parseIpAddress, countNames, emptyAlternativeNames } from '@lockstep/x509/general-names';
+import { parseIpAddress, countAlternativeNames, emptyAlternativeNames } from '@lockstep/x509/general-names';
 import { generateKey, type KeyPair } from '@lockstep/x509/generate-key';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { computeKeyIdentifier, type PublicKey } from '@lockstep/x509/public-key';
@@ -129,7 +129,7 @@ function leafExtensions({ publicKey, hosts }: NodeCertificateOptions): readonly 
     leafBasicConstraints,
     buildKeyUsage([0], publicKey.type),
     buildExtendedKeyUsage({ ...purposes, ext_key_usage: [], ext_key_usage_oids: [] }),
-    countNames(names) === 0 ? undefined : buildSubjectAltName(names, { isSubjectEmpty: false }),
+    countAlternativeNames(names) === 0 ? undefined : buildSubjectAltName(names, { isSubjectEmpty: false }),
   ].filter((extension) => extension !== undefined);
 }
 

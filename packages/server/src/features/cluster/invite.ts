@@ -9,7 +9,7 @@ import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import { findMemberById } from '@lockstep/core/raft/roster';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
-import { clusterCaKey, inviteKey, invitePrefix } from '@lockstep/engine-system/keys';
+import { clusterCaStorageKey, inviteStorageKey, invitePrefix } from '@lockstep/engine-system/keys';
 import {
   type ClusterCa,
   type StoredInvite,
@@ -102,7 +102,10 @@ export async function buildInviteFacts(
       { type: 'inviteCreated', ...invitation },
     ],
     // Concurrent invitations must not create two CAs.
-    expects: [expectUnchanged(call.state, clusterCaKey), expectUnchanged(call.state, inviteKey(invitation.id))],
+    expects: [
+      expectUnchanged(call.state, clusterCaStorageKey),
+      expectUnchanged(call.state, inviteStorageKey(invitation.id)),
+    ],
     pin: computeKeyPin(ca.certificate),
   };
 }

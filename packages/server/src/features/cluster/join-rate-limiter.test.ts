@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { JoinRateLimiter } from './join-rate-limiter.ts';
-import { failedJoinsMax, failedJoinsWindowMs, trackedJoinAddressesMax } from './limits.ts';
+import { failedJoinsPerAddressMax, failedJoinsWindowMs, trackedJoinAddressesMax } from './limits.ts';
 
 /** Returns a limiter in which one address has used all of its attempts. */
 function createLimiterAtLimit(): JoinRateLimiter {
   const limiter = new JoinRateLimiter();
-  for (let time = 0; time < failedJoinsMax; time++) limiter.recordFailure('10.0.0.1', 1_000 + time);
+  for (let time = 0; time < failedJoinsPerAddressMax; time++) limiter.recordFailure('10.0.0.1', 1_000 + time);
   return limiter;
 }
 

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { failedJoinsMax, failedJoinsWindowMs, trackedJoinAddressesMax } from './limits.ts';
+import { failedJoinsPerAddressMax, failedJoinsWindowMs, trackedJoinAddressesMax } from './limits.ts';
 
 /**
  * Rate-limits failed join attempts per client address. Valid join tokens are never limited, so an attacker cannot lock
@@ -17,11 +17,11 @@ export class JoinRateLimiter {
     this.#failed.delete(address);
     this.#failed.set(address, failed);
     if (this.#failed.size > trackedJoinAddressesMax) this.#evictOldest();
-    if (failed.count <= failedJoinsMax) return;
+    if (failed.count <= failedJoinsPerAddressMax) return;
     const seconds = Math.ceil((failed.sinceMs + failedJoinsWindowMs - nowMs) / 1000);
     throw new LockstepError(
       'rate-limited',
-      `more than ${failedJoinsMax} attempts to join failed from ${address}: wait ${seconds} s`,
+      `more than ${failedJoinsPerAddressMax} attempts to join failed from ${address}: wait ${seconds} s`,
     );
   }
 

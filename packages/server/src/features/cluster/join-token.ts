@@ -70,7 +70,7 @@ export function deriveJoinKey(secret: Secret): Buffer {
 }
 
 /** Identity and addresses that a joining node presents. */
-export interface JoinClaim {
+export interface JoiningNodeIdentity {
   readonly inviteId: string;
   /** DER-encoded certificate signing request. */
   readonly csr: Uint8Array;
@@ -86,7 +86,7 @@ export interface JoinClaim {
  * Computes the HMAC with which a joining node proves that it holds the join token. It covers the node's identity, its
  * addresses and the cluster id.
  */
-export function computeJoinProof(key: Uint8Array, clusterId: string, claim: JoinClaim): Buffer {
+export function computeJoinProof(key: Uint8Array, clusterId: string, claim: JoiningNodeIdentity): Buffer {
   const { inviteId, csr, node, incarnation, name, peerAddress, apiAddress, grpcAddress } = claim;
   // A JSON array of strings is an unambiguous encoding of the HMAC input.
   const fields = [

@@ -22,7 +22,7 @@ export async function fetchMembers(consensus: Consensus): Promise<MembersView> {
  * @returns The log index at which the change took effect.
  * @throws {LockstepError} The leader's rejection, with nothing changed, or `outcome-unknown` if its response is lost.
  */
-export async function changeMembers(consensus: Consensus, request: MembershipRequest): Promise<LogIndex> {
+export async function requestMembershipChange(consensus: Consensus, request: MembershipRequest): Promise<LogIndex> {
   for (const deadlineMs = performance.now() + membershipChangeWaitMs; ; await pause(membershipChangePollIntervalMs)) {
     const outcome = await changeOnce(consensus, request);
     switch (outcome.kind) {

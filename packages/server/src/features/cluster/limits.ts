@@ -35,8 +35,8 @@ export const nodeNameLengthMax = 63;
 export const joinRequestTimeoutMs = 15_000;
 
 /** Initial and maximum delay of the exponential backoff between join attempts. */
-export const joinRetryMsMin = 200;
-export const joinRetryMsMax = 5_000;
+export const joinRetryDelayMsMin = 200;
+export const joinRetryDelayMsMax = 5_000;
 
 /** Interval at which an auto-joining node polls the other configured nodes. */
 export const autoJoinPollIntervalMs = 500;
@@ -57,7 +57,7 @@ export const autoJoinInviteTtlMs: number = 10 * 60_000;
 export const joinResponseBytesMax: number = 1024 * 1024;
 
 /** Maximum failed join attempts per address within `failedJoinsWindowMs`. Allows a few manual retries. */
-export const failedJoinsMax = 10;
+export const failedJoinsPerAddressMax = 10;
 export const failedJoinsWindowMs = 60_000;
 
 /** Maximum number of client addresses that the join rate limiter tracks, which bounds its memory use. */

@@ -13,7 +13,7 @@ import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { fetchMembers } from './leader-requests.ts';
 import { fetchAutopilotState, buildAutopilotReply } from './autopilot-state.ts';
-import { type MembershipChangeDependencies, changeMember, transferLeadership } from './change-members.ts';
+import { type MembershipChangeDependencies, changeNodeMembership, transferLeadership } from './change-members.ts';
 import { joinRoutes, type JoinRouteDependencies } from './join-routes.ts';
 import { buildMembersReply } from './member-replies.ts';
 import { buildRecoveryHistoryReply } from '../../apply/recoveries.ts';
@@ -83,7 +83,8 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
       summary,
       needsSudo: true,
       fields: { node, ...changeFields },
-      handle: async (_call, fields) => await changeMember(buildChangeDependencies(options), { kind, ...fields }),
+      handle: async (_call, fields) =>
+        await changeNodeMembership(buildChangeDependencies(options), { kind, ...fields }),
     });
   return [
     route({
@@ -116,7 +117,11 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
       needsSudo: true,
       fields: changeFields,
       handle: async (_call, fields) =>
-        await changeMember(buildChangeDependencies(options), { kind: 'remove', node: String(options.id), ...fields }),
+        await changeNodeMembership(buildChangeDependencies(options), {
+          kind: 'remove',
+          node: String(options.id),
+          ...fields,
+        }),
     }),
   ];
 }
@@ -158,7 +163,7 @@ function vaultRoutes(options: MemberRouteDependencies): readonly Route<SystemFac
       needsSudo: true,
       fields: { server_id: serverId, ...changeFields },
       handle: async (_call, { server_id, ...fields }) =>
-        await changeMember(buildChangeDependencies(options), { kind, node: server_id, ...fields }),
+        await changeNodeMembership(buildChangeDependencies(options), { kind, node: server_id, ...fields }),
     });
   return [
     route({

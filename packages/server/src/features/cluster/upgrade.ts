@@ -8,7 +8,7 @@ import { listMemberIds } from '@lockstep/core/raft/membership';
 import { findMemberById } from '@lockstep/core/raft/roster';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { SystemFact } from '@lockstep/engine-system/facts.generated';
-import { factVersionKey } from '@lockstep/engine-system/keys';
+import { factVersionStorageKey } from '@lockstep/engine-system/keys';
 
 /** Progress of a rolling upgrade: the active log format version (fact version) and each member's build. */
 export interface UpgradeStatus {
@@ -78,7 +78,7 @@ export function finishUpgrade(call: Call, status: NodeStatus, isDryRun: boolean)
   if (next === activeVersion) return { reply };
   return {
     facts: [{ type: 'factVersionRaised', version: next }],
-    expects: [expectUnchanged(call.state, factVersionKey)],
+    expects: [expectUnchanged(call.state, factVersionStorageKey)],
     reply,
   };
 }

@@ -10,7 +10,7 @@ export const subscriptionsPerClientMax = 128;
 /** Interval between authorization checks of an idle subscriber. */
 export const subscriberAuthCheckIntervalMs = 1_000;
 /** Time that an authorization check waits for a quorum before the subscriber is disconnected. */
-export const subscriberQuorumTimeoutMs = 10_000;
+export const subscriberAuthCheckTimeoutMs = 10_000;
 
 /** Maximum length of an event type filter, which is matched against every event. */
 export const eventTypeFilterLengthMax = 256;

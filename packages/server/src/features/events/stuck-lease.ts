@@ -8,7 +8,7 @@ import { stuckLeaseFailureThreshold } from './limits.ts';
 /**
  * Builds the `lease/stuck` event, once per lease. It omits the revocation error, because reading that requires sudo.
  */
-export function buildStuckLeaseFacts(host: Host, id: string, attempts: number): readonly FactRecord[] {
+export function buildStuckLeaseEventFacts(host: Host, id: string, attempts: number): readonly FactRecord[] {
   const lease = attempts === stuckLeaseFailureThreshold ? readLease(host.state(host.mounts.lease), id) : undefined;
   if (lease === undefined) return [];
   // Publish no event if the lease's mount was removed. Such leases are deliberately revoked several times, so repeated

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import type { Acl } from '@lockstep/policy/acl';
-import type { HostExpectation } from '../../apply/transaction.ts';
+import type { TransactionExpectation } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { authenticateRequest } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
@@ -12,7 +12,7 @@ import { requireAllowedByPolicy } from '../../request/require-allowed.ts';
 interface Authorization {
   readonly acl: Acl;
   readonly token: Token;
-  readonly expects: readonly HostExpectation[];
+  readonly expects: readonly TransactionExpectation[];
   readonly restoredIndex: number;
 }
 
@@ -47,7 +47,7 @@ export class SubscriptionAuthorizer {
     const { restoredIndex } = host;
     // Invalidate the cached authorization when the mount table changes. The token's auth method may have been disabled.
     const version = host.state(host.mounts.system).version(mountsKey);
-    const mounts: HostExpectation = { kind: 'unchanged', mount: host.mounts.system, key: mountsKey, version };
+    const mounts: TransactionExpectation = { kind: 'unchanged', mount: host.mounts.system, key: mountsKey, version };
     const caller = authenticateRequest(host, this.#request, now);
     if (caller === undefined) throw new LockstepError('denied', 'permission denied');
     const { acl, expects, token } = caller;

@@ -11,7 +11,7 @@ import { findEventBlockAfter, type EventPosition } from '../../apply/event-histo
 import { SubscriptionAuthorizer } from './subscription-authorizer.ts';
 import {
   subscriberAuthCheckIntervalMs,
-  subscriberQuorumTimeoutMs,
+  subscriberAuthCheckTimeoutMs,
   eventSubscriptionsPerNodeMax,
   subscriptionsPerClientMax,
   subscriptionsPerTokenMax,
@@ -135,7 +135,7 @@ export class Subscriptions {
       now: async () => {
         requireState();
         if (performance.now() - confirmedAtMs < subscriberAuthCheckIntervalMs) return clusterTimeMs;
-        clusterTimeMs = await host.confirmRead(performance.now() + subscriberQuorumTimeoutMs);
+        clusterTimeMs = await host.confirmRead(performance.now() + subscriberAuthCheckTimeoutMs);
         confirmedAtMs = performance.now();
         return clusterTimeMs;
       },

@@ -59,7 +59,7 @@ export function authorizeForwardedRequest(
  * Throws `denied` unless the caller has sudo on `sys/forwarding`. Bypassing forwarding exposes a partly migrated mount,
  * which only the operator may access.
  */
-export function requireForwardingSudo(host: Host, request: ApiRequest, now: TimeMs): void {
+export function requireSudoToBypassForwarding(host: Host, request: ApiRequest, now: TimeMs): void {
   if (authenticateRequest(host, request, now)?.acl.allowsSudo('sys/forwarding') === true) return;
   throw new LockstepError('denied', 'permission denied', {
     hint: 'this mount is forwarded: X-Vault-No-Request-Forwarding needs sudo on sys/forwarding',

@@ -1,7 +1,7 @@
 import { findTokenByAccessor } from '@lockstep/auth/token/lookup';
 import { Secret } from '@lockstep/contract/secret';
 import type { ForwardedMount, OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
-import { readForwardedMounts, readSourceVault } from '@lockstep/engine-system/forwarding/records';
+import { readForwardedMounts, readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { ApiRequest } from '../../request/api-request.ts';
@@ -33,7 +33,7 @@ const tokenScopedPaths = /^(?:auth\/token|cubbyhole|sys\/wrapping)\//;
 /** Returns where to forward a request, or undefined if this cluster serves it or no source Vault is configured. */
 export function resolveDestination(host: Host, request: ApiRequest, now: TimeMs): ForwardingDestination | undefined {
   const state = host.state(host.mounts.forwarding);
-  const vault = readSourceVault(state);
+  const vault = readSourceVaultConfig(state);
   if (vault === undefined) return undefined;
   const { path, token } = request;
   const isLocalToken = token !== undefined && findValidToken(host, token, now) !== undefined;

@@ -5,7 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { OutboundRequest } from '@lockstep/contract/outbound-request';
-import { readSourceVault } from '@lockstep/engine-system/forwarding/records';
+import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import type { RequestAuditWriter } from '../../request/request-auditor.ts';
@@ -15,9 +15,9 @@ import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-old-vault.
 import { type ForwardingDestination, resolveDestination } from './destination.ts';
 import { recordForwardedWrite } from './journal.ts';
 import type { ForwardingClient } from './forwarding-limiter.ts';
-import { pausedWritePollIntervalMs, pausedWriteTimeoutMs } from './limits.ts';
+import { migrationPollIntervalMs, migrationWaitTimeoutMs } from './limits.ts';
 import { applyForwardedRevocation, rejectForwardedUnmount } from './revocation.ts';
-import { authorizeForwardedRequest, isForwardedLogin, requireForwardingSudo } from './authorize-forwarded.ts';
+import { authorizeForwardedRequest, isForwardedLogin, requireSudoToBypassForwarding } from './authorize-forwarded.ts';
 import type { ForwardingState } from './forwarding.ts';
 
 /** Header that the importer sends to write to the local copy of a forwarded mount. */
@@ -36,12 +36,12 @@ export async function forwardRequest(
   { now, deadline, audited }: { readonly now: TimeMs; readonly deadline: number; readonly audited: RequestAuditWriter },
 ): Promise<ApiResponse | undefined> {
   const { host } = forwarding;
-  if (readSourceVault(host.state(host.mounts.forwarding)) === undefined) return undefined;
+  if (readSourceVaultConfig(host.state(host.mounts.forwarding)) === undefined) return undefined;
   let destination = resolveDestination(host, request, now);
   const isLocalOnly = request.headerValues?.(noForwardingHeader).includes('true') === true;
   if (destination?.mount !== undefined && isLocalOnly) {
     await forwarding.resolveToken(request, now);
-    requireForwardingSudo(host, request, now);
+    requireSudoToBypassForwarding(host, request, now);
     return undefined;
   }
   if (destination?.mount?.isHeld === true && changesMount(host, request, destination))
@@ -176,10 +176,10 @@ async function waitForSwitch(
   { deadline, held }: { readonly deadline: number; readonly held: ForwardingDestination },
 ): Promise<ForwardingDestination | undefined> {
   const { host } = forwarding;
-  const until = Math.min(deadline, performance.now() + pausedWriteTimeoutMs);
+  const until = Math.min(deadline, performance.now() + migrationWaitTimeoutMs);
   return await forwarding.heldWrites.run(identifyClient(forwarding, request, held), async () => {
     while (performance.now() < until && !request.signal.aborted) {
-      await setTimeout(pausedWritePollIntervalMs);
+      await setTimeout(migrationPollIntervalMs);
       const destination = resolveDestination(host, request, await host.confirmRead(deadline));
       if (destination?.mount?.isHeld !== true) return destination;
     }

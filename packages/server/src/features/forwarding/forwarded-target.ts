@@ -6,7 +6,7 @@ import * as engines from '../../engines.ts';
 import {
   canonicalizeRequestTarget,
   type CanonicalRequestTarget,
-  getLiteralRequestTarget,
+  getUnnormalizedRequestTarget,
 } from '../../request/canonicalize.ts';
 import type { Host } from '../../request/host.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
@@ -30,7 +30,7 @@ export function canonicalizeForwardedRequest(
   request: ApiRequest,
   mountPath: string,
 ): CanonicalRequestTarget {
-  const literal = getLiteralRequestTarget(request);
+  const literal = getUnnormalizedRequestTarget(request);
   const isAuth = request.path.startsWith('auth/');
   const local = resolveMount(host, request.operation, request.path);
   const prefix = local?.view.path ?? mountPath;

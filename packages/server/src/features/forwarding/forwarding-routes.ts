@@ -17,13 +17,13 @@ import {
   forwardingFacts,
   type OldVault,
 } from '@lockstep/engine-system/forwarding/facts.generated';
-import { journalKey } from '@lockstep/engine-system/forwarding/journal';
+import { writeJournalStorageKey } from '@lockstep/engine-system/forwarding/journal';
 import {
   forwardedMountsKey,
-  parseWriteHoldExpiryKey,
-  sourceVaultKey,
+  parseResumeWritesJobKey,
+  sourceVaultStorageKey,
   readForwardedMounts,
-  readSourceVault,
+  readSourceVaultConfig,
 } from '@lockstep/engine-system/forwarding/records';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
@@ -32,8 +32,8 @@ import { fetchFromSourceVault } from './fetch-old-vault.ts';
 import { migrationJournalRoutes, requireNoWritesAfterCursor } from './journal.ts';
 import {
   forwardedMountsMax,
-  forwardTimeoutSeconds,
-  forwardTimeoutSecondsMax,
+  defaultForwardingTimeoutSeconds,
+  forwardingTimeoutSecondsMax,
   migrationWritePauseSecondsDefault,
   migrationWritePauseSecondsMax,
 } from './limits.ts';
@@ -67,7 +67,7 @@ function vaultRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): readonly Rout
       needsSudo: true,
       fields: {},
       handle: ({ state }) => {
-        const vault = readSourceVault(state);
+        const vault = readSourceVaultConfig(state);
         return { reply: vault === undefined ? {} : { data: formatConfig(vault, readForwardedMounts(state)) } };
       },
     }),
@@ -105,7 +105,7 @@ function configureRoute(host: Pick<Host, 'areExternalCallsAllowed'>): Route<Forw
       }),
       timeout: durationField({
         description: 'Timeout for requests to the old Vault',
-        default: forwardTimeoutSeconds,
+        default: defaultForwardingTimeoutSeconds,
       }),
       honour_tokens: booleanField({ description: 'Accept tokens issued by the old Vault', default: true }),
     },
@@ -121,7 +121,7 @@ function configureRoute(host: Pick<Host, 'areExternalCallsAllowed'>): Route<Forw
       await requireVault(vault, call.signal);
       return {
         facts: [{ type: 'oldVaultConfigured', ...vault }],
-        expects: [expectUnchanged(call.state, sourceVaultKey)],
+        expects: [expectUnchanged(call.state, sourceVaultStorageKey)],
         reply: {},
       };
     },
@@ -155,7 +155,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
           throw new LockstepError('invalid-input', `at most ${forwardedMountsMax} mounts are forwarded`);
         return {
           facts: [{ type: 'mountForwarded', path: mount, isHeld: fields.hold, heldUntilMs }],
-          expects: [expectUnchanged(call.state, forwardedMountsKey), expectUnchanged(call.state, sourceVaultKey)],
+          expects: [forwardedMountsKey, sourceVaultStorageKey].map((key) => expectUnchanged(call.state, key)),
           reply: fields.hold ? { data: { held_until: new Date(heldUntilMs).toISOString() } } : {},
         };
       },
@@ -180,7 +180,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
           facts: [{ type: 'mountMoved', path: mount }],
           expects: [
             expectUnchanged(state, forwardedMountsKey),
-            ...(fields.cursor === undefined ? [] : [expectUnchanged(state, journalKey(mount))]),
+            ...(fields.cursor === undefined ? [] : [expectUnchanged(state, writeJournalStorageKey(mount))]),
           ],
           reply: {},
         };
@@ -194,7 +194,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
  * caller could steal the token by changing the address to its own server.
  */
 function readStoredToken(state: ReadableState, address: string): string {
-  const stored = readSourceVault(state);
+  const stored = readSourceVaultConfig(state);
   if (stored === undefined || stored.token === '') return '';
   if (stored.address !== address) throw fieldError('token', 'must be given again when the address changes');
   return stored.token;
@@ -214,7 +214,7 @@ function requireHeld(state: ReadableState, path: string, until: string): void {
  * block writes indefinitely.
  */
 async function expireHold({ state, now }: Call, dueKey: string): Promise<Decision<ForwardingFact>> {
-  const path = parseWriteHoldExpiryKey(dueKey);
+  const path = parseResumeWritesJobKey(dueKey);
   const mount = readForwardedMounts(state).find((item) => item.path === path);
   const isExpired = mount?.isHeld === true && mount.heldUntilMs !== 0 && mount.heldUntilMs <= now;
   if (!isExpired) return { reply: {} };
@@ -237,7 +237,7 @@ function formatConfig(vault: OldVault, mounts: ReturnType<typeof readForwardedMo
 }
 
 function requireConfigured(call: Call): void {
-  if (readSourceVault(call.state) === undefined)
+  if (readSourceVaultConfig(call.state) === undefined)
     throw new LockstepError(
       'failed-precondition',
       'no old Vault is configured; write its address to sys/forwarding first',
@@ -253,8 +253,8 @@ function parseAddress(input: string): string {
 }
 
 function validateTimeout(seconds: number): number {
-  if (seconds >= 1 && seconds <= forwardTimeoutSecondsMax) return seconds;
-  throw fieldError('timeout', `must be from 1s to ${forwardTimeoutSecondsMax}s`);
+  if (seconds >= 1 && seconds <= forwardingTimeoutSecondsMax) return seconds;
+  throw fieldError('timeout', `must be from 1s to ${forwardingTimeoutSecondsMax}s`);
 }
 
 /** Normalizes a mount path. Rejects built-in mounts, which cannot be forwarded. */

@@ -1,5 +1,5 @@
 import type { Token } from '@lockstep/auth/token/lookup';
-import { readSourceVault } from '@lockstep/engine-system/forwarding/records';
+import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { readPolicy } from '@lockstep/policy/read-policy';
 import type { ApiRequest } from '../../request/api-request.ts';
@@ -7,9 +7,9 @@ import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import {
   forwardedRequestsInFlightMax,
-  pausedWritesMax,
+  writesAwaitingMigrationMax,
   unauthenticatedForwardedRequestsMax,
-  unauthenticatedForwardingQueueMax,
+  queuedUnauthenticatedRequestsMax,
 } from './limits.ts';
 import { ForwardingLimiter } from './forwarding-limiter.ts';
 import { SourceVaultTokenCache } from './old-tokens.ts';
@@ -19,7 +19,7 @@ import { TokenCidrEnforcer } from './token-bindings.ts';
 export class ForwardingState {
   readonly host: Host;
   readonly requests: ForwardingLimiter = createLimiter(forwardedRequestsInFlightMax);
-  readonly heldWrites: ForwardingLimiter = createLimiter(pausedWritesMax);
+  readonly heldWrites: ForwardingLimiter = createLimiter(writesAwaitingMigrationMax);
   readonly tokens: SourceVaultTokenCache;
   readonly bindings: TokenCidrEnforcer;
   readonly #requestTokens = new WeakMap<ApiRequest, Token>();
@@ -42,7 +42,7 @@ export class ForwardingState {
     now: TimeMs,
   ): Promise<Token | undefined> {
     const { host } = this;
-    const vault = readSourceVault(host.state(host.mounts.forwarding));
+    const vault = readSourceVaultConfig(host.state(host.mounts.forwarding));
     if (token === undefined || vault?.isTrusted !== true || !host.areExternalCallsAllowed()) return undefined;
     if (findValidToken(host, token, now) !== undefined) return undefined;
     const hasPolicy = (name: string): boolean => readPolicy(host.state(host.mounts.policy), name) !== undefined;
@@ -59,7 +59,7 @@ function createLimiter(inFlightMax: number): ForwardingLimiter {
     known: { inFlightMax, waitingMax: 0 },
     unauthenticated: {
       inFlightMax: unauthenticatedForwardedRequestsMax,
-      waitingMax: unauthenticatedForwardingQueueMax,
+      waitingMax: queuedUnauthenticatedRequestsMax,
     },
   });
 }

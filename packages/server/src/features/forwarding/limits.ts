@@ -9,7 +9,7 @@ export const forwardedMountsMax = 1_000;
 export const forwardedRequestsInFlightMax = 512;
 /** Maximum concurrent requests forwarded for unauthenticated clients. Further requests are queued by client network. */
 export const unauthenticatedForwardedRequestsMax = 128;
-export const unauthenticatedForwardingQueueMax = 256;
+export const queuedUnauthenticatedRequestsMax = 256;
 /** Maximum concurrent lookups of recently valid tokens. Unknown tokens have a separate limit. */
 export const tokenLookupsInFlightMax = 64;
 export const queuedTokenLookupsMax = 2_048;
@@ -26,18 +26,18 @@ export const recentlyValidTokenTtlMs: number = 10 * 60_000;
 /** Maximum entries in each token cache. */
 export const cachedTokensMax = 20_000;
 /** Maximum time a write waits for its mount's migration before it fails with a retryable error. */
-export const pausedWriteTimeoutMs = 20_000;
+export const migrationWaitTimeoutMs = 20_000;
 /**
  * Default time for which writes to a mount are paused during its migration. The pause expires in case the importer
  * crashes.
  */
 export const migrationWritePauseSecondsDefault = 60;
 export const migrationWritePauseSecondsMax = 600;
-export const pausedWritesMax = 512;
-export const pausedWritePollIntervalMs = 50;
+export const writesAwaitingMigrationMax = 512;
+export const migrationPollIntervalMs = 50;
 /** Default timeout for requests to the Vault server being migrated from. */
-export const forwardTimeoutSeconds = 30;
-export const forwardTimeoutSecondsMax = 90;
+export const defaultForwardingTimeoutSeconds = 30;
+export const forwardingTimeoutSecondsMax = 90;
 /**
  * How long a token's `bound_cidrs` are cached. Entries must expire, because a custom token id can be reused with
  * different CIDRs.

@@ -14,7 +14,7 @@ import {
   tokenLookupsInFlightMax,
   queuedTokenLookupsMax,
   unknownTokenLookupsInFlightMax,
-  unauthenticatedForwardingQueueMax,
+  queuedUnauthenticatedRequestsMax,
   cachedTokensMax,
 } from './limits.ts';
 import { ForwardingLimiter } from './forwarding-limiter.ts';
@@ -55,7 +55,7 @@ export class SourceVaultTokenCache {
   readonly #lastValidMs = new Map<string, number>();
   readonly #limiter = new ForwardingLimiter({
     known: { inFlightMax: tokenLookupsInFlightMax, waitingMax: queuedTokenLookupsMax },
-    unauthenticated: { inFlightMax: unknownTokenLookupsInFlightMax, waitingMax: unauthenticatedForwardingQueueMax },
+    unauthenticated: { inFlightMax: unknownTokenLookupsInFlightMax, waitingMax: queuedUnauthenticatedRequestsMax },
   });
   readonly #nowMs: () => number;
 

@@ -2,7 +2,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
-import { readForwardedMounts, readSourceVault } from '@lockstep/engine-system/forwarding/records';
+import { readForwardedMounts, readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { revokeLeasesOfToken } from '../leases/revoke-leases.ts';
@@ -24,7 +24,7 @@ export async function forwardPrefixRevocation(
   revocation: { readonly call: Call; readonly prefix: string; readonly isForced: boolean; readonly isSync: boolean },
 ): Promise<void> {
   const { host } = forwarding;
-  const vault = readSourceVault(host.state(host.mounts.forwarding));
+  const vault = readSourceVaultConfig(host.state(host.mounts.forwarding));
   if (vault === undefined) return;
   if (!host.areExternalCallsAllowed()) throw unconfirmedError(createExternalCallsPausedError().message);
   const { call, prefix, isForced, isSync } = revocation;

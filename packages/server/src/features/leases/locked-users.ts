@@ -1,9 +1,9 @@
-import { unlockFactEncoders, listLockedUsers } from '@lockstep/auth/lockout/locked-users';
+import { userUnlockEncoders, listLockedUsers } from '@lockstep/auth/lockout/locked-users';
 import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
-import { lockoutAuthMethods } from '@lockstep/engine-system/mount-lockout';
+import { authMethodsWithLockout } from '@lockstep/engine-system/mount-lockout';
 import { type MountEntry, findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { requestDeadlineMs } from '../../limits.ts';
@@ -42,7 +42,7 @@ function mountsWithLockout(host: Host, accessor: string): readonly MountEntry[] 
   const system = host.state(host.mounts.system);
   return readMountTable(system)
     .mounts.filter(
-      (mount) => lockoutAuthMethods.includes(mount.kind) && (accessor === '' || mount.accessor === accessor),
+      (mount) => authMethodsWithLockout.includes(mount.kind) && (accessor === '' || mount.accessor === accessor),
     )
     .flatMap(({ id }) => findMountById(system, id) ?? []);
 }
@@ -63,7 +63,7 @@ async function listLocked(host: Host, call: Call, accessor: string): Promise<Jso
 async function unlock(host: Host, accessor: string, name: string): Promise<void> {
   const { factVersion } = host;
   const facts = mountsWithLockout(host, accessor).flatMap(({ kind, view }) => {
-    const fact = unlockFactEncoders[kind]?.(name);
+    const fact = userUnlockEncoders[kind]?.(name);
     return fact === undefined ? [] : [{ mount: view.id, factVersion, fact }];
   });
   await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);

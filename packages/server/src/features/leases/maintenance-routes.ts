@@ -5,8 +5,8 @@ import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, hostFacts } from '../../apply/facts.generated.ts';
-import { jobRetryKeyPrefix, listDueJobs } from '@lockstep/storage/schedule-index';
-import { leaseBatchMax, requestDeadlineMs } from '../../limits.ts';
+import { jobRetryStoragePrefix, listDueJobs } from '@lockstep/storage/schedule-index';
+import { leasesPerBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
 
@@ -64,7 +64,11 @@ function resumeRoute(host: Host): Route<LeaseFact> {
     needsSudo: true,
     fields: { dry_run: booleanField({ description: 'Only show what would happen', default: false }) },
     handle: async (call, fields) => {
-      const due = await listDueJobs(host.state(internalMountId), { nowMs: call.now, from: '', limit: leaseBatchMax });
+      const due = await listDueJobs(host.state(internalMountId), {
+        nowMs: call.now,
+        from: '',
+        limit: leasesPerBatchMax,
+      });
       const leases = due
         .filter(({ mount }) => mount === host.mounts.lease)
         .map(({ key }) => key.slice(leasePrefix.length));
@@ -82,7 +86,7 @@ function resumeRoute(host: Host): Route<LeaseFact> {
 
 async function listIrrevocableLeases(host: Host): Promise<JsonObject & { readonly lease_count: number }> {
   const state = host.state(internalMountId);
-  const keys = await state.keys({ prefix: `${jobRetryKeyPrefix}${host.mounts.lease}/`, limit: leaseBatchMax });
+  const keys = await state.keys({ prefix: `${jobRetryStoragePrefix}${host.mounts.lease}/`, limit: leasesPerBatchMax });
   const leases = keys.flatMap((key) => {
     const stored = state.get(key);
     if (stored === undefined) return [];

@@ -4,7 +4,7 @@ import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts
 import { tokenLeasesPrefix } from '@lockstep/engine-system/leases/keys';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
-import { leaseBatchMax, requestDeadlineMs } from '../../limits.ts';
+import { leasesPerBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import type { LeaseRequestContext } from './lease-routes.ts';
 import { revokeCredential } from './revoke-credential.ts';
@@ -77,7 +77,7 @@ export async function revokeLeasesByPrefix(
 export async function revokeLeasesOfToken(host: Host, tokenId: string): Promise<void> {
   const prefix = tokenLeasesPrefix(tokenId);
   for (let from = prefix; ; ) {
-    const keys = await host.state(host.mounts.lease).keys({ prefix, from, limit: leaseBatchMax });
+    const keys = await host.state(host.mounts.lease).keys({ prefix, from, limit: leasesPerBatchMax });
     const last = keys.at(-1);
     if (last === undefined) return;
     await record(host, [{ type: 'leaseRevocationsStarted', ids: keys.map((key) => key.slice(prefix.length)) }]);
@@ -87,7 +87,7 @@ export async function revokeLeasesOfToken(host: Host, tokenId: string): Promise<
 
 async function* leasePages(host: Host, prefix: string, call: LeaseRequestContext): AsyncGenerator<readonly string[]> {
   for (let after = ''; ; ) {
-    const ids = await listLeaseIds(host.state(host.mounts.lease), { prefix, after, limit: leaseBatchMax });
+    const ids = await listLeaseIds(host.state(host.mounts.lease), { prefix, after, limit: leasesPerBatchMax });
     const last = ids.at(-1);
     if (last === undefined) return;
     yield ids;

@@ -5,8 +5,8 @@ import type { MountRecord } from '@lockstep/engine-system/facts.generated';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import { findMountById } from '@lockstep/engine-system/mount-table';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
-import { sweepClosingMount } from '../cleanup/sweep-dependents.ts';
-import { requestDeadlineMs, unmountPollMs, unmountWaitMs } from '../../limits.ts';
+import { sweepMountBeingDisabled } from '../cleanup/sweep-dependents.ts';
+import { requestDeadlineMs, unmountPollIntervalMs, unmountWaitMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
 /**
@@ -24,13 +24,13 @@ export async function waitForUnmount(
   for (let after = ''; ; ) {
     await host.confirmRead(performance.now() + requestDeadlineMs);
     if (findMountById(host.state(host.mounts.system), mount.id) === undefined) return;
-    const { facts, next } = await sweepClosingMount(host, mount, after);
+    const { facts, next } = await sweepMountBeingDisabled(host, mount, after);
     after = next;
     await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
     if (facts.length > 0) continue;
     if (performance.now() > deadline || signal.aborted || !host.areExternalCallsAllowed())
       throw unmountPendingError(host, mount);
-    await setTimeout(unmountPollMs);
+    await setTimeout(unmountPollIntervalMs);
   }
 }
 

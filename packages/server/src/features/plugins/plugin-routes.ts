@@ -15,7 +15,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { builtInPluginNames, checkPluginFile } from '@lockstep/engine-database/databases';
 import { type RegisteredPlugin, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { pluginsKey } from '@lockstep/engine-system/keys';
-import { pluginSettingLengthMax, pluginSettingsMax, pluginsMax } from '@lockstep/engine-system/limits';
+import { pluginArgOrEnvVarLengthMax, pluginArgsOrEnvVarsMax, pluginsMax } from '@lockstep/engine-system/limits';
 import { readPlugins } from '@lockstep/engine-system/plugin-catalog';
 import { aliasField } from '@lockstep/contract/canonical';
 import * as engines from '../../engines.ts';
@@ -35,8 +35,8 @@ const registration = {
   sha256: textField({ description: 'SHA-256 of the file, in hexadecimal', default: '', max: 64 }),
   sha_256: aliasField('sha256', textField({ description: 'Alias of sha256', default: '', max: 64 })),
   command: textField({ description: "The file's name in the plugin directory", default: '', max: 256 }),
-  args: listField({ description: 'Command-line arguments', default: [], max: pluginSettingsMax }),
-  env: listField({ description: 'Environment variables, as NAME=value', default: [], max: pluginSettingsMax }),
+  args: listField({ description: 'Command-line arguments', default: [], max: pluginArgsOrEnvVarsMax }),
+  env: listField({ description: 'Environment variables, as NAME=value', default: [], max: pluginArgsOrEnvVarsMax }),
   oci: booleanField({ description: 'Not supported: plugins must be local files', default: false }),
 };
 
@@ -180,8 +180,8 @@ function validatePlugin(fields: FieldValues<typeof registration>): RegisteredPlu
     reject(`version "${version}" is not a valid semantic version`);
   if (!env.every((setting) => /^\w+=/.test(setting))) throw fieldError('env', 'must have settings such as NAME=value');
   const args = inlineArgs.length > 0 ? inlineArgs : fields.args;
-  if ([...args, ...env].some((text) => text.length > pluginSettingLengthMax || text.includes('\0')))
-    throw fieldError('args', `and env must have at most ${pluginSettingLengthMax} characters each`);
+  if ([...args, ...env].some((text) => text.length > pluginArgOrEnvVarLengthMax || text.includes('\0')))
+    throw fieldError('args', `and env must have at most ${pluginArgOrEnvVarLengthMax} characters each`);
   return { name, version: version === '' ? '' : `v${version.replace(/^v/, '')}`, command, sha256, args, env };
 }
 

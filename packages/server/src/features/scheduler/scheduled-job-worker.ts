@@ -17,15 +17,15 @@ import {
 } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
-import { findScheduledJobEngine, findMountedEngine } from '../../request/resolve-mount.ts';
+import { findEngineForScheduledJob, findMountedEngine } from '../../request/resolve-mount.ts';
 import { runEffectSteps } from '../../request/run-effects.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
-import { buildStuckLeaseFacts } from '../events/stuck-lease.ts';
+import { buildStuckLeaseEventFacts } from '../events/stuck-lease.ts';
 import { FairQueue } from './fair-queue.ts';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.generated.ts';
-import type { FactRecord, HostExpectation } from '../../apply/transaction.ts';
-import { type DueJob, jobRetryKey, listDueJobs } from '@lockstep/storage/schedule-index';
+import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
+import { type DueJob, jobRetryStorageKey, listDueJobs } from '@lockstep/storage/schedule-index';
 
 /**
  * Runs scheduled jobs on the leader: lease expiry and engine jobs. Failed jobs are retried indefinitely with
@@ -130,7 +130,7 @@ export class ScheduledJobWorker {
     const lease =
       due.mount === host.mounts.lease ? readLease(host.state(due.mount), key.slice(leasePrefix.length)) : undefined;
     const mountId = lease?.mount ?? due.mount;
-    const mount = findScheduledJobEngine(host, mountId);
+    const mount = findEngineForScheduledJob(host, mountId);
     const job: ScheduledJob = lease === undefined ? { kind: 'due', key } : { kind: 'revoke', payload: lease.payload };
     const system = mount?.engine.externalSystem?.(job, host.state(mount.view.id));
     const work = {
@@ -164,7 +164,7 @@ export class ScheduledJobWorker {
   async #endLease(due: DueJob, context: JobContext): Promise<void> {
     const host = this.#host;
     const mount = host.mounts.lease;
-    const leaseUnchanged: HostExpectation = {
+    const leaseUnchanged: TransactionExpectation = {
       kind: 'unchanged',
       mount,
       key: due.key,
@@ -188,7 +188,11 @@ export class ScheduledJobWorker {
    * Records the facts only if `expect` holds, and returns false otherwise. This detects a concurrent lease renewal
    * before the credential is revoked in the external system.
    */
-  async #recordIf(expect: HostExpectation, facts: readonly FactRecord[], { deadline }: JobContext): Promise<boolean> {
+  async #recordIf(
+    expect: TransactionExpectation,
+    facts: readonly FactRecord[],
+    { deadline }: JobContext,
+  ): Promise<boolean> {
     try {
       await this.#host.recordFacts({ facts, expects: [expect] }, deadline);
       return true;
@@ -200,7 +204,7 @@ export class ScheduledJobWorker {
 
   async #runEngineJob(due: DueJob, context: JobContext): Promise<void> {
     const host = this.#host;
-    const mount = findScheduledJobEngine(host, due.mount);
+    const mount = findEngineForScheduledJob(host, due.mount);
     const { factVersion } = host;
     if (mount?.engine.due === undefined || mount.leftMs !== undefined) {
       await host.recordFacts({ facts: [this.#buildDoneFact(due)], expects: [] }, context.deadline);
@@ -211,7 +215,7 @@ export class ScheduledJobWorker {
     const decision = await mount.engine.due(call, due.key);
     const id = mount.view.id;
     const facts = (decision.facts ?? []).map((fact): FactRecord => ({ mount: id, factVersion, fact }));
-    const expects = (decision.expects ?? []).map((expect): HostExpectation => ({ ...expect, mount: id }));
+    const expects = (decision.expects ?? []).map((expect): TransactionExpectation => ({ ...expect, mount: id }));
     const eventRecords = buildEventFacts(mount.view, decision.events, factVersion);
     await host.recordFacts({ facts: [this.#buildDoneFact(due), ...facts, ...eventRecords], expects }, context.deadline);
     await runEffectSteps(host, { call, decision, deadline: context.deadline });
@@ -222,7 +226,7 @@ export class ScheduledJobWorker {
   }
 
   async #defer({ mount, key }: DueJob, now: TimeMs, error: unknown): Promise<void> {
-    const stored = this.#host.state(internalMountId).get(jobRetryKey({ mount, key }));
+    const stored = this.#host.state(internalMountId).get(jobRetryStorageKey({ mount, key }));
     const before = stored === undefined ? undefined : jobDeferredCodec.decode(stored);
     const attempts = (before?.attempts ?? 0) + 1;
     const waitMs = Math.min(jobRetryMsMax, 1_000 * 2 ** Math.min(attempts - 1, 20));
@@ -240,7 +244,7 @@ export class ScheduledJobWorker {
       firstMs: before?.firstMs ?? now,
     };
     const isLease = mount === this.#host.mounts.lease;
-    const stuck = isLease ? buildStuckLeaseFacts(this.#host, key.slice(leasePrefix.length), attempts) : [];
+    const stuck = isLease ? buildStuckLeaseEventFacts(this.#host, key.slice(leasePrefix.length), attempts) : [];
     await this.#host.recordFacts(
       { facts: [this.#toFactRecord(fact), ...stuck], expects: [] },
       performance.now() + jobDeadlineMs,

@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import type { AutoSeal } from '@lockstep/contract/seal';
-import { createRetryingSeal, type SealAttempt } from '@lockstep/seal/retrying-seal';
+import { createRetryingSeal, type AutoSealAttemptResult } from '@lockstep/seal/retrying-seal';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 
 /** Creates this node's configured seals without contacting them. A cloud SDK is loaded only if a seal needs it. */
 export async function createAutoSeals(
   seals: readonly ConfiguredSeal[],
-  options: { readonly wallMs: () => number; readonly onCall: (call: SealAttempt) => void },
+  options: { readonly wallMs: () => number; readonly onCall: (call: AutoSealAttemptResult) => void },
 ): Promise<readonly AutoSeal[]> {
   return await Promise.all(
     seals.map(async (seal) =>

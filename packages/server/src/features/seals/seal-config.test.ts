@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { parseConfig, createSectionSchema } from '../../config-reader.ts';
+import { parseConfig, createConfigSectionSchema } from '../../config-reader.ts';
 import { type EnvironmentVariables, createSealsSchema } from './seal-config.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-seal-config-'));
@@ -12,7 +12,7 @@ afterAll(() => rmSync(directory, { recursive: true }));
 
 const read = (seal: unknown, env: EnvironmentVariables = {}): readonly object[] =>
   parseConfig(
-    createSectionSchema({
+    createConfigSectionSchema({
       seal: createSealsSchema({ file, env, isDev: false, dataDirectory: join(directory, 'data') }),
     }),
     seal === undefined ? {} : { seal },

@@ -12,7 +12,7 @@ import {
   nonEmptyStringSchema,
   readReferencedFile,
   rejectConfigValue,
-  createSectionSchema,
+  createConfigSectionSchema,
 } from '../../config-reader.ts';
 
 export type EnvironmentVariables = SealConfigEntry['env'];
@@ -35,9 +35,9 @@ export function createSealsSchema(context: ConfigContext): z.ZodType<readonly Co
   const entry = z.discriminatedUnion(
     'type',
     [
-      createSectionSchema({ type: z.literal('shamir').describe('Type of the seal.') }).transform(() => undefined),
+      createConfigSectionSchema({ type: z.literal('shamir').describe('Type of the seal.') }).transform(() => undefined),
       ...all.map((kind) =>
-        createSectionSchema({
+        createConfigSectionSchema({
           type: z.literal(kind.type).describe('Type of the seal.'),
           name: createPatternSchema(sealNamePattern, 'at most 32 lowercase letters, digits and dashes')
             .nullish()

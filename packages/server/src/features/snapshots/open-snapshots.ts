@@ -1,5 +1,5 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { ConsensusNode, DriverStatus } from '@lockstep/core/node';
+import type { ConsensusNode, NodeStatusWithMetrics } from '@lockstep/core/node';
 import type { SnapshotDownloader, SnapshotSource } from '@lockstep/core/peers/snapshot-transfer';
 import type { Host } from '../../request/host.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
@@ -74,7 +74,7 @@ export function listOtherMembers(consensus: ConsensusNode): readonly NodeId[] {
 }
 
 /** Returns the leader's API address, or undefined if there is no leader or its address is unknown. */
-function findLeaderAddress({ raft, members }: DriverStatus): string | undefined {
+function findLeaderAddress({ raft, members }: NodeStatusWithMetrics): string | undefined {
   const address = members.find(({ node }) => node === raft.leader)?.apiAddress;
   return address === '' ? undefined : address;
 }

@@ -5,7 +5,7 @@ import type { LogIndex } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { encodeSealConfiguration } from '@lockstep/seal/seal-configuration';
 import type { SealController } from '../../apply/seal-controller.ts';
-import { readTrailerRecordCount, snapshotTrailerBytes } from '@lockstep/storage/snapshot-file';
+import { readRecordCountFromTrailer, snapshotTrailerBytes } from '@lockstep/storage/snapshot-file';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { version } from '../../version.ts';
 import {
@@ -98,7 +98,7 @@ async function openStream(deps: SnapshotSaverDependencies): Promise<SavedSnapsho
       index,
       term,
       bytes,
-      records: readTrailerRecordCount(trailer),
+      records: readRecordCountFromTrailer(trailer),
     });
     const head = encodeSavedSnapshotHeader(saved);
     return {

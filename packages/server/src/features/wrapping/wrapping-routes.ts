@@ -1,6 +1,6 @@
 import type { Token } from '@lockstep/auth/token/lookup';
 import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { tokenKey } from '@lockstep/auth/token/keys';
+import { tokenStorageKey } from '@lockstep/auth/token/keys';
 import { tokenLengthMax } from '@lockstep/auth/token/limits';
 import {
   type Call,
@@ -114,7 +114,7 @@ function unwrap(host: Host, call: Call, tokenText: string): Decision<TokenFact> 
   const { found, reply } = requireWrapping(host, call, tokenText);
   return {
     facts: [{ type: 'tokenRevoked', id: found.id, orphansChildren: false }],
-    expects: [expectUnchanged(call.state, tokenKey(found.id))],
+    expects: [expectUnchanged(call.state, tokenStorageKey(found.id))],
     reply,
     isSecret: true,
   };

@@ -2,7 +2,7 @@ import { ChannelCredentials, Client, Metadata, type ServiceError, status } from 
 import { LockstepError } from '@lockstep/contract/errors';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
-import { grpcMessageDataBytes } from '../limits.ts';
+import { grpcStreamChunkBytes } from '../limits.ts';
 import { type GrpcListener, startGrpcListener } from './grpc-server.ts';
 import { loadProtos, getServiceDefinition } from './protos.ts';
 
@@ -125,12 +125,12 @@ test('splits a download into messages of bounded size', async () => {
     createStreamResponse(
       request,
       (async function* () {
-        yield Buffer.alloc(2 * grpcMessageDataBytes + 1);
-        for (let i = 0; i < 40; i++) yield Buffer.alloc(grpcMessageDataBytes);
+        yield Buffer.alloc(2 * grpcStreamChunkBytes + 1);
+        for (let i = 0; i < 40; i++) yield Buffer.alloc(grpcStreamChunkBytes);
       })(),
     );
   const sizes = await download();
-  expect(sizes.slice(0, 4)).toEqual([grpcMessageDataBytes, grpcMessageDataBytes, 1, grpcMessageDataBytes]);
+  expect(sizes.slice(0, 4)).toEqual([grpcStreamChunkBytes, grpcStreamChunkBytes, 1, grpcStreamChunkBytes]);
   expect([sizes.length, closed]).toEqual([43, 1]);
   expect(lastRequest).toMatchObject({ operation: 'read', path: 'sys/storage/raft/snapshot', transport: 'grpc' });
 });
@@ -155,8 +155,8 @@ test('streams an upload to the handler, with or without force', async () => {
     requestId: request.requestId,
     reply: { data: { index: await countBytes(request.body), sealed: false } },
   });
-  const chunks = Array.from({ length: 20 }, () => ({ data: Buffer.alloc(grpcMessageDataBytes) }));
-  expect(await upload(chunks)).toMatchObject({ index: 20 * grpcMessageDataBytes });
+  const chunks = Array.from({ length: 20 }, () => ({ data: Buffer.alloc(grpcStreamChunkBytes) }));
+  expect(await upload(chunks)).toMatchObject({ index: 20 * grpcStreamChunkBytes });
   expect(lastRequest?.path).toBe('sys/storage/raft/snapshot');
   expect(await upload([{ force: true, data: Buffer.alloc(3) }, { data: Buffer.alloc(4) }])).toMatchObject({ index: 7 });
   expect(lastRequest?.path).toBe('sys/storage/raft/snapshot-force');
@@ -167,7 +167,7 @@ test('returns the error of an upload that is rejected midway', async () => {
     for await (const _data of request.body ?? []) throw new LockstepError('invalid-input', 'the file is no snapshot');
     return denied;
   };
-  const chunks = Array.from({ length: 20 }, () => ({ data: Buffer.alloc(grpcMessageDataBytes) }));
+  const chunks = Array.from({ length: 20 }, () => ({ data: Buffer.alloc(grpcStreamChunkBytes) }));
   await expect(upload(chunks)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
 });
 

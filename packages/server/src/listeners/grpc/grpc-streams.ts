@@ -12,7 +12,7 @@ import {
   type RouteRequest,
 } from './grpc-request.ts';
 import { UndecodableMessage } from './strict-message.ts';
-import { grpcMessageDataBytes } from '../limits.ts';
+import { grpcStreamChunkBytes } from '../limits.ts';
 
 /** The listener callbacks that streaming calls use. */
 export interface GrpcStreamContext {
@@ -51,8 +51,8 @@ export async function serveSnapshotDownload(
   try {
     for await (const chunk of reply.chunks) {
       if (call.cancelled) return;
-      for (let at = 0; at < chunk.length; at += grpcMessageDataBytes) {
-        const canWriteMore = call.write({ data: chunk.subarray(at, at + grpcMessageDataBytes) });
+      for (let at = 0; at < chunk.length; at += grpcStreamChunkBytes) {
+        const canWriteMore = call.write({ data: chunk.subarray(at, at + grpcStreamChunkBytes) });
         if (!canWriteMore) await once(call, 'drain', { signal: abortController.signal });
       }
     }

@@ -41,7 +41,7 @@ import {
 } from './http-request.ts';
 import { isStreamedUploadRequest, sendStream, UploadTracker } from './http-streams.ts';
 import {
-  recoverListOrScanRequestBytes,
+  extractRequestFromParseError,
   CustomVerbSocket,
   moveToCustomVerbSocket,
   getNetworkSocket,
@@ -354,8 +354,7 @@ function enableCustomVerbs(server: Server, uploads: UploadTracker): void {
     // Ignore errors from an HTTP parser that was replaced to support LIST and SCAN. Also ignore the request timeout
     // during an upload.
     if (moved.has(socket) || uploads.isUploadTimeout(error, socket)) return;
-    const bytes =
-      socket instanceof Socket && socket.writable ? recoverListOrScanRequestBytes(error, socket) : undefined;
+    const bytes = socket instanceof Socket && socket.writable ? extractRequestFromParseError(error, socket) : undefined;
     if (bytes === undefined || !(socket instanceof Socket)) {
       rejectConnection(error, socket);
       return;

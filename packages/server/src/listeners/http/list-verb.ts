@@ -44,7 +44,7 @@ export function trackRequestStart(request: IncomingMessage, response: ServerResp
 /**
  * Returns the request's bytes if the parse error was caused by a connection's first LIST or SCAN, otherwise undefined.
  */
-export function recoverListOrScanRequestBytes(error: Error, socket: Duplex): Buffer | undefined {
+export function extractRequestFromParseError(error: Error, socket: Duplex): Buffer | undefined {
   if (!('code' in error) || error.code !== 'HPE_INVALID_METHOD' || socket instanceof CustomVerbSocket) return undefined;
   if (!('rawPacket' in error) || !Buffer.isBuffer(error.rawPacket) || !('bytesParsed' in error)) return undefined;
   for (const verb of verbs) {

@@ -8,8 +8,13 @@ import type { DynamicNodeConfig, MemberConfig } from '../config.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { generateNodeKey, createNodeCsr } from '../../features/cluster/cluster-ca.ts';
 import { generateDataDirectoryId } from './bootstrap-cluster.ts';
-import { type JoinClaim, deriveJoinKey, computeJoinProof, type JoinToken } from '../../features/cluster/join-token.ts';
-import { joinRetryMsMax, joinRetryMsMin } from '../../features/cluster/limits.ts';
+import {
+  type JoiningNodeIdentity,
+  deriveJoinKey,
+  computeJoinProof,
+  type JoinToken,
+} from '../../features/cluster/join-token.ts';
+import { joinRetryDelayMsMax, joinRetryDelayMsMin } from '../../features/cluster/limits.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
 import { pause } from '../../features/cluster/pause.ts';
 import { type JoinHttpResponse, postWithPinnedCa } from '../../features/cluster/pinned-request.ts';
@@ -34,7 +39,7 @@ export async function joinCluster(
   const { config, log, wallMs } = options;
   const folder = new NodeIdentityStore(config.dataDirectory);
   const { claim, csr } = await loadOrCreatePendingIdentity(folder, config.name);
-  const joinClaim: JoinClaim = {
+  const joinClaim: JoiningNodeIdentity = {
     inviteId: token.inviteId,
     csr,
     ...claim,
@@ -43,7 +48,7 @@ export async function joinCluster(
     apiAddress: config.advertised.api,
     grpcAddress: config.advertised.grpc,
   };
-  for (let waitMs = joinRetryMsMin; ; waitMs = Math.min(joinRetryMsMax, 2 * waitMs)) {
+  for (let waitMs = joinRetryDelayMsMin; ; waitMs = Math.min(joinRetryDelayMsMax, 2 * waitMs)) {
     for (const address of token.addresses) {
       try {
         const admission = await requestAdmission(address, token, joinClaim);
@@ -103,7 +108,7 @@ interface Admission {
   readonly members: readonly MemberConfig[];
 }
 
-async function requestAdmission(address: string, token: JoinToken, claim: JoinClaim): Promise<Admission> {
+async function requestAdmission(address: string, token: JoinToken, claim: JoiningNodeIdentity): Promise<Admission> {
   const proof = computeJoinProof(deriveJoinKey(token.secret), token.clusterId, claim);
   const response = await postWithPinnedCa(
     { address, pin: token.pin, path: 'sys/cluster/admit' },

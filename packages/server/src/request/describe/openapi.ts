@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isListOperation } from '@lockstep/contract/operation';
 import type { FieldSpec, FieldType } from '@lockstep/contract/fields';
 import { isJsonObject, type JsonObject } from '@lockstep/contract/json';
-import { chargeWork, mapYielding } from '@lockstep/contract/work-budget';
+import { chargeWorkBudget, mapYielding } from '@lockstep/contract/work-budget';
 
 export interface DescribedMount {
   /** Mount path with a trailing slash. */
@@ -64,7 +64,10 @@ export function buildOpenApiDocument(mounts: readonly DescribedMount[], version:
   for (const { path: mountPath, engine } of mounts)
     for (const route of engine.routes) {
       if (route.isPathHint) continue;
-      chargeWork('describing every mount that the token can access', 15_000 + 2_000 * Object.keys(route.fields).length);
+      chargeWorkBudget(
+        'describing every mount that the token can access',
+        15_000 + 2_000 * Object.keys(route.fields).length,
+      );
       const path = toPathTemplate(mountPath, route);
       const method = methods[route.operation];
       const existing = paths.get(path) ?? { description: route.summary, parameters: pathParameters(route) };

@@ -1,10 +1,10 @@
 // Definitions of the node's unlabeled metrics, which are read at scrape time.
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
-import type { DriverStatus } from '@lockstep/core/node';
+import type { NodeStatusWithMetrics } from '@lockstep/core/node';
 import type { FreeSpaceLevel } from '@lockstep/core/peers/node-report';
 
 export interface MetricsSource {
-  readonly status: () => DriverStatus;
+  readonly status: () => NodeStatusWithMetrics;
   readonly isSealed: () => boolean;
   /** Returns 1 if the node has stopped serving because its disk was rolled back, otherwise 0. */
   readonly isQuarantined: () => number;
@@ -105,7 +105,7 @@ function autopilotCounters({ autopilotSteps }: MetricsSource): readonly MetricDe
  * Returns the cluster health gauges. Followers report NaN, so that alerts do not mistake them for an unhealthy cluster.
  */
 function autopilotGauges({ status }: MetricsSource): readonly MetricDefinition[] {
-  const health = (): DriverStatus['clusterHealth'] => status().clusterHealth;
+  const health = (): NodeStatusWithMetrics['clusterHealth'] => status().clusterHealth;
   const healthy = (): number => (health() === undefined ? Number.NaN : Number(health()?.isHealthy === true));
   const tolerance = (): number => health()?.failureTolerance ?? Number.NaN;
   return [
@@ -140,7 +140,7 @@ export function defineGauges(source: MetricsSource): readonly MetricDefinition[]
 }
 
 function raftGauges({ status }: MetricsSource): readonly MetricDefinition[] {
-  const raft = (): DriverStatus['raft'] => status().raft;
+  const raft = (): NodeStatusWithMetrics['raft'] => status().raft;
   const is = (role: string) => (): number => Number(raft().role === role);
   const members = (): number => status().membership.voters.length + status().membership.learners.length;
   return [

@@ -1,5 +1,5 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
-import type { SealAttempt } from '@lockstep/seal/retrying-seal';
+import type { AutoSealAttemptResult } from '@lockstep/seal/retrying-seal';
 import { defineCounters, defineGauges, type MetricsSource, type MetricDefinition } from './metric-rows.ts';
 import type { TraceCounts } from '../tracing/traces.ts';
 import { version } from '../../version.ts';
@@ -124,7 +124,7 @@ export class Metrics {
     this.#syncs.observe(ms / 1000);
   }
 
-  recordSealCall({ seal, operation, outcome, seconds }: SealAttempt): void {
+  recordSealCall({ seal, operation, outcome, seconds }: AutoSealAttemptResult): void {
     this.#sealCalls.observe({ seal, operation, outcome }, seconds);
   }
 

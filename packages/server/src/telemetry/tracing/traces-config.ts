@@ -5,7 +5,7 @@ import {
   nonEmptyStringSchema,
   readReferencedFile,
   rejectConfigValue,
-  createSectionSchema,
+  createConfigSectionSchema,
 } from '../../config-reader.ts';
 import type { OtlpAttributes } from './otlp.ts';
 import type { TracesConfig } from './traces.ts';
@@ -13,7 +13,7 @@ import type { TracesConfig } from './traces.ts';
 type Environment = { readonly [name: string]: string | undefined };
 
 const ratioSchema = z.number('must be a number from 0 to 1').min(0).max(1);
-const settingsSchema = createSectionSchema({
+const settingsSchema = createConfigSectionSchema({
   endpoint: nonEmptyStringSchema.nullish().describe('Base URL of an OTLP/HTTP collector, such as `http://host:4318`.'),
   headers: z
     .record(z.string(), z.unknown(), 'must be an object of strings')

@@ -5,14 +5,14 @@ import {
   createFileContentSchema,
   createListSchema,
   createPatternSchema,
-  createSectionSchema,
+  createConfigSectionSchema,
 } from '../../../config-reader.ts';
 import { autoJoinNodesMax, autoJoinSecretLengthMin } from '../limits.ts';
 import { type AutoJoinConfig, deriveAutoJoinKeys } from './protocol.ts';
 
 /** Returns the schema of the `auto_join` setting. Paths are relative to the configuration file `file`. */
 export function createAutoJoinSchema(file: string): z.ZodType<AutoJoinConfig> {
-  return createSectionSchema({
+  return createConfigSectionSchema({
     nodes: createListSchema(createPatternSchema(/^https?:\/\/[^\s/]+:\d{1,5}$/, 'a URL such as https://node-1:8200'))
       .max(autoJoinNodesMax, `must be at most ${autoJoinNodesMax}`)
       .refine(areUnique, 'must be different')

@@ -8,9 +8,9 @@ import { matchesEventFilter } from '../subscriptions.ts';
 import { getEventDataPath, toPublishedEvent } from '../published-event.ts';
 import { type Progress, type Webhook, webhookFacts } from '../../../apply/webhooks/facts.generated.ts';
 import type { EventBlock } from '../../../apply/facts.generated.ts';
-import { webhookRetryDelayMsMax, webhookRetryDelayMsMin, webhookDeliveryRoundMs } from './limits.ts';
+import { webhookRetryDelayMsMax, webhookRetryDelayMsMin, webhookProgressSaveIntervalMs } from './limits.ts';
 import { postWebhookEvent } from './post-event.ts';
-import { webhookProgressKey, readWebhookProgress, readWebhook } from '../../../apply/webhooks/records.ts';
+import { webhookProgressStorageKey, readWebhookProgress, readWebhook } from '../../../apply/webhooks/records.ts';
 import { resolveWebhookAcl } from './webhook-acl.ts';
 import type { PublishedEvent } from '../../../request/subscription.ts';
 
@@ -35,7 +35,7 @@ interface Round extends WebhookDeliveryContext {
  *
  * @returns True if time ran out and the caller should call again immediately.
  */
-export async function deliverWebhookRound(context: WebhookDeliveryContext, name: string): Promise<boolean> {
+export async function deliverPendingWebhookEvents(context: WebhookDeliveryContext, name: string): Promise<boolean> {
   const { host, isDue, signal } = context;
   const mount = host.mounts.event;
   if (!hasWork(host, readWebhookProgress(host.state(mount), name))) return false;
@@ -47,14 +47,14 @@ export async function deliverWebhookRound(context: WebhookDeliveryContext, name:
   const before = readWebhookProgress(host.state(mount), name);
   if (webhook === undefined || before.retryAtMs > now) return false;
   const { restoredIndex } = host;
-  const expects = [{ ...expectUnchanged(host.state(mount), webhookProgressKey(name)), mount }];
+  const expects = [{ ...expectUnchanged(host.state(mount), webhookProgressStorageKey(name)), mount }];
   const isCurrent = (): boolean =>
     !signal.aborted && isDue() && host.restoredIndex === restoredIndex && host.areExpectationsMet(expects, now);
   const mayContinue = (): boolean =>
-    elapsedMs() < webhookDeliveryRoundMs && isCurrent() && host.areExternalCallsAllowed();
+    elapsedMs() < webhookProgressSaveIntervalMs && isCurrent() && host.areExternalCallsAllowed();
   const progress = await deliver({ ...context, webhook, nowMs: () => now + elapsedMs(), mayContinue }, before);
   if (progress === before || !isCurrent()) return false;
-  const isOutOfTime = elapsedMs() >= webhookDeliveryRoundMs;
+  const isOutOfTime = elapsedMs() >= webhookProgressSaveIntervalMs;
   const fact = webhookFacts.encode({ type: 'webhookAdvanced', name, progress });
   const facts = [{ mount, factVersion: host.factVersion, fact }];
   await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);

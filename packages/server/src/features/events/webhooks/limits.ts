@@ -28,4 +28,4 @@ export const webhookPollIntervalMs = 500;
  * Time spent delivering events before the progress is saved. A new leader resends the events delivered since the last
  * save.
  */
-export const webhookDeliveryRoundMs = 1_000;
+export const webhookProgressSaveIntervalMs = 1_000;

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { type WebhookDeliveryContext, deliverWebhookRound } from './deliver-round.ts';
+import { type WebhookDeliveryContext, deliverPendingWebhookEvents } from './deliver-round.ts';
 import { webhookPollIntervalMs } from './limits.ts';
 import { readWebhookNames } from '../../../apply/webhooks/records.ts';
 
@@ -49,6 +49,6 @@ export class WebhookSender {
 
   async #deliver(name: string): Promise<void> {
     let hasMore = true;
-    while (hasMore) hasMore = await deliverWebhookRound(this.#parts, name);
+    while (hasMore) hasMore = await deliverPendingWebhookEvents(this.#parts, name);
   }
 }

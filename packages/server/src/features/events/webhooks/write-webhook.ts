@@ -8,7 +8,12 @@ import type { Host } from '../../../request/host.ts';
 import { eventPathFilterLengthMax, eventTypeFilterLengthMax } from '../limits.ts';
 import type { Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
 import * as limits from './limits.ts';
-import { webhookNamesKey, readWebhookNames, readWebhook, webhookKey } from '../../../apply/webhooks/records.ts';
+import {
+  webhookNamesStorageKey,
+  readWebhookNames,
+  readWebhook,
+  webhookStorageKey,
+} from '../../../apply/webhooks/records.ts';
 import { resolveWebhookAcl } from './webhook-acl.ts';
 import { sourceVaultTokenIdPrefix } from '../../../request/old-identity.ts';
 
@@ -74,7 +79,7 @@ export function writeWebhook(host: Host, call: Call, values: Values): Decision<W
     });
   return {
     facts: [{ type: 'webhookWritten', webhook, restoredMs: host.restoredMs }],
-    expects: [expectUnchanged(state, webhookNamesKey), expectUnchanged(state, webhookKey(name))],
+    expects: [expectUnchanged(state, webhookNamesStorageKey), expectUnchanged(state, webhookStorageKey(name))],
     reply: {},
   };
 }
