@@ -12,10 +12,10 @@ import { type PausePoint, getExternalSystemPlugin, FakeExternalSystem } from './
 // Kills or pauses a node while it handles database credential requests, with one request held at each processing stage.
 // No client may receive an invalid credential, and no database account may be orphaned.
 
-/** Processing stages at which the test holds a request. The request's database role selects the stage. */
+/** Stages at which the test holds a request. The role selects the stage; usernames keep 8 characters of its name. */
 const steps: readonly (readonly [role: string, where: string, gate: PausePoint | undefined])[] = [
   ['begun', 'before its lease is recorded', undefined],
-  ['connected', 'after its lease is recorded, before the external call', 'connected'],
+  ['dialed', 'after its lease is recorded, before the external call', 'connected'],
   ['received', 'during the external call, before it takes effect', 'received'],
   ['done', 'during the external call, after it takes effect', 'done'],
   ['cut', 'after the external call, before its result is recorded', 'done'],
