@@ -166,7 +166,12 @@ export class DynamicTestNode {
     path: string,
     body?: { readonly [name: string]: unknown },
   ): Promise<{ readonly [name: string]: unknown }> {
-    const response = await this.call(method, path, body);
+    const deadline = performance.now() + readyTimeoutMs;
+    let response = await this.call(method, path, body);
+    // After a disk stall, a node declines leadership for longer than a request waits for a transfer. Nothing was
+    // changed, so retry as a real client would.
+    while (response.status === 503 && response.text.includes('"reason":"transferring"') && performance.now() < deadline)
+      response = await this.call(method, path, body);
     if (response.status !== 200 && response.status !== 204)
       throw new Error(`${method} ${path}: ${response.status} ${response.text}`);
     const { data } = response.body;
