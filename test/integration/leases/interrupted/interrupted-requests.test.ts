@@ -294,9 +294,10 @@ test(
     const [flag, heldMarker] = ['HOLD', 'HELD'].map((name) => join(dirname(node.configFile), name)) as [string, string];
     rmSync(heldMarker, { force: true });
     writeFileSync(flag, '');
-    const startMs = performance.now();
     const response = callWithLongTimeout(node, 'POST', 'auth/userpass/login/late', { password: 'late' });
     await until('the response is held', () => existsSync(heldMarker));
+    // The node measures from the request's arrival, so the test must not start measuring earlier.
+    const startMs = performance.now();
     await callOrThrow(witness, 'DELETE', 'sys/auth/userpass');
     await until(
       'the revalidation threshold has passed',
