@@ -22,6 +22,11 @@ export const systemTests: Tasks = {
   console: suiteTask(['console'], 'Test the web console (needs Chromium)'),
   harnesses: suiteTask(['harnesses'], 'Test the simulator, the fault injectors and the benchmarks'),
   suites: suiteTask(['cluster', 'external', 'docs', 'console', 'harnesses'], 'Run the five suites above'),
+  kubernetes: {
+    file: 'scripts/test.ts',
+    args: ['--suite=kubernetes', 'test/kubernetes/'],
+    summary: 'Test against a real Kubernetes control plane (see test/README.md)',
+  },
   mutants: { file: 'test/simulator/mutants/main.ts', summary: 'Check that the simulator detects deliberate bugs' },
   'etcd-cases': { file: 'test/simulator/etcd-cases/main.ts', summary: "Run etcd's Raft test cases from a folder" },
   chaos: { file: 'test/faults/chaos/main.ts', summary: 'Inject network, process, clock and disk faults under load' },

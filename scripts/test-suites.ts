@@ -64,12 +64,15 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
     'test/integration/seals/cloud-seals.test.ts',
     'test/integration/seals/pgp-shares.test.ts',
     'test/integration/telemetry/traces.test.ts',
+    'test/kubernetes/login.test.ts',
     'test/repository/deploy.test.ts',
   ],
   docs: ['test/docs'],
   console: ['test/console'],
   harnesses: ['benchmarks', 'test/faults', 'test/simulator'],
   install: ['test/install'],
+  // Too slow for CI, which runs only the login test, as part of `external`.
+  kubernetes: ['test/kubernetes'],
 };
 
 const isRoot = process.getuid?.() === 0;
