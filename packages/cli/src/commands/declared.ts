@@ -3,7 +3,7 @@ import { command, type SessionFactory, type CommandSession } from '../command.ts
 import { formatFieldChange } from '../declarative/change-text.ts';
 import { exportClusterFile } from '../declarative/export.ts';
 import { applyPlanStep, buildChangePlan, type PlanStep } from '../declarative/plan.ts';
-import { readClusterFile } from '../declarative/read-file.ts';
+import { readClusterFile, readClusterFileForPlan } from '../declarative/read-file.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
 import { isSensitiveField } from '../declarative/sensitive.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
@@ -28,12 +28,12 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
   return [
     make('plan', 'show what apply would change').action(async (options: FileOptions, self: Command) => {
       const session = connect(self);
-      printPlan(session, await planFile(session, options));
+      printPlan(session, await planFile(session, options, readClusterFileForPlan));
     }),
     make('drift', 'like plan, but exits with 2 if anything differs').action(
       async (options: FileOptions, self: Command) => {
         const session = connect(self);
-        const steps = await planFile(session, options).catch((error: unknown) => {
+        const steps = await planFile(session, options, readClusterFileForPlan).catch((error: unknown) => {
           // `lockstep drift` exits with 2 when the cluster differs from the file, so report server errors with exit
           // code 1 instead.
           throw error instanceof CliError ? createLocalError(error.message, error.hint) : error;
@@ -66,8 +66,12 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
   ];
 }
 
-async function planFile({ api, terminal }: CommandSession, { file, prune }: FileOptions): Promise<readonly PlanStep[]> {
-  return await buildChangePlan(api, readClusterFile(file, terminal.environment), { prunes: prune === true });
+async function planFile(
+  { api, terminal }: CommandSession,
+  { file, prune }: FileOptions,
+  read = readClusterFile,
+): Promise<readonly PlanStep[]> {
+  return await buildChangePlan(api, read(file, terminal.environment), { prunes: prune === true });
 }
 
 const done = { create: 'created', change: 'changed', delete: 'deleted' } as const;

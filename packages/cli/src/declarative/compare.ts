@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { tryParseDuration } from '@lockstep/contract/duration';
+import { isObject } from '../api.ts';
 import { formatValue } from '../output.ts';
 import { isGeneratedValue } from './values.ts';
 
@@ -16,6 +17,28 @@ export function diffFields(current: JsonObject, desired: JsonObject): readonly F
     if (value === undefined || isEquivalent(current[field], value)) return [];
     return [{ field, now: current[field], wanted: value }];
   });
+}
+
+/** Like {@link diffFields}, but a map also differs if it has a key that is not declared. */
+export function diffFieldsAndMapKeys(current: JsonObject, desired: JsonObject): readonly FieldDifference[] {
+  return Object.entries(desired).flatMap(([field, wanted]) => {
+    const now = current[field];
+    if (wanted === undefined || (isEquivalent(now, wanted) && !hasUndeclaredKey(now, wanted))) return [];
+    return [{ field, now, wanted }];
+  });
+}
+
+function hasUndeclaredKey(current: Json | undefined, desired: Json): boolean {
+  if (!isObject(current) || !isObject(desired)) return false;
+  // An empty string counts as a value: SSH extensions such as `permit-pty` have no other.
+  return Object.entries(current).some(
+    ([key, value]) => !Object.hasOwn(desired, key) && (value === '' || normalizeList(value).length > 0),
+  );
+}
+
+/** Returns the fields of `desired` that have another value in `current`. */
+export function pickChangedFields(current: JsonObject, desired: JsonObject): JsonObject {
+  return Object.fromEntries(diffFieldsAndMapKeys(current, desired).map(({ field, wanted }) => [field, wanted]));
 }
 
 /** Compares fields without normalization, for secret values, where `60` differs from `1m`. */

@@ -3,7 +3,10 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { stringify } from 'yaml';
 import { type ApiClient, isObject } from '../api.ts';
 import { formatValue } from '../output.ts';
+import { pickChangedFields } from './compare.ts';
+import { getOmittedDefaults } from './defaults.ts';
 import { identityResourceHandler } from './kinds/identity.ts';
+import { toMountRequestConfig } from './kinds/mounts.ts';
 import { readIfExists } from './kinds/resource-handler.ts';
 import { genericResourceHandler } from './kinds/objects.ts';
 import { builtInPolicies, listResourceNames, listUserMounts } from './list-resources.ts';
@@ -42,7 +45,12 @@ function mapMounts(mounts: MountTable, fields: (mount: JsonObject) => JsonObject
 }
 
 function mountFields({ type, description, options, config }: JsonObject): JsonObject {
-  return omitEmpty({ type, description, options, config: isObject(config) ? omitEmpty(config, [0, false]) : {} });
+  return omitEmpty({
+    type,
+    description,
+    options,
+    config: isObject(config) ? omitEmpty(toMountRequestConfig(config), [0, false]) : {},
+  });
 }
 
 /** Removes credentials from an audit device's options, which may include an `Authorization` header. */
@@ -117,7 +125,16 @@ async function exportObjects(api: ApiClient): Promise<JsonObject> {
     const names = isFolder ? (await listResourceNames(api, folder)).map((name) => `${folder}/${name}`) : [folder];
     for (const name of names) {
       const current = await genericResourceHandler.read(api, emptyResource(name));
-      const fields = current === undefined ? {} : getWritableFields(current, path);
+      if (current === undefined) continue;
+      const data = getWritableFields(current, path);
+      // An empty value must be exported too if the field's default is not empty.
+      const defaults = getOmittedDefaults(
+        { template: isFolder ? `${folder}/{name}` : folder, fields: path.fields },
+        { path: name, data },
+        current,
+      );
+      const emptied = Object.keys(pickChangedFields(current, defaults)).map((field) => [field, current[field]]);
+      const fields = { ...data, ...Object.fromEntries(emptied) };
       if (Object.keys(fields).length > 0) all.push([name, fields]);
     }
   }
@@ -147,14 +164,23 @@ function getWritableFields(current: JsonObject, { fields }: WritablePath): JsonO
 async function exportGroups(api: ApiClient): Promise<JsonObject> {
   const all: { [name: string]: JsonObject } = {};
   const read = async (path: string): Promise<JsonObject> =>
-    (await identityResourceHandler.read(api, { ...emptyResource(path), data: { members: [] } })) ?? {};
+    (await identityResourceHandler.read(api, emptyResource(path))) ?? {};
   for (const name of await listResourceNames(api, 'identity/group/name')) {
-    const { type, policies: allowed, metadata, aliases, members } = await read(`identity/group/name/${name}`);
-    all[`groups/${name}`] = omitEmpty({ type, policies: allowed, metadata, aliases, members });
+    const {
+      type,
+      policies: allowed,
+      metadata,
+      aliases,
+      members,
+      member_group_ids: subgroups,
+    } = await read(`identity/group/name/${name}`);
+    // Group IDs are not valid in another cluster.
+    const ignored = Array.isArray(subgroups) && subgroups.length > 0 ? ['member_group_ids'] : [];
+    all[`groups/${name}`] = omitEmpty({ type, policies: allowed, metadata, aliases, members, ignore_changes: ignored });
     for (const member of Array.isArray(members) ? members.map(formatValue) : []) {
       const entity = await read(`identity/entity/name/${member}`);
-      const { policies: own, metadata: info, aliases: known } = entity;
-      all[`entities/${member}`] ??= omitEmpty({ policies: own, metadata: info, aliases: known });
+      const { policies: own, metadata: info, aliases: known, disabled } = entity;
+      all[`entities/${member}`] ??= omitEmpty({ policies: own, metadata: info, aliases: known, disabled }, [false]);
     }
   }
   return all;

@@ -1,6 +1,7 @@
+import type { JsonObject } from '@lockstep/client/client';
 import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
-import { type FieldDifference, diffFields, diffFieldsExactly } from './compare.ts';
+import { type FieldDifference, diffFields, diffFieldsAndMapKeys, diffFieldsExactly } from './compare.ts';
 import { caResourceHandler } from './kinds/certificate-authorities.ts';
 import { identityResourceHandler } from './kinds/identity.ts';
 import type { ResourceHandler } from './kinds/resource-handler.ts';
@@ -56,16 +57,38 @@ async function planResource(api: ApiClient, declared: DeclaredResource, isNew: b
   const { read, comparableFields: compared } = handlers[declared.kind];
   const current = isNew ? undefined : await withSourceLocation(declared, async () => await read(api, declared));
   if (current === undefined) return { path, kind: 'create', differences: diffFields({}, data), declared };
-  const compare = declared.kind === 'secret' ? diffFieldsExactly : diffFields;
-  const differing = compare(current, compared === undefined ? data : compared(declared, current));
-  return differing.length === 0 ? undefined : { path, kind: 'change', differences: differing, declared };
+  const desired = await withSourceLocation(declared, async () => await resolveDesiredState(api, declared, current));
+  const fields = compared === undefined ? desired.data : compared(desired, current);
+  for (const [field, error] of declared.unresolved ?? [])
+    if (field in fields && declared.ignored?.includes(field) !== true) throw error;
+  const differences = getComparator(declared)(current, fields);
+  return differences.length === 0 ? undefined : { path, kind: 'change', differences, declared };
+}
+
+function getComparator({ kind }: DeclaredResource): typeof diffFields {
+  if (kind === 'secret') return diffFieldsExactly;
+  return kind === 'mount' ? diffFields : diffFieldsAndMapKeys;
+}
+
+/** Completes the declaration of an existing resource: omitted fields get their defaults, and ignored fields keep their values. */
+async function resolveDesiredState(
+  api: ApiClient,
+  declared: DeclaredResource,
+  current: JsonObject,
+): Promise<DeclaredResource> {
+  const kept = (declared.ignored ?? []).filter((field) => field in current).map((field) => [field, current[field]]);
+  const resource = { ...declared, data: { ...declared.data, ...Object.fromEntries(kept) } };
+  return { ...resource, data: (await handlers[declared.kind].addDefaults?.(api, resource, current)) ?? resource.data };
 }
 
 /** Creates, updates or deletes the step's resource. */
 export async function applyPlanStep(api: ApiClient, { path, declared }: PlanStep): Promise<void> {
   if (declared === undefined) return void (await api.call('delete', path));
-  const { read, write: make } = handlers[declared.kind];
-  await withSourceLocation(declared, async () => await make(api, declared, await read(api, declared)));
+  const { read, write } = handlers[declared.kind];
+  await withSourceLocation(declared, async () => {
+    const current = await read(api, declared);
+    await write(api, current === undefined ? declared : await resolveDesiredState(api, declared, current), current);
+  });
 }
 
 /** Runs `work` and prefixes any failure with the resource's file, line and path. */

@@ -3,7 +3,7 @@ import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { isMap, isScalar, type Node } from 'yaml';
 import { isObject } from '../api.ts';
-import { createLocalError } from '../failure.ts';
+import { type CliError, createLocalError } from '../failure.ts';
 import { parseStrictYaml } from './strict-yaml.ts';
 import { type EnvAndFileSources, resolveFieldValues } from './values.ts';
 
@@ -15,6 +15,10 @@ export interface DeclaredResource {
   readonly kind: 'mount' | 'policy' | 'object' | 'authority' | 'identity' | 'audit' | 'secret';
   /** Fields whose values are generated or come from a file or environment variable. Their values are never printed. */
   readonly hidden: ReadonlySet<string>;
+  /** Errors by field, for references to a missing environment variable or file. */
+  readonly unresolved?: ReadonlyMap<string, CliError>;
+  /** The fields listed in `ignore_changes`, which keep their values once the resource exists. */
+  readonly ignored?: readonly string[];
   /** Source location for error messages, such as `cluster.yaml:12`. */
   readonly place: string;
 }
@@ -35,6 +39,17 @@ type Section = keyof typeof clusterFileSections;
 
 /** Parses a cluster file into resources in dependency order. Throws with the line number if the content is invalid. */
 export function readClusterFile(
+  file: string,
+  environment: EnvAndFileSources['environment'],
+): readonly DeclaredResource[] {
+  const resources = readClusterFileForPlan(file, environment);
+  const [error] = resources.flatMap(({ unresolved }) => [...(unresolved?.values() ?? [])]);
+  if (error !== undefined) throw error;
+  return resources;
+}
+
+/** Like {@link readClusterFile}, but tolerates references to missing variables and files. Do not apply the result. */
+export function readClusterFileForPlan(
   file: string,
   environment: EnvAndFileSources['environment'],
 ): readonly DeclaredResource[] {
@@ -121,7 +136,15 @@ interface Item {
   readonly references: EnvAndFileSources;
 }
 
-function parseResource(section: Section, { name, given: input, place, references }: Item): DeclaredResource {
+function parseResource(section: Section, item: Item): DeclaredResource {
+  if (section === 'secrets' || !isObject(item.given)) return parseResourceFields(section, item);
+  const { ignore_changes: ignored = [], ...given } = item.given;
+  if (!Array.isArray(ignored) || !ignored.every((field) => typeof field === 'string'))
+    throw createLocalError(`${item.place}: ignore_changes must be a list of field names`);
+  return { ...parseResourceFields(section, { ...item, given }), ignored };
+}
+
+function parseResourceFields(section: Section, { name, given: input, place, references }: Item): DeclaredResource {
   const hidden = new Set<string>();
   if (section === 'policies') {
     if (typeof input !== 'string') throw createLocalError(`${place}: policy ${name} must be text`);

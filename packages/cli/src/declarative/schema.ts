@@ -75,7 +75,10 @@ export async function buildClusterFileSchema(api: ApiClient): Promise<JsonObject
 
 function objectSchema({ folder, isFolder, fields }: WritablePath): readonly [string, JsonObject] {
   const plain = folder.replaceAll(/[.+*?^$()[\]{}|\\]/g, String.raw`\$&`);
-  return [`^${plain}${isFolder ? '/[^/]+' : ''}$`, { type: 'object', properties: widenFieldTypes(fields) }];
+  return [
+    `^${plain}${isFolder ? '/[^/]+' : ''}$`,
+    { type: 'object', properties: { ...widenFieldTypes(fields), ignore_changes: texts } },
+  ];
 }
 
 /**

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { isObject } from '../api.ts';
-import { createLocalError } from '../failure.ts';
+import { CliError, createLocalError } from '../failure.ts';
 
 /** Sources for the `env` and `file` references in a cluster file. */
 export interface EnvAndFileSources {
@@ -27,36 +27,53 @@ const generated = '\0generated';
 const [generatedLengthMin, generatedLengthMax] = [8, 1024];
 
 /**
- * Resolves `env`, `file` and `generate` references. Returns the values and the names of the fields that used a
- * reference.
+ * Resolves `env`, `file` and `generate` references. Returns the values, the names of the fields that used a
+ * reference, and an error for each missing variable or file.
  */
 export function resolveFieldValues(
   input: JsonObject,
   context: ValueContext,
-): { readonly data: JsonObject; readonly hidden: ReadonlySet<string> } {
+): {
+  readonly data: JsonObject;
+  readonly hidden: ReadonlySet<string>;
+  readonly unresolved: ReadonlyMap<string, CliError>;
+} {
   const hidden = new Set<string>();
+  const unresolved = new Map<string, CliError>();
   const entries = Object.entries(input).map(([name, value]) => {
     const found = isObject(value) ? resolveReference(name, value, context) : undefined;
     if (found !== undefined) hidden.add(name);
-    return [name, found ?? value ?? null];
+    if (!(found instanceof CliError)) return [name, found ?? value ?? null];
+    unresolved.set(name, found);
+    // A placeholder that differs from an absent value, so that the plan of a new resource lists the field.
+    return [name, '(unavailable)'];
   });
-  return { data: Object.fromEntries(entries), hidden };
+  return { data: Object.fromEntries(entries), hidden, unresolved };
+}
+
+function readReferencedFile({ readText }: EnvAndFileSources, file: string): string | CliError {
+  try {
+    return readText(file).replace(/\n$/, '');
+  } catch (error) {
+    if (error instanceof CliError) return error;
+    throw error;
+  }
 }
 
 function resolveReference(
   name: string,
   input: JsonObject,
   { place, references, isSecret }: ValueContext,
-): string | undefined {
+): string | CliError | undefined {
   const { env, file, generate } = input;
   const isReference = Object.keys(input).length === 1;
-  if (isReference && typeof file === 'string') return references.readText(file).replace(/\n$/, '');
+  if (isReference && typeof file === 'string') return readReferencedFile(references, file);
   if (isReference && typeof generate === 'number' && generate >= generatedLengthMin && generate <= generatedLengthMax)
     return generated + randomBytes(generate).toString('base64url').slice(0, generate);
   if (isReference && typeof env === 'string') {
     const found = references.environment[env];
     if (found !== undefined) return found;
-    throw createLocalError(`${place}: ${name} requires the environment variable ${env}, which is not set`);
+    return createLocalError(`${place}: ${name} requires the environment variable ${env}, which is not set`);
   }
   if (!isSecret && generate === undefined) return undefined;
   throw createLocalError(

@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { type ApiClient, isObject } from '../api.ts';
+import { readIfExists } from './kinds/resource-handler.ts';
 
 /** An API path that can be both read and written, according to the cluster's OpenAPI document. */
 export interface WritablePath {
@@ -36,6 +37,35 @@ export async function listWritablePaths(api: ApiClient): Promise<readonly Writab
     if (Object.keys(fields).length === 0 || (folder === undefined && !configuration.test(at))) return [];
     return [{ folder: folder ?? at, isFolder: folder !== undefined, fields }];
   });
+}
+
+/** The write route that serves an API path. */
+export interface RouteSchema {
+  /** The path with placeholders, such as `pki/roles/{name}`. */
+  readonly template: string;
+  /** JSON Schemas of the writable fields. */
+  readonly fields: JsonObject;
+  readonly acceptsOtherFields: boolean;
+}
+
+/** Reads the schema of the write route at `path`. Returns undefined if there is no such route. */
+export async function readRouteSchema(api: ApiClient, path: string): Promise<RouteSchema | undefined> {
+  const routes = getNestedObject((await readIfExists(api, `sys/internal/help/${path}`)) ?? {}, 'openapi', 'paths');
+  const [template, ...others] = Object.keys(routes).filter((name) => 'post' in getNestedObject(routes, name));
+  if (template === undefined || others.length > 0) return undefined;
+  const schema = getNestedObject(routes, template, 'post', 'requestBody', 'content', 'application/json', 'schema');
+  return {
+    template: template.slice(1),
+    fields: getNestedObject(schema, 'properties'),
+    acceptsOtherFields: schema['properties'] === undefined || schema['additionalProperties'] === true,
+  };
+}
+
+/** Returns whether a path template names a role or configuration, as opposed to a secret, an issuer or a node setting. */
+export function isConfigurationPath(template: string): boolean {
+  if (['identity/oidc/key/{name}', 'sys/events/webhooks/{name}'].includes(template)) return true;
+  if (excludedPaths.some((pattern) => pattern.test(template))) return false;
+  return collectionItem.test(template) || configuration.test(template);
 }
 
 /** Returns the object at a sequence of keys, or an empty object if there is none. */

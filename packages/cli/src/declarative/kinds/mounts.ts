@@ -1,13 +1,47 @@
 import type { JsonObject } from '@lockstep/client/client';
+import { defaultLockout } from '@lockstep/contract/lockout';
 import { isObject } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
+import { pickChangedFields } from '../compare.ts';
+import { getZeroValue } from '../defaults.ts';
 import type { DeclaredResource } from '../read-file.ts';
+import { getNestedObject } from '../writable-paths.ts';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
+
+const lockoutDefaults: JsonObject = {
+  lockout_threshold: defaultLockout.threshold,
+  lockout_duration: defaultLockout.lockedMs / 1_000,
+  lockout_counter_reset_duration: defaultLockout.resetMs / 1_000,
+  lockout_disable: defaultLockout.isOff,
+};
+const mountDefaults: JsonObject = { token_type: 'default-service', user_lockout_config: lockoutDefaults };
 
 /** Enables and tunes secrets engines and auth methods. */
 export const mountResourceHandler: ResourceHandler = {
-  read: async (api, { path }) => await readIfExists(api, path),
+  read: async (api, { path }) => {
+    const current = await readIfExists(api, path);
+    if (current === undefined) return undefined;
+    return { ...current, config: toMountRequestConfig(getNestedObject(current, 'config')) };
+  },
+  addDefaults: (_, { data }, current) => {
+    const [config, declared] = [getNestedObject(current, 'config'), getNestedObject(data, 'config')];
+    // The API also accepts these settings outside `config`.
+    const defaults = Object.entries(config).map(([name, value]) => [
+      name,
+      data[name] ?? mountDefaults[name] ?? getZeroValue(value),
+    ]);
+    const lockout = declared['user_lockout_config'] ?? data['user_lockout_config'];
+    return {
+      description: '',
+      ...data,
+      config: {
+        ...pickChangedFields(config, Object.fromEntries(defaults)),
+        ...declared,
+        ...(isObject(lockout) ? { user_lockout_config: { ...lockoutDefaults, ...lockout } } : {}),
+      },
+    };
+  },
   comparableFields: ({ data }) => {
     const { type, options, config, description } = data;
     return {
@@ -44,6 +78,18 @@ export const auditDeviceHandler: ResourceHandler = {
     await api.call('write', declared.path, declared.data);
   },
 };
+
+/** Converts a mount's `config` from the format of a read response to that of a tune request. */
+export function toMountRequestConfig(config: JsonObject): JsonObject {
+  const stored = config['user_lockout_config'];
+  if (!isObject(stored)) return config;
+  // The response prefixes lockout settings with `user_`, and reports a default as zero.
+  const settings = Object.entries(lockoutDefaults).map(([name, value]) => [
+    name,
+    stored[`user_${name}`] === 0 ? value : stored[`user_${name}`],
+  ]);
+  return { ...config, user_lockout_config: Object.fromEntries(settings) };
+}
 
 function requireSameType({ path, data }: DeclaredResource, current: JsonObject): void {
   const desired = data['type'] === 'kv-v2' ? 'kv' : data['type'];

@@ -3,24 +3,32 @@ import type { ApiClient } from '../../api.ts';
 import { isObject } from '../../api.ts';
 import { createLocalError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
-import { withLegacyFieldNames } from '../compare.ts';
+import { pickChangedFields, withLegacyFieldNames } from '../compare.ts';
+import { getCanonicalFieldName, getOmittedDefaults, getZeroValue } from '../defaults.ts';
 import { resolveGeneratedValues } from '../values.ts';
-import { getNestedObject } from '../writable-paths.ts';
+import { readRouteSchema, type RouteSchema } from '../writable-paths.ts';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
 
 /** Manages resources that are read and written at one path: roles, configurations, quotas and policies. */
 export const genericResourceHandler: ResourceHandler = {
   read: async (api, { path, data }) => {
     const current = await readIfExists(api, path);
-    await requireKnownFields(
-      api,
-      path,
-      Object.keys(data).filter((field) => current?.[field] === undefined),
-    );
+    const unreturned = Object.keys(data).filter((field) => current?.[field] === undefined);
+    const schema = unreturned.length === 0 ? undefined : await readRouteSchema(api, path);
+    if (schema !== undefined) requireKnownFields(schema, unreturned);
     if (current === undefined) return undefined;
-    // Database connections accept these fields at the top level but return them nested.
-    const details = current['connection_details'];
-    return isObject(details) ? { ...details, ...current } : withLegacyFieldNames(current);
+    const fields = toRequestFields(current);
+    const restored = unreturned.flatMap((name) => {
+      const canonical = getCanonicalFieldName(schema?.fields ?? {}, name);
+      if (canonical in fields) return [[name, fields[canonical]]];
+      return fieldsOmittedIfEmpty.has(canonical) ? [[name, getZeroValue(data[name])]] : [];
+    });
+    return { ...fields, ...Object.fromEntries(restored) };
+  },
+  addDefaults: async (api, declared, current) => {
+    const schema = declared.kind === 'policy' ? undefined : await readRouteSchema(api, declared.path);
+    if (schema === undefined) return declared.data;
+    return { ...declared.data, ...pickChangedFields(current, getOmittedDefaults(schema, declared, current)) };
   },
   // Skip fields that the server does not return, such as passwords. Do not skip null fields: null stands for an empty
   // list or map.
@@ -43,18 +51,30 @@ export const genericResourceHandler: ResourceHandler = {
   },
 };
 
+/** Fields that a read response omits if they are empty. Any other absent field is write-only. */
+const fieldsOmittedIfEmpty = new Set([
+  'audience',
+  'credential_config',
+  'rotation_period',
+  'rotation_schedule',
+  'rotation_window',
+  'second_username',
+  'username_template',
+]);
+
+/** Adds the field names that a write request uses to a read response. */
+function toRequestFields(response: JsonObject): JsonObject {
+  const { connection_details: details, root_credentials_rotate_statements: statements } = response;
+  if (!isObject(details)) return withLegacyFieldNames(response);
+  return { ...details, ...response, root_rotation_statements: statements };
+}
+
 /**
  * Rejects unknown fields. The server would ignore them with only a warning, so a misspelled security setting could go
  * unnoticed.
  */
-async function requireKnownFields(api: ApiClient, path: string, fields: readonly string[]): Promise<void> {
-  if (fields.length === 0) return;
-  const help = (await readIfExists(api, `sys/internal/help/${path}`)) ?? {};
-  const [route, ...more] = Object.values(getNestedObject(help, 'openapi', 'paths')).filter(isObject);
-  if (route === undefined || more.length > 0) return;
-  const schema = getNestedObject(route, 'post', 'requestBody', 'content', 'application/json', 'schema');
-  if (schema['properties'] === undefined || schema['additionalProperties'] === true) return;
-  const unknown = fields.filter((field) => !Object.hasOwn(getNestedObject(schema, 'properties'), field));
+function requireKnownFields(schema: RouteSchema, names: readonly string[]): void {
+  const unknown = schema.acceptsOtherFields ? [] : names.filter((name) => !Object.hasOwn(schema.fields, name));
   if (unknown.length > 0) throw createLocalError(`there is no field ${unknown.join(', ')}`, 'See lockstep schema.');
 }
 

@@ -7,6 +7,12 @@ import type { DeclaredResource } from '../read-file.ts';
 export interface ResourceHandler {
   /** Returns the current state under the cluster file's field names, or undefined if the resource does not exist. */
   readonly read: (api: ApiClient, declared: DeclaredResource) => Promise<JsonObject | undefined>;
+  /** Returns the declared fields, plus the defaults of omitted fields that have another value in `current`. */
+  readonly addDefaults?: (
+    api: ApiClient,
+    declared: DeclaredResource,
+    current: JsonObject,
+  ) => Promise<JsonObject> | JsonObject;
   /** Selects the declared fields to compare with the current state. Defaults to all fields. */
   readonly comparableFields?: (declared: DeclaredResource, current: JsonObject) => JsonObject;
   readonly write: (api: ApiClient, declared: DeclaredResource, current: JsonObject | undefined) => Promise<void>;

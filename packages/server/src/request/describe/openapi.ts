@@ -174,7 +174,12 @@ function buildRequestBody(fields: readonly (readonly [string, FieldSpec<unknown>
   const properties = Object.fromEntries(
     fields.map(([name, field]) => [
       name,
-      { ...schemas[field.type], description: field.description, ...describeDefault(field) },
+      {
+        ...schemas[field.type],
+        description: field.description,
+        ...describeDefault(field),
+        ...(field.aliasOf === undefined ? {} : { 'x-alias-of': field.aliasOf }),
+      },
     ]),
   );
   const open = fields.some(([, field]) => field.type === 'body') ? { additionalProperties: true } : {};

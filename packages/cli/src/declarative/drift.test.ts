@@ -1,0 +1,187 @@
+import { generateKeyPairSync } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { rootCertificates } from 'node:tls';
+import type { JsonObject } from '@lockstep/client/client';
+import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { stringify } from 'yaml';
+import { run } from '../program.ts';
+
+const home = mkdtempSync(join(tmpdir(), 'lockstep-drift-'));
+const noDrift = { code: 0, out: 'Nothing differs.\n', err: '' };
+let node: RealNode;
+
+async function lockstep(verb: string, content?: object | string) {
+  const file = join(home, 'cluster.yaml');
+  writeFileSync(file, typeof content === 'string' ? content : stringify(content ?? {}));
+  const result = { out: '', err: '' };
+  const code = await run([verb, ...(content === undefined ? [] : ['-f', file])], {
+    print: (line) => (result.out += line),
+    printError: (line) => (result.err += line),
+    readStdin: async () => '',
+    promptHidden: undefined,
+    environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: node.rootToken },
+    homeDirectory: home,
+  });
+  return { code, ...result };
+}
+
+async function write(path: string, body: JsonObject): Promise<void> {
+  const response = await node.call('POST', path, { body });
+  expect(response.status, JSON.stringify(response.body)).toBeLessThan(300);
+}
+
+const read = async (path: string): Promise<JsonObject> => (await node.call('GET', path)).body['data'] as JsonObject;
+
+async function expectRepairedDrift(file: object, field: string): Promise<void> {
+  expect(await lockstep('drift', file)).toMatchObject({ code: 2, out: expect.stringContaining(`    ${field}`) });
+  expect(await lockstep('apply', file)).toMatchObject({ code: 0, err: expect.stringMatching(/^(changed \S+\n)+$/) });
+  expect(await lockstep('drift', file)).toEqual(noDrift);
+}
+
+const certificate = rootCertificates[0] ?? '';
+const publicKey = String(generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }));
+const withoutFields = `auth/approle/role/a auth/cert/config auth/ldap/groups/a auth/ldap/users/a auth/token/roles/a
+  identity/oidc/config identity/oidc/key/a kv-v2/config pki/config/acme pki/config/auto-tidy pki/config/cluster
+  pki/config/crl pki/config/expiry-events pki/config/urls pki/roles/a sys/quotas/config transit/keys/a`.split(/\s+/);
+
+/** One resource of each kind, with as few fields as possible. */
+const objects: { readonly [path: string]: JsonObject } = {
+  ...Object.fromEntries(withoutFields.map((path) => [path, {}])),
+  'auth/approle/role/legacy': { policies: 'a', period: '1h', bound_cidr_list: '127.0.0.1/32' },
+  'auth/cert/certs/a': { certificate, lease: 60 },
+  'auth/jwt/config': { jwt_validation_pubkeys: [publicKey] },
+  'auth/jwt/role/a': { user_claim: 'sub', allowed_redirect_uris: 'http://127.0.0.1/' },
+  'auth/jwt/role/jwt': { user_claim: 'sub', role_type: 'jwt', bound_claims: { team: 'web' } },
+  'auth/kubernetes/config': { kubernetes_host: 'https://127.0.0.1:1', kubernetes_ca_cert: certificate },
+  'auth/kubernetes/role/a': { bound_service_account_names: 'a', bound_service_account_namespaces: 'a', audience: 'a' },
+  'auth/ldap/config': { userdn: 'dc=test' },
+  'auth/token/roles/bound': { token_bound_cidrs: '127.0.0.0/8', token_num_uses: 3 },
+  'auth/userpass/users/a': { password: 'a' },
+  'database/config/a': {
+    plugin_name: 'postgresql-database-plugin',
+    connection_url: 'postgresql://{{username}}:{{password}}@127.0.0.1:1/a',
+    username: 'a',
+    password: 'a',
+    verify_connection: false,
+  },
+  'database/roles/a': { db_name: 'a', creation_statements: ['SELECT 1'] },
+  'identity/oidc/role/a': { key: 'a' },
+  'pki/cel/roles/a': { cel_program: { expression: "'denied'" } },
+  'pki/roles/ec': { key_type: 'ec', max_ttl: '1h' },
+  'pki/roles/any': { key_type: 'any', key_usage: [] },
+  'ssh/roles/a': { key_type: 'ca', allow_user_certificates: true, default_extensions: { 'permit-pty': '' } },
+  'ssh/roles/otp': { key_type: 'otp', default_user: 'a', cidr_list: '127.0.0.0/8' },
+  'sys/events/webhooks/a': { url: 'https://127.0.0.1:1/', path: 'none', secret: `whsec_${'a'.repeat(32)}` },
+  'sys/policies/password/a': { policy: 'length = 20\nrule "charset" { charset = "abcdef" }' },
+  'sys/quotas/lease-count/a': { max_leases: 100 },
+  'sys/quotas/rate-limit/a': { path: 'totp/', rate: 1000 },
+  'totp/keys/a': { url: 'otpauth://totp/Shop:ann?secret=JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP&digits=8' },
+};
+const declareMounts = (types: string): object => Object.fromEntries(types.split(' ').map((type) => [type, { type }]));
+const identity = { 'entities/ann': { aliases: { userpass: 'ann' } }, 'entities/eve': {}, 'groups/admins': {} };
+const cluster = {
+  mounts: declareMounts('pki ssh totp transit database kv-v2'),
+  auth: declareMounts('approle cert jwt kubernetes ldap userpass'),
+  pki: { pki: { common_name: 'Test CA', key_type: 'ec' } },
+  objects,
+  identity,
+};
+
+beforeAll(async () => {
+  node = await openRealNode();
+  const { code, err } = await lockstep('apply', cluster);
+  if (code !== 0) throw new Error(err);
+});
+afterAll(async () => {
+  await node.close();
+  rmSync(home, { recursive: true });
+});
+
+test('new resources match the defaults that drift assumes', async () => {
+  expect(await lockstep('drift', cluster)).toEqual(noDrift);
+  expect(await lockstep('drift', (await lockstep('export')).out)).toEqual(noDrift);
+});
+
+test.each([
+  ['pki/roles/a', 'allow_any_name', true],
+  ['pki/roles/a', 'enforce_hostnames', false],
+  ['pki/roles/a', 'cn_validations', ['disabled']],
+  ['pki/roles/ec', 'ext_key_usage', ['CodeSigning']],
+  ['pki/config/crl', 'disable', true],
+  ['auth/userpass/users/a', 'token_policies', ['admin']],
+  ['auth/approle/role/a', 'token_period', '1h'],
+  ['auth/approle/role/legacy', 'bind_secret_id', false],
+  ['auth/kubernetes/role/a', 'audience', ''],
+  ['auth/ldap/config', 'insecure_tls', true],
+  ['auth/ldap/groups/a', 'policies', ['admin']],
+  ['auth/token/roles/a', 'allowed_policies_glob', ['*']],
+  ['auth/token/roles/bound', 'token_bound_cidrs', []],
+  ['auth/token/roles/bound', 'token_num_uses', 0],
+  ['auth/jwt/role/jwt', 'bound_claims_type', 'glob'],
+  ['auth/jwt/role/jwt', 'claim_mappings', { name: 'team' }],
+  ['database/config/a', 'allowed_roles', ['*']],
+  ['database/config/a', 'root_rotation_statements', ['SELECT 1']],
+  ['database/config/a', 'username_template', 'admin{{random 20}}'],
+  ['database/roles/a', 'revocation_statements', ['SELECT 1']],
+  ['identity/oidc/key/a', 'allowed_client_ids', ['*']],
+  ['ssh/roles/a', 'allowed_users', '*'],
+  ['ssh/roles/a', 'default_extensions', { 'permit-pty': '', 'permit-port-forwarding': '' }],
+])('finds and reverts a change of %s in %s', async (path, field, value) => {
+  await write(path, { ...objects[path], [field]: value });
+  await expectRepairedDrift({ objects: { [path]: objects[path] } }, field);
+});
+
+test('finds a transit key that was made deletable or exportable', async () => {
+  const file = { objects: { 'transit/keys/a': {} } };
+  await write('transit/keys/a/config', { deletion_allowed: true });
+  await expectRepairedDrift(file, 'deletion_allowed');
+  await write('transit/keys/a/config', { exportable: true });
+  expect((await lockstep('drift', file)).out).toContain('exportable: true → false');
+});
+
+test.each([
+  { max_lease_ttl: '9000h' },
+  { token_type: 'batch' },
+  { listing_visibility: 'unauth' },
+  { user_lockout_config: { lockout_disable: true } },
+  { user_lockout_config: { lockout_threshold: 1000 } },
+])('finds and reverts the mount setting %j', async (setting) => {
+  await write('sys/auth/userpass/tune', setting);
+  await expectRepairedDrift({ auth: declareMounts('userpass') }, 'config');
+});
+
+test('finds and reverts added policies, members and aliases', async () => {
+  await write('identity/entity/name/eve', { policies: ['admin'] });
+  await expectRepairedDrift({ identity }, 'policies');
+  await write('identity/group/name/admins', { member_entity_ids: (await read('identity/entity/name/eve'))['id'] });
+  await expectRepairedDrift({ identity }, 'members');
+  await write('identity/group/name/guests', {});
+  await write('identity/group/name/admins', { member_group_ids: (await read('identity/group/name/guests'))['id'] });
+  await expectRepairedDrift({ identity }, 'member_group_ids');
+  const [{ id }, { accessor }] = [await read('identity/entity/name/ann'), await read('sys/auth/ldap')];
+  await write('identity/entity-alias', { name: 'eve', canonical_id: id, mount_accessor: accessor });
+  await expectRepairedDrift({ identity }, 'aliases');
+});
+
+test('neither reports nor resets the fields in ignore_changes', async () => {
+  const file = { objects: { 'pki/roles/a': { ttl: '1h', ignore_changes: ['allowed_domains', 'ttl'] } } };
+  const ignored = { allowed_domains: ['shop.test'], ttl: 60 };
+  await write('pki/roles/a', ignored);
+  expect(await lockstep('drift', file)).toEqual(noDrift);
+  await write('pki/roles/a', { ...ignored, allow_any_name: true });
+  await expectRepairedDrift(file, 'allow_any_name');
+  expect(await read('pki/roles/a')).toMatchObject(ignored);
+});
+
+test.each([{ env: 'UNSET' }, { file: 'missing' }])('requires %j only if it is compared or written', async (source) => {
+  const file = { objects: { 'auth/userpass/users/a': { password: source } } };
+  const failure = { code: 1, err: expect.stringMatching(/UNSET|missing/) };
+  expect(await lockstep('drift', file)).toEqual(noDrift);
+  expect(await lockstep('apply', file)).toMatchObject(failure);
+  expect(await lockstep('drift', { objects: { 'auth/userpass/users/a': { token_ttl: source } } })).toMatchObject(
+    failure,
+  );
+});
