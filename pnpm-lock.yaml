@@ -264,6 +264,9 @@ importers:
       ldapts:
         specifier: 'catalog:'
         version: 9.2.0
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
     devDependencies:
       '@types/oidc-provider':
         specifier: 'catalog:'
@@ -401,6 +404,9 @@ importers:
       '@lockstep/database-plugin':
         specifier: workspace:*
         version: link:../database-plugin
+      '@lockstep/net':
+        specifier: workspace:*
+        version: link:../net
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../x509

@@ -36,7 +36,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   'engine-transit': ['contract', 'protos', 'x509'],
   'engine-ssh': ['contract', 'net', 'protos', 'x509'],
   'engine-totp': ['contract', 'protos'],
-  'engine-database': ['contract', 'protos', 'database-plugin', 'x509'],
+  'engine-database': ['contract', 'protos', 'database-plugin', 'net', 'x509'],
   // The database plugin interface, which third-party plugins also use.
   'database-plugin': ['contract', 'x509'],
 
