@@ -65,6 +65,11 @@ export const generatorTasks: Tasks = {
     args: ['run', 'test/docs/api-page.test.ts', '--update'],
     summary: 'Update docs/reference/api.md from the routes',
   },
+  'config-docs': {
+    file: vitest,
+    args: ['run', 'test/docs/configuration-page.test.ts', '--update'],
+    summary: 'Update docs/reference/configuration.md from the configuration schema',
+  },
   recording: {
     file: 'test/integration/recordings/main.ts',
     summary: 'Record a log and a snapshot for later versions to replay',

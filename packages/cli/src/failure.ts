@@ -21,10 +21,3 @@ export class CliError extends Error {
 export function createLocalError(message: string, hint?: string): CliError {
   return new CliError(localErrorExitCode, message, hint);
 }
-
-/** Creates the error for a node configuration that cannot be read or parsed. */
-export function createConfigFileError(file: string, cause: unknown): CliError {
-  const hint = `A node configuration is JSON. To get one from a cluster file: lockstep server -f ${file} --print-config`;
-  const reason = cause instanceof Error ? cause.message : String(cause);
-  return createLocalError(`cannot read ${file}: ${reason}`, /\.ya?ml$/.test(file) ? hint : undefined);
-}

@@ -121,7 +121,9 @@ describe('usage errors exit with 1 and send no request', () => {
     ['dev --nodes 0', 'nodes must be from 1 to 9'],
     ['dev --nodes 10', 'nodes must be from 1 to 9'],
     ['server', 'specify a node configuration with --config'],
-    ['server --config /nowhere', "the node did not start: /nowhere can't be read as JSON: ENOENT"],
+    ['server --config /nowhere', 'the node did not start: cannot read /nowhere: ENOENT'],
+    ['config validate /nowhere', 'cannot read /nowhere: ENOENT'],
+    ['config validate /dev/null', 'the configuration must be an object'],
     ['dev --dir /dev/null/x', 'the cluster did not start: ENOTDIR'],
   ])(
     '%s: %s',

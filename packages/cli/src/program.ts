@@ -23,7 +23,7 @@ import { buildPluginCommand } from './commands/plugin.ts';
 import { buildPolicyCommand } from './commands/policy.ts';
 import { buildPolicyTestCommand } from './commands/policy-test.ts';
 import { buildSealCommands } from './commands/seal.ts';
-import { buildServerCommand } from './commands/server.ts';
+import { buildConfigCommand, buildServerCommand } from './commands/server.ts';
 import { buildSnapshotCommand } from './commands/snapshot.ts';
 import { buildUpgradeCommand } from './commands/upgrade.ts';
 import { buildTokenCommand } from './commands/token.ts';
@@ -95,6 +95,7 @@ function buildCommands(
   return [
     buildDevCommand(terminal),
     buildServerCommand(terminal),
+    buildConfigCommand(terminal),
     ...buildSealCommands(connect),
     ...buildKeyShareCommands(connect),
     ...buildKeyringCommands(connect),

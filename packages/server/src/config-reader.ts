@@ -111,23 +111,3 @@ export function readReferencedFile(configFile: string, relativePath: string, key
     );
   }
 }
-
-/** Reads a JSON file. A syntax error is reported by position, without the surrounding text. */
-export function readJsonFile(file: string): unknown {
-  let text = '';
-  try {
-    text = readFileSync(file, 'utf8');
-    return JSON.parse(text);
-  } catch (cause) {
-    const reason = cause instanceof Error ? redactParseError(cause.message, text) : String(cause);
-    throw new LockstepError('invalid-input', `${file} can't be read as JSON: ${reason}`, { cause });
-  }
-}
-
-/** Replaces the source excerpt in a JSON parse error with a line number, because the excerpt may contain a secret. */
-function redactParseError(message: string, text: string): string {
-  const quote = /, (?:\.{3})?"(.+)"(?:\.{3})? is not valid JSON$/s.exec(message)?.[1];
-  if (quote === undefined) return message;
-  const upTo = text.slice(0, text.indexOf(quote) + Math.floor(quote.length / 2));
-  return `unexpected token in line ${upTo.split('\n').length}`;
-}

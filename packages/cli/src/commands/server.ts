@@ -1,11 +1,13 @@
 import { hostname } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
+import { LockstepError } from '@lockstep/contract/errors';
 import { type Command, Option } from 'commander';
 import { command } from '../command.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { applyClusterFileOnFirstStart } from '../bootstrap/first-start.ts';
 import { readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
 import { formatJson } from '../output.ts';
+import { resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface ServerOptions {
@@ -24,7 +26,7 @@ export function buildServerCommand(terminal: Terminal): Command {
     'lockstep server -f /etc/lockstep/cluster.yaml',
     'lockstep server -f /etc/lockstep/cluster.yaml --print-config > /etc/lockstep/node.json',
   ])
-    .option('--config <file>', "the node's configuration")
+    .option('--config <file>', "the node's configuration, in YAML or JSON")
     .option('-f, --file <file>', 'the cluster file; it is applied when the cluster first starts')
     .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
     .addOption(new Option('--print-config', "with -f: print this node's configuration and exit").conflicts('config'))
@@ -47,6 +49,33 @@ export function buildServerCommand(terminal: Terminal): Command {
         throw new CliError(exitCode, `the node did not start: ${message}`);
       });
     });
+}
+
+/** Builds the `lockstep config` commands, which need no running node. */
+export function buildConfigCommand(terminal: Terminal): Command {
+  const validate = command('validate', 'check a node configuration without starting the node', [
+    'lockstep config validate /etc/lockstep/node.yaml',
+    'lockstep config validate /etc/lockstep/cluster.yaml --node node-1',
+  ])
+    .argument('<file>', 'a node configuration in YAML or JSON')
+    .option('--node <name>', "read a cluster file, and check this node's configuration in it")
+    .action(async (file: string, { node }: Pick<ServerOptions, 'node'>, self: Command) => {
+      const { readStartConfig } = await import('@lockstep/server/node/config');
+      try {
+        readStartConfig(node === undefined ? file : loadConfigSource({ file, node }));
+      } catch (error) {
+        throw error instanceof LockstepError ? createLocalError(error.message) : error;
+      }
+      const isJson = resolveOutputFormat(self.optsWithGlobals(), terminal) === 'json';
+      terminal.print(isJson ? formatJson({ file, valid: true }) : `The node configuration in ${file} is valid.\n`);
+    });
+  const schema = command('schema', 'print a JSON Schema for node configurations, for editors', [
+    'lockstep config schema > node.schema.json',
+  ]).action(async () => {
+    const { buildConfigJsonSchema } = await import('@lockstep/server/node/config-schema');
+    terminal.print(`${JSON.stringify(buildConfigJsonSchema(), undefined, 2)}\n`);
+  });
+  return command('config', 'check node configurations', []).addCommand(validate).addCommand(schema);
 }
 
 function loadConfigSource({ file, node }: ServerOptions): { readonly file: string; readonly content: JsonObject } {

@@ -1,15 +1,15 @@
-import { readFileSync, statfsSync, statSync } from 'node:fs';
+import { statfsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject } from '../api.ts';
-import { createLocalError, createConfigFileError } from '../failure.ts';
+import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 
 const auditBytesMin = 1024 ** 3;
 
 /** Checks the permissions of the files in a node's configuration, and the free space for its audit logs. */
 export function diagnoseLocalFiles(configFile: string): readonly DoctorFinding[] {
-  const config = readConfig(configFile);
+  const config = readNodeConfigFile(configFile);
   const resolvePath = (path: string): string => resolve(dirname(configFile), path);
   const audits = (Array.isArray(config['audit']) ? config['audit'] : []).filter(isObject);
   const found = [
@@ -19,16 +19,6 @@ export function diagnoseLocalFiles(configFile: string): readonly DoctorFinding[]
   return found.length > 0
     ? found
     : [createOkFinding("this node's files are private, and the audit log has enough disk space")];
-}
-
-function readConfig(file: string): JsonObject {
-  try {
-    const config: unknown = JSON.parse(readFileSync(file, 'utf8'));
-    if (isObject(config)) return config;
-  } catch (cause) {
-    throw createConfigFileError(file, cause);
-  }
-  throw createLocalError(`${file} is not a valid configuration: it must be a JSON object`);
 }
 
 /** Returns the data directory and all key files in the configuration. */

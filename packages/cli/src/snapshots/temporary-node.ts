@@ -1,12 +1,13 @@
 import { randomUUID } from 'node:crypto';
-import { createReadStream, mkdirSync, readFileSync, statSync } from 'node:fs';
+import { createReadStream, mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import type { RunningNode } from '@lockstep/server/node/open-node';
-import { type ApiClient, isObject, createApiClient } from '../api.ts';
-import { remoteErrorExitCode, CliError, createLocalError, createConfigFileError } from '../failure.ts';
+import { type ApiClient, createApiClient } from '../api.ts';
+import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
+import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
 import { formatValue } from '../output.ts';
 import { resolveClientSettings, type ClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
@@ -176,16 +177,8 @@ async function openTemporaryNode(folder: string, opener: UnsealMethod): Promise<
 }
 
 function readSeals(file: string): JsonObject {
-  try {
-    const config: unknown = JSON.parse(readFileSync(file, 'utf8'));
-    if (isObject(config)) {
-      const { seal, dev } = config;
-      return { ...(dev === undefined ? {} : { dev }), ...(seal === undefined ? {} : { seal }) };
-    }
-  } catch (cause) {
-    throw createConfigFileError(file, cause);
-  }
-  throw createLocalError(`${file} is not a valid configuration: it must be a JSON object`);
+  const { seal, dev } = readNodeConfigFile(file);
+  return { ...(dev === undefined ? {} : { dev }), ...(seal === undefined ? {} : { seal }) };
 }
 
 async function buildTemporaryConfig(

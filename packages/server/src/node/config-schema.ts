@@ -38,6 +38,13 @@ import type { DiskConfig } from '../disk/node-disk.ts';
 /** Environment variables for running in a pod: the Kubernetes API server's address and the token directory. */
 const podVariables: readonly string[] = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_SERVICE_PORT', 'LOCKSTEP_POD_FILES'];
 
+/** Returns the JSON Schema (draft 7) of a node configuration. It omits rules that span several keys or read files. */
+export function buildConfigJsonSchema(): object {
+  const context = { file: '', env: {}, isDev: false, dataDirectory: '' };
+  const schema = z.union([createDynamicNodeSchema(context), createStaticNodeSchema(context)]);
+  return { title: 'Lockstep node configuration', ...z.toJSONSchema(schema, { io: 'input', target: 'draft-7' }) };
+}
+
 /** Returns a schema that reads only `dev` and `data_dir`, which are needed to validate the other settings. */
 export function createConfigContextSchema(file: string, env: EnvironmentVariables): z.ZodType<ConfigContext> {
   return z

@@ -5,7 +5,8 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 import type { AuditApiRestrictions, AuditDeviceConfig } from '../features/audit/audit-config.ts';
-import { parseConfig, readJsonFile } from '../config-reader.ts';
+import { parseConfig } from '../config-reader.ts';
+import { readConfigFile } from './config-file.ts';
 import { createConfigContextSchema, createDynamicNodeSchema, createStaticNodeSchema } from './config-schema.ts';
 import type { AutoJoinConfig } from '../features/cluster/auto-join/protocol.ts';
 import type { TracesConfig } from '../telemetry/tracing/traces.ts';
@@ -111,7 +112,7 @@ export interface DynamicListenerConfig extends Omit<ListenerConfig, 'tls'> {
   readonly tls: ListenerConfig['tls'] | 'node-certificate';
 }
 
-/** The path of a JSON file, or a node configuration already parsed from another file. */
+/** The path of a JSON or YAML file, or a node configuration already parsed from another file. */
 export type ConfigSource = string | { readonly file: string; readonly content: unknown };
 
 export type StartConfig =
@@ -134,7 +135,7 @@ export function readStartConfig(
   source: ConfigSource,
   overrides: { readonly joinTokenFile?: string | undefined } = {},
 ): StartConfig {
-  const { file, content } = typeof source === 'string' ? { file: source, content: readJsonFile(source) } : source;
+  const { file, content } = typeof source === 'string' ? { file: source, content: readConfigFile(source) } : source;
   const context = parseConfig(createConfigContextSchema(file, process.env), content, file);
   if (!isObject(content) || content['members'] === undefined) {
     const config = parseConfig(createDynamicNodeSchema(context), content, file);

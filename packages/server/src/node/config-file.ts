@@ -1,0 +1,91 @@
+import { readFileSync } from 'node:fs';
+import { LockstepError } from '@lockstep/contract/errors';
+import { isObject } from '@lockstep/contract/fields';
+import { parseDocument } from 'yaml';
+
+/**
+ * Reads a node configuration in JSON or YAML, without validating its settings.
+ *
+ * @throws {LockstepError} `invalid-input` if the file is unreadable, malformed, a cluster file or a Vault configuration.
+ * Messages never quote the file, which may contain secrets.
+ */
+export function readConfigFile(file: string): unknown {
+  const text = readText(file);
+  const hclNames = [...text.matchAll(hclStatement)].map(([, name = '']) => name);
+  if (hclNames.length > 0) throw createVaultConfigError(`${file} is HCL`, hclNames);
+  const isJson = file.endsWith('.json') || (!/\.ya?ml$/.test(file) && text.trimStart().startsWith('{'));
+  const content = isJson ? parseJson(file, text) : parseYaml(file, text);
+  if (!isObject(content) || 'data_dir' in content) return content;
+  if ('storage' in content || 'listener' in content)
+    throw createVaultConfigError(`${file} is a Vault configuration`, Object.keys(content));
+  if ('cluster' in content)
+    throw new LockstepError(
+      'invalid-input',
+      `${file} is a cluster file. To get a node configuration from it: lockstep server -f ${file} --print-config`,
+    );
+  return content;
+}
+
+/** Matches the first line of an HCL block (`listener "tcp" {`) or an unindented attribute (`ui = true`). */
+const hclStatement = /^(?:[ \t]*(?=\w+ +"[^"\n]*" *\{))?(\w+)(?: +"[^"\n]*")? *[={]/gm;
+
+const replacementsByVaultSetting: ReadonlyMap<string, string> = new Map([
+  ['storage', 'data_dir and node.name; retry_join becomes auto_join'],
+  ['listener', 'http, grpc and peer'],
+  ['api_addr', 'http.advertise, as host:port'],
+  ['cluster_addr', 'peer.advertise, as host:port'],
+  ['seal', 'seal, with the label of the block as seal.type'],
+  ['telemetry', 'nothing: sys/metrics is always served'],
+  ['disable_mlock', 'nothing: disable swap instead'],
+]);
+
+function createVaultConfigError(problem: string, names: readonly string[]): LockstepError {
+  const replacements = [...replacementsByVaultSetting]
+    .filter(([name]) => names.includes(name))
+    .map(([name, replacement]) => `\n  replace ${name} with ${replacement}`);
+  return new LockstepError(
+    'invalid-input',
+    `${problem}, but a node needs YAML or JSON with the keys in docs/reference/configuration.md${replacements.join('')}`,
+  );
+}
+
+function readText(file: string): string {
+  try {
+    return readFileSync(file, 'utf8').replace(/^\uFEFF/, '');
+  } catch (cause) {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    throw new LockstepError('invalid-input', `cannot read ${file}: ${reason}`, { cause });
+  }
+}
+
+function parseYaml(file: string, text: string): unknown {
+  const createError = (reason: string): LockstepError =>
+    new LockstepError('invalid-input', `${file} can't be read as YAML: ${reason}`);
+  const document = parseDocument(text, { merge: true, stringKeys: true });
+  const [error] = [...document.errors, ...document.warnings];
+  if (error !== undefined)
+    throw createError(`${error.code.toLowerCase().replaceAll('_', ' ')} in line ${error.linePos?.[0].line}`);
+  try {
+    // The round trip rejects circular aliases.
+    return JSON.parse(JSON.stringify(document.toJS()));
+  } catch {
+    throw createError('an alias is undefined, circular or too large; quote text that starts with *');
+  }
+}
+
+function parseJson(file: string, text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    const reason = cause instanceof Error ? redactParseError(cause.message, text) : String(cause);
+    throw new LockstepError('invalid-input', `${file} can't be read as JSON: ${reason}`, { cause });
+  }
+}
+
+/** Replaces the source excerpt in a JSON parse error with a line number, because the excerpt may contain a secret. */
+function redactParseError(message: string, text: string): string {
+  const quote = /, (?:\.{3})?"(.+)"(?:\.{3})? is not valid JSON$/s.exec(message)?.[1];
+  if (quote === undefined) return message;
+  const upTo = text.slice(0, text.indexOf(quote) + Math.floor(quote.length / 2));
+  return `unexpected token in line ${upTo.split('\n').length}`;
+}
