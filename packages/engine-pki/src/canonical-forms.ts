@@ -1,11 +1,12 @@
 // Normalizes request values so that ACL parameter rules match every equivalent spelling. The handlers reject invalid
 // input later.
 import { parseIpAddress, formatIpAddress } from '@lockstep/x509/general-names';
-import { parseHostOrEmail } from '@lockstep/x509/hostnames';
+import { parseDnsName, parseHostOrEmail } from '@lockstep/x509/hostnames';
+import { normalizeKeyUsage } from '@lockstep/x509/extensions';
 
 /** Converts the host in a hostname, wildcard or email address to lower-case ASCII. */
 export function canonicalizeName(text: string): string {
-  return parseHostOrEmail(text)?.name ?? text;
+  return (parseHostOrEmail(text) ?? parseDnsName(text))?.name ?? text;
 }
 
 export function canonicalizeIp(text: string): string {
@@ -14,5 +15,5 @@ export function canonicalizeIp(text: string): string {
 }
 
 export function canonicalizeKeyUsage(text: string): string {
-  return text.toLowerCase().replace(/^(?:ext)?keyusage/, '');
+  return normalizeKeyUsage(text).replace(/^extkeyusage/, '');
 }

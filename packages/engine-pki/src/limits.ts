@@ -1,6 +1,6 @@
 // Limits of the PKI engine and the reasons for them.
 
-/** Maximum characters in a common name (RFC 5280, appendix A, ub-common-name). */
+/** Maximum characters in a common name that ACME selects from an order (RFC 5280, appendix A, ub-common-name). */
 export const commonNameLengthMax = 64;
 /**
  * Maximum length of a URI. The longest in practice are SPIFFE IDs, which are limited to 2048 bytes (SPIFFE-ID §2.3).

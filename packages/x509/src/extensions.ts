@@ -13,6 +13,7 @@ import {
   tryEncodeOid,
   sequence,
   buildTaggedValue,
+  utf8String,
 } from './der.ts';
 import {
   type AlternativeNames,
@@ -23,6 +24,7 @@ import {
 } from './general-names.ts';
 import * as oids from './oids.ts';
 import type { KeyType } from './public-key.ts';
+import { DerReader } from './der-reader.ts';
 
 /** A parsed extension that retains its encoding, so that it can be copied verbatim. */
 export interface RawExtension {
@@ -34,6 +36,17 @@ export interface RawExtension {
 
 const extension = (id: Buffer, value: Der): Der => sequence(id, octetString(value));
 const critical = (id: Buffer, value: Der): Der => sequence(id, derTrue, octetString(value));
+
+/** Returns the DER value of an extension, without the enclosing OCTET STRING. */
+export function getExtensionValue({ der }: RawExtension): Uint8Array {
+  const reader = new DerReader(der, 'extension').enter(0x30);
+  reader.next(0x06);
+  reader.optional(0x01);
+  return reader.next(0x04).content;
+}
+
+/** Returns a copy of an extension that is marked as critical. */
+export const markCritical = (raw: RawExtension): Der => critical(Buffer.from(raw.id), getExtensionValue(raw));
 
 export const buildSubjectKeyIdentifier = (id: Uint8Array): Der => extension(oids.subjectKeyIdentifier, octetString(id));
 export const buildAuthorityKeyIdentifier = (id: Uint8Array): Der =>
@@ -116,11 +129,28 @@ export function buildUrlExtensions(urls: CertificateUrls): readonly Der[] {
   ];
 }
 
-export function buildCertificatePolicies(policies: readonly string[]): Der {
-  return extension(
-    oids.certificatePolicies,
-    sequence(...policies.map((dotted) => sequence(requireOid('policy_identifiers', dotted)))),
-  );
+/** A certificate policy (RFC 5280 §4.2.1.4). An empty qualifier is omitted. */
+export interface CertificatePolicy {
+  readonly oid: string;
+  /** ASCII URI of the certification practice statement. */
+  readonly cps: string;
+  /** Text of the user notice. */
+  readonly notice: string;
+}
+
+/** Builds the certificatePolicies extension. Throws `invalid-input` for a malformed OID. */
+export function buildCertificatePolicies(policies: readonly CertificatePolicy[]): Der {
+  const encoded = policies.map(({ oid: dotted, cps, notice }) => {
+    const qualifiers = [
+      ...(cps === '' ? [] : [sequence(oids.cpsQualifier, buildTaggedValue(0x16, [Buffer.from(cps, 'latin1')]))]),
+      ...(notice === '' ? [] : [sequence(oids.userNoticeQualifier, sequence(utf8String(notice)))]),
+    ];
+    return sequence(
+      requireOid('policy_identifiers', dotted),
+      ...(qualifiers.length === 0 ? [] : [sequence(...qualifiers)]),
+    );
+  });
+  return extension(oids.certificatePolicies, sequence(...encoded));
 }
 
 /** Key usage names as in Go, indexed by bit number. */
@@ -145,10 +175,24 @@ const usagesByKeyType: { readonly [type in KeyType]: UsageBits } = {
   ed25519: signingOnly,
 };
 
+/** Converts a key usage name to lower case without Go's prefix. NonRepudiation is the former name of ContentCommitment. */
+export function normalizeKeyUsage(name: string): string {
+  const lower = name.toLowerCase().replace(/^keyusage/, '');
+  return lower === 'nonrepudiation' ? 'contentcommitment' : lower;
+}
+
+/** Returns the normalized names in the keyUsage extension, if any. Throws `invalid-input`, naming `field`, if it is malformed. */
+export function readKeyUsage(extensions: readonly RawExtension[], field: string): readonly string[] {
+  const found = extensions.find(({ id }) => oids.keyUsage.equals(id));
+  if (found === undefined) return [];
+  const { content } = new DerReader(getExtensionValue(found), field).next(0x03);
+  return usageNames.filter((_, bit) => ((content[1 + (bit >> 3)] ?? 0) & (0x80 >> (bit & 7))) !== 0);
+}
+
 /** Converts `key_usage` names to bit numbers. Throws `invalid-input` for unknown or CA-only usages. */
 export function parseLeafKeyUsage(names: readonly string[]): UsageBits {
   return names.map((name) => {
-    const normalized = name.toLowerCase().replace(/^keyusage/, '');
+    const normalized = normalizeKeyUsage(name);
     const bit = usageNames.findIndex((known) => known === normalized);
     if (bit < 0) throw new LockstepError('invalid-input', `key_usage "${name}" is not known`);
     if (bit === 5 || bit === 6)

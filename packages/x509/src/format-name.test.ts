@@ -44,8 +44,8 @@ describe('a distinguished name as text', () => {
     ['an attribute without a short name', encodeName(buildSingleElementSet(attribute('1.2.3', 'x'))), '1.2.3=#0c0178'],
     [
       'an unsupported string type',
-      encodeName(buildSingleElementSet(sequence(oid(commonName), buildTaggedValue(0x1e, [Buffer.from([0, 65])])))),
-      '2.5.4.3=#1e020041',
+      encodeName(buildSingleElementSet(sequence(oid(commonName), buildTaggedValue(0x04, [Buffer.from([0, 65])])))),
+      '2.5.4.3=#04020041',
     ],
   ])('%s', (_label, der, text) => {
     expect(formatDistinguishedName(der, 'name')).toBe(text);

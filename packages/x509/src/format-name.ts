@@ -2,6 +2,7 @@
 import { decodeOid } from './der.ts';
 import { DerReader } from './der-reader.ts';
 import * as oids from './oids.ts';
+import { decodeAsn1String } from './asn1-string.ts';
 
 interface Attribute {
   /** DER-encoded OID of the attribute type. */
@@ -25,7 +26,15 @@ export function getCommonName(name: Uint8Array, what: string): string {
   const found = parseNameAttributes(name, what)
     .flat()
     .findLast(({ type }) => oids.commonName.equals(type));
-  return found === undefined ? '' : (decodeString(found) ?? '');
+  return found === undefined ? '' : (decodeAsn1String(found) ?? '');
+}
+
+/** Formats the attributes of the DER name `requested` that `issued` lacks, ignoring order, string type and empty values. */
+export function listMissingAttributes(requested: Uint8Array, issued: Uint8Array): readonly string[] {
+  const identify = (one: Attribute): string => `${decodeOid(one.type)}=${decodeAsn1String(one)}`;
+  const present = new Set(parseNameAttributes(issued, 'subject').flat().map(identify));
+  const attributes = parseNameAttributes(requested, 'subject').flat();
+  return attributes.filter((one) => one.content.length > 0 && !present.has(identify(one))).map(formatAttribute);
 }
 
 /** Returns the attributes of each RDN in a DER name. */
@@ -62,14 +71,9 @@ const x520 = Buffer.from([0x06, 0x03, 0x55, 0x04]);
 function formatAttribute(attribute: Attribute): string {
   const { type, whole } = attribute;
   const shortName = x520.equals(type.subarray(0, -1)) ? shortNames.get(type.at(-1) ?? 0) : undefined;
-  const text = decodeString(attribute);
+  const text = decodeAsn1String(attribute);
   if (shortName === undefined || text === undefined) return `${decodeOid(type)}=#${Buffer.from(whole).toString('hex')}`;
   return `${shortName}=${escapeValue(text)}`;
-}
-
-/** Decodes a UTF8String, PrintableString or IA5String. Returns undefined for other types. */
-function decodeString({ tag, content }: Attribute): string | undefined {
-  return tag === 0x0c || tag === 0x13 || tag === 0x16 ? Buffer.from(content).toString('utf8') : undefined;
 }
 
 /** Escapes an attribute value (RFC 4514 §2.4). */

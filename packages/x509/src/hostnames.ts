@@ -11,7 +11,9 @@ const hostname = new RegExp(`^${label}(?:\\.${label})*$`);
  * full-width letters and the Kelvin sign.
  */
 export function normalizeHostname(text: string): string | undefined {
-  const ascii = isAscii(text) ? text.toLowerCase() : toPunycode(text);
+  const ascii = isAscii(text)
+    ? text.toLowerCase()
+    : toPunycode(text.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase()));
   if (ascii === undefined || ascii.length > hostnameLengthMax || !hostname.test(ascii)) return undefined;
   if (ascii.includes('xn--') && !isPunycode(ascii)) return undefined;
   // Reject a name whose last label is numeric. URL parsers treat such a name as an IPv4 address (WHATWG URL standard).
@@ -56,6 +58,25 @@ export function parseHostOrEmail(text: string): ParsedHostOrEmail | undefined {
   const host = text.startsWith('*.') ? normalizeHostname(text.slice(2)) : undefined;
   return host === undefined ? undefined : { name: `*.${host}`, kind: 'wildcard', host };
 }
+
+/**
+ * Parses an ASCII DNS name or wildcard that need not be a hostname (RFC 2181 §11). Labels may be numeric, and may have
+ * underscores and hyphens anywhere. A `*` may be part of the leftmost label (RFC 6125 §6.4.3).
+ * Returns undefined for anything else.
+ */
+export function parseDnsName(text: string): ParsedHostOrEmail | undefined {
+  if (text.length > hostnameLengthMax || !/^(?:[\w-]{0,31}\*[\w-]{0,31}\.)?[\w-]{1,63}(?:\.[\w-]{1,63})*$/.test(text))
+    return undefined;
+  const name = text.toLowerCase();
+  if (name.includes('xn--') && !isPunycode(name)) return undefined;
+  return name.includes('*')
+    ? { name, kind: 'wildcard', host: name.slice(name.indexOf('.') + 1) }
+    : { name, kind: 'host', host: name };
+}
+
+/** Reports whether `text` has the syntax of a hostname and a numeric last label, as in `127.0.0.1` or `node.7`. */
+export const isNumericHostname = (text: string): boolean =>
+  /(?:^|\.)\d+$/.test(text) && hostname.test(parseDnsName(text)?.name ?? '');
 
 /** Parses an email address whose local part is an ASCII dot-atom (RFC 5322 §3.2.3). */
 function parseEmail(text: string): ParsedHostOrEmail | undefined {

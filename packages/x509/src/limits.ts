@@ -12,13 +12,18 @@ export const emailLocalPartLengthMax = 64;
 
 /** Maximum size of a DER CSR: twice that of a request with an RSA-8192 key and 100 names. */
 export const csrBytesMax = 16_384;
-/** Maximum length of a PEM CSR: `csrBytesMax` in base64, plus newlines, header and footer. */
-export const csrPemLengthMax = 24_576;
+/** Maximum length of a PEM CSR: `csrBytesMax` in base64, plus the description that `openssl req -text` adds. */
+export const csrPemLengthMax = 65_536;
 /** Maximum size of a DER certificate in a request, such as `revoke`. */
 export const certificateBytesMax = 65_536;
 export const certificatePemLengthMax = 96_000;
 /** Maximum attributes in a CSR's subject. Enough for every known attribute type. */
 export const subjectAttributesMax = 64;
+/**
+ * Maximum characters in a subject attribute, enough for any hostname. Vault does not enforce the smaller bounds of RFC
+ * 5280, appendix A.1, and existing roles exceed them.
+ */
+export const subjectValueLengthMax = 256;
 
 /** Minimum RSA key size (NIST SP 800-131A). The maximum below keeps RSA operations from blocking the event loop. */
 export const rsaBitsMin = 2048;

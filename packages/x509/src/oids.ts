@@ -9,6 +9,9 @@ export const p256: Buffer = oid('1.2.840.10045.3.1.7');
 export const p384: Buffer = oid('1.3.132.0.34');
 export const p521: Buffer = oid('1.3.132.0.35');
 
+export const ecdsaSha1: Buffer = oid('1.2.840.10045.4.1');
+export const rsaSha1: Buffer = oid('1.2.840.113549.1.1.5');
+export const oiwRsaSha1: Buffer = oid('1.3.14.3.2.29');
 export const ecdsaSha256: Buffer = oid('1.2.840.10045.4.3.2');
 export const ecdsaSha384: Buffer = oid('1.2.840.10045.4.3.3');
 export const ecdsaSha512: Buffer = oid('1.2.840.10045.4.3.4');
@@ -54,6 +57,8 @@ export const inhibitAnyPolicy: Buffer = oid('2.5.29.54');
 export const authorityKeyIdentifier: Buffer = oid('2.5.29.35');
 export const extendedKeyUsage: Buffer = oid('2.5.29.37');
 export const authorityInfoAccess: Buffer = oid('1.3.6.1.5.5.7.1.1');
+export const cpsQualifier: Buffer = oid('1.3.6.1.5.5.7.2.1');
+export const userNoticeQualifier: Buffer = oid('1.3.6.1.5.5.7.2.2');
 export const accessOcsp: Buffer = oid('1.3.6.1.5.5.7.48.1');
 export const accessCaIssuers: Buffer = oid('1.3.6.1.5.5.7.48.2');
 
@@ -63,3 +68,5 @@ export const ocspSigning: Buffer = oid('1.3.6.1.5.5.7.3.9');
 export const commonName: Buffer = oid('2.5.4.3');
 export const organizationalUnit: Buffer = oid('2.5.4.11');
 export const emailAddress: Buffer = oid('1.2.840.113549.1.9.1');
+export const serialNumber: Buffer = oid('2.5.4.5');
+export const userId: Buffer = oid('0.9.2342.19200300.100.1.1');

@@ -1,4 +1,4 @@
-// Encodes and strictly parses PEM (RFC 7468).
+// Encodes and parses PEM (RFC 7468).
 import { fieldError } from '@lockstep/contract/errors';
 
 /** Encodes DER as a PEM block without a trailing newline, matching Vault's responses. */
@@ -15,23 +15,17 @@ export interface PemDecodeOptions {
   readonly bytesMax: number;
 }
 
-/** Decodes a single PEM block. Throws `invalid-input` for an unexpected label, surrounding text or invalid base64. */
+/**
+ * Decodes the only PEM block that has one of `labels`, ignoring other blocks and text (RFC 7468 §2). Throws
+ * `invalid-input` if there is no such block or more than one, or if any block is malformed.
+ */
 export function decodePem(text: string, { field, labels, bytesMax }: PemDecodeOptions): Buffer {
-  const refuse = (rule: string): never => {
-    throw fieldError(field, rule);
-  };
-  const trimmed = text.trim();
-  if (trimmed === '') return refuse('contains no data');
-  const label = labels.find((name) => trimmed.startsWith(`-----BEGIN ${name}-----`));
-  if (label === undefined) return refuse(`must be a PEM block of the kind ${labels.join(' or ')}`);
-  const end = `-----END ${label}-----`;
-  if (!trimmed.endsWith(end)) return refuse('must be one PEM block, with nothing after it');
-  const body = trimmed.slice(`-----BEGIN ${label}-----`.length, -end.length).replaceAll(/[\r\n\t ]/g, '');
-  if (!/^[A-Za-z0-9+/]+={0,2}$/.test(body) || body.length % 4 !== 0)
-    return refuse('holds a PEM block that is not base64');
-  const der = Buffer.from(body, 'base64');
-  if (der.length > bytesMax) return refuse(`must be at most ${bytesMax} bytes of DER`);
-  return der;
+  if (text.trim() === '') throw fieldError(field, 'contains no data');
+  const [block, second] = parsePemBlocks(text, field).filter(({ label }) => labels.includes(label));
+  if (block === undefined) throw fieldError(field, `must be a PEM block of the kind ${labels.join(' or ')}`);
+  if (second !== undefined) throw fieldError(field, `must be one PEM block, but has a second ${second.label}`);
+  if (block.der.length > bytesMax) throw fieldError(field, `must be at most ${bytesMax} bytes of DER`);
+  return block.der;
 }
 
 export interface PemBlock {

@@ -120,6 +120,22 @@ export function findSignatureAlgorithm(der: Uint8Array): SignatureAlgorithm | un
   return all.find((known) => known.der.equals(der)) ?? rsaWithoutNull.find(([bare]) => bare.equals(der))?.[1];
 }
 
+const sha1Algorithms = [
+  plain('ec', 'ECDSAWithSHA1', 'sha1', oids.ecdsaSha1),
+  ...[oids.rsaSha1, oids.oiwRsaSha1].flatMap((id) => [
+    plain('rsa', 'SHA1WithRSA', 'sha1', id, derNull),
+    plain('rsa', 'SHA1WithRSA', 'sha1', id),
+  ]),
+];
+
+/**
+ * Like `findSignatureAlgorithm`, but also accepts SHA-1. A CSR's signature only proves possession of its key, which does
+ * not depend on collision resistance.
+ */
+export function findCsrSignatureAlgorithm(der: Uint8Array): SignatureAlgorithm | undefined {
+  return findSignatureAlgorithm(der) ?? sha1Algorithms.find((known) => known.der.equals(der));
+}
+
 /** Looks up an algorithm by its Go name. Returns undefined if it is unknown or incompatible with `key`. */
 export function findSignatureAlgorithmByName(name: string, key: StoredPrivateKey): SignatureAlgorithm | undefined {
   const candidates =

@@ -1,4 +1,5 @@
-// Builds distinguished names (RFC 5280 §4.1.2.4) with one attribute per RelativeDistinguishedName.
+// Builds distinguished names (RFC 5280 §4.1.2.4) with the same bytes as Vault, so that a reissued CA matches its
+// earlier certificates.
 import { LockstepError } from '@lockstep/contract/errors';
 import {
   type Der,
@@ -7,37 +8,25 @@ import {
   printableString,
   sequence,
   buildSingleElementSet,
+  buildTaggedValue,
+  encode,
   utf8String,
 } from './der.ts';
+import { subjectValueLengthMax } from './limits.ts';
+import * as oids from './oids.ts';
 
-interface AttributeKind {
-  readonly field: string;
-  readonly oid: Buffer;
-  /** Maximum length in characters (RFC 5280 appendix A.1). */
-  readonly max: number;
-  /** Whether RFC 5280 restricts the attribute to PrintableString. */
-  readonly mustBePrintable: boolean;
-}
-
-const kind = (field: string, dotted: string, max: number, mustBePrintable = false): AttributeKind => ({
-  field,
-  oid: oid(dotted),
-  max,
-  mustBePrintable,
-});
-
-/** Subject attributes, in the order that Go and Vault encode them. */
-const kinds = {
-  country: kind('country', '2.5.4.6', 2, true),
-  organization: kind('organization', '2.5.4.10', 64),
-  ou: kind('ou', '2.5.4.11', 64),
-  locality: kind('locality', '2.5.4.7', 128),
-  province: kind('province', '2.5.4.8', 128),
-  street_address: kind('street_address', '2.5.4.9', 128),
-  postal_code: kind('postal_code', '2.5.4.17', 40),
-  common_name: kind('common_name', '2.5.4.3', 64),
-  serial_number: kind('serial_number', '2.5.4.5', 64, true),
-  user_ids: kind('user_ids', '0.9.2342.19200300.100.1.1', 256),
+/** Attribute types by request field. */
+const attributeTypes = {
+  country: oid('2.5.4.6'),
+  province: oid('2.5.4.8'),
+  locality: oid('2.5.4.7'),
+  street_address: oid('2.5.4.9'),
+  postal_code: oid('2.5.4.17'),
+  organization: oid('2.5.4.10'),
+  ou: oids.organizationalUnit,
+  common_name: oids.commonName,
+  serial_number: oids.serialNumber,
+  user_ids: oids.userId,
 } as const;
 
 /** Organization and address attributes of a subject, taken from a role or an issuer request. */
@@ -58,14 +47,15 @@ export interface SubjectIdentity {
   readonly userIds: readonly string[];
 }
 
+/** Fields in the order of encoding. */
 const organisationFields = [
   'country',
-  'organization',
-  'ou',
-  'locality',
   'province',
+  'locality',
   'street_address',
   'postal_code',
+  'organization',
+  'ou',
 ] as const;
 
 /**
@@ -73,29 +63,39 @@ const organisationFields = [
  * characters.
  */
 export function encodeOrganisationAttributes(organisation: SubjectOrganisation): readonly Der[] {
-  return organisationFields.flatMap((field) => organisation[field].map((value) => attribute(kinds[field], value)));
+  return organisationFields.flatMap((field) => {
+    // The values of one field form one SET, whose elements DER sorts (X.690 §11.6).
+    const values = [...new Set(organisation[field])].map((value) => encode(attribute(field, value)));
+    return values.length === 0
+      ? []
+      : [
+          buildTaggedValue(
+            0x31,
+            values.sort((a, b) => a.compare(b)),
+          ),
+        ];
+  });
 }
 
 /** Builds a complete subject name. Throws `invalid-input` if a value is too long or has invalid characters. */
 export function buildSubjectName(organisation: readonly Der[], identity: SubjectIdentity): Der {
   const attributes: Der[] = [];
-  if (identity.commonName !== undefined) attributes.push(attribute(kinds.common_name, identity.commonName));
-  if (identity.serialNumber !== undefined) attributes.push(attribute(kinds.serial_number, identity.serialNumber));
-  for (const id of identity.userIds) attributes.push(attribute(kinds.user_ids, id));
-  return sequence(...organisation, ...attributes);
+  if (identity.commonName !== undefined) attributes.push(attribute('common_name', identity.commonName));
+  if (identity.serialNumber !== undefined) attributes.push(attribute('serial_number', identity.serialNumber));
+  for (const id of identity.userIds) attributes.push(attribute('user_ids', id));
+  return sequence(...organisation, ...attributes.map(buildSingleElementSet));
 }
 
-function attribute({ field, oid, max, mustBePrintable }: AttributeKind, value: string): Der {
+/** Reports whether a DER name has no attributes. */
+export const isEmptyName = (name: Der): boolean => name.length === sequence().length;
+
+function attribute(field: keyof typeof attributeTypes, value: string): Der {
+  const max = subjectValueLengthMax;
   if (value.length > max * 2 || Array.from(value).length > max)
     throw new LockstepError('invalid-input', `${field} must be at most ${max} characters long in a certificate`);
   if (hasControlCharacter(value))
     throw new LockstepError('invalid-input', `${field} must not contain control characters`);
-  const printable = isAsn1PrintableString(value);
-  if (mustBePrintable && !printable)
-    throw new LockstepError('invalid-input', `${field} must be made of PrintableString's characters (X.680)`);
-  if (field === 'country' && value.length !== 2)
-    throw new LockstepError('invalid-input', 'country must be a code of two letters (ISO 3166)');
-  return buildSingleElementSet(sequence(oid, printable ? printableString(value) : utf8String(value)));
+  return sequence(attributeTypes[field], isAsn1PrintableString(value) ? printableString(value) : utf8String(value));
 }
 
 /** Reports whether `text` contains C0, DEL or C1 controls, Unicode line separators or bidirectional controls. */

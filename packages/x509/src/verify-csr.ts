@@ -9,7 +9,8 @@ import { csrBytesMax, namesPerCertificateMax, subjectAttributesMax } from './lim
 import * as oids from './oids.ts';
 import { decodePem } from './pem.ts';
 import { importPublicKey, type PublicKey, readPublicKey } from './public-key.ts';
-import { findSignatureAlgorithm, verifySignature } from './sign-der.ts';
+import { findCsrSignatureAlgorithm, verifySignature } from './sign-der.ts';
+import { decodeAsn1String } from './asn1-string.ts';
 
 const field = 'csr';
 
@@ -18,12 +19,17 @@ export interface VerifiedCsr {
   readonly publicKey: PublicKey;
   /** The whole subject in DER. */
   readonly subject: Uint8Array;
+  /** The last common name of the subject, as in Go. */
   readonly commonName: string | undefined;
+  readonly serialNumber: string | undefined;
+  readonly userIds: readonly string[];
   /** Requested DNS names and email addresses. */
   readonly names: readonly string[];
   readonly ips: readonly Uint8Array[];
   readonly uris: readonly string[];
   readonly others: readonly OtherName[];
+  /** Whether the CSR also requests alternative names of other types, such as directoryName. */
+  readonly hasUnsupportedNames: boolean;
   /** All requested extensions, including subjectAltName. */
   readonly extensions: readonly RawExtension[];
 }
@@ -55,13 +61,13 @@ export function verifyCsrDer(der: Uint8Array): VerifiedCsr {
   const version = reader.positiveInteger();
   if (version.length !== 1 || version[0] !== 0) reader.refuse('the version must be 0');
   const subject = reader.next(0x30);
-  const { commonName } = readSubject(reader.inside(subject));
+  const identity = readSubject(reader.inside(subject));
   const publicKey = readPublicKey(reader, field);
   const requested = readAttributes(reader.enter(0xa0));
   reader.finish();
   const key = importPublicKey(publicKey, field);
   checkSignature({ signed: info.whole, algorithm, signature, key, publicKey });
-  return { publicKey, subject: subject.whole, commonName, ...requested };
+  return { publicKey, subject: subject.whole, ...identity, ...requested };
 }
 
 interface SignedInfo {
@@ -73,16 +79,21 @@ interface SignedInfo {
 }
 
 function checkSignature({ signed, algorithm, signature, key, publicKey }: SignedInfo): void {
-  const known = findSignatureAlgorithm(algorithm);
+  const known = findCsrSignatureAlgorithm(algorithm);
   if (known?.type !== publicKey.type)
-    throw new LockstepError('invalid-input', `${field}: the signature algorithm must use SHA-2 and match the key type`);
+    throw new LockstepError(
+      'invalid-input',
+      `${field}: the signature algorithm must use SHA-2 or SHA-1 and match the key type`,
+    );
   if (!verifySignature(signature, { message: signed, key, algorithm: known }))
     throw new LockstepError('invalid-input', `${field}: the signature does not match the key in the request`);
 }
 
-/** Extracts the common name. The other subject attributes of a certificate come from the role. */
-function readSubject(rdns: DerReader): Pick<VerifiedCsr, 'commonName'> {
-  const commonNames: string[] = [];
+/** Extracts the subject attributes that a role can take from a CSR. */
+function readSubject(rdns: DerReader): Pick<VerifiedCsr, 'commonName' | 'serialNumber' | 'userIds'> {
+  let commonName: string | undefined;
+  let serialNumber: string | undefined;
+  const userIds: string[] = [];
   let count = 0;
   while (!rdns.isAtEnd) {
     const set = rdns.enter(0x31);
@@ -90,32 +101,20 @@ function readSubject(rdns: DerReader): Pick<VerifiedCsr, 'commonName'> {
       if (++count > subjectAttributesMax) set.refuse(`the subject has more than ${subjectAttributesMax} attributes`);
       const attribute = set.enter(0x30);
       const id = attribute.next(0x06).whole;
-      if (oids.commonName.equals(id)) commonNames.push(readText(attribute));
+      if (oids.commonName.equals(id)) commonName = readText(attribute);
+      else if (oids.serialNumber.equals(id)) serialNumber = readText(attribute);
+      else if (oids.userId.equals(id)) userIds.push(readText(attribute));
       else attribute.any();
       attribute.finish();
     } while (!set.isAtEnd);
   }
-  if (commonNames.length > 1)
-    throw new LockstepError('invalid-input', `${field}: the subject has more than one common name`);
-  return { commonName: commonNames[0] };
+  return { commonName, serialNumber, userIds };
 }
 
-const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-/** Reads a UTF8String, PrintableString or IA5String. Rejects BMPString and T61String, whose decoding is ambiguous. */
 function readText(from: DerReader): string {
   const { tag, content } = from.any();
-  if (tag === 0x0c) return utf8(from, content);
   if (tag === 0x13 || tag === 0x16) return ascii(from, content);
-  return from.refuse('a string must be a UTF8String, a PrintableString or an IA5String');
-}
-
-function utf8(from: DerReader, content: Uint8Array): string {
-  try {
-    return strictUtf8.decode(content);
-  } catch {
-    return from.refuse('a string is not UTF-8');
-  }
+  return decodeAsn1String({ tag, content }) ?? from.refuse('a string is not UTF-8, ASCII, T61String or BMPString');
 }
 
 function ascii(from: DerReader, content: Uint8Array): string {
@@ -123,9 +122,9 @@ function ascii(from: DerReader, content: Uint8Array): string {
   return Buffer.from(content).toString('latin1');
 }
 
-type RequestedNames = Pick<VerifiedCsr, 'names' | 'ips' | 'uris' | 'others'>;
+type RequestedNames = Pick<VerifiedCsr, 'names' | 'ips' | 'uris' | 'others' | 'hasUnsupportedNames'>;
 type RequestedExtensions = RequestedNames & Pick<VerifiedCsr, 'extensions'>;
-const noNames: RequestedNames = { names: [], ips: [], uris: [], others: [] };
+const noNames: RequestedNames = { names: [], ips: [], uris: [], others: [], hasUnsupportedNames: false };
 
 function readAttributes(attributes: DerReader): RequestedExtensions {
   let requested: RequestedExtensions | undefined;
@@ -167,25 +166,30 @@ function readExtensions(extensions: DerReader): RequestedExtensions {
   return { ...(requested ?? noNames), extensions: all };
 }
 
+/** Tags of x400Address, directoryName, ediPartyName and registeredID. */
+const unsupportedNameTags: readonly number[] = [0xa3, 0xa4, 0xa5, 0x88];
+
 function readGeneralNames(from: DerReader): RequestedNames {
   const names: string[] = [];
   const ips: Uint8Array[] = [];
   const uris: string[] = [];
   const others: OtherName[] = [];
+  let hasUnsupportedNames = false;
   while (!from.isAtEnd) {
     const element = from.any();
     if (element.tag === 0x81 || element.tag === 0x82) names.push(readHostOrEmail(from, element.tag, element.content));
     else if (element.tag === 0x86) uris.push(ascii(from, element.content));
     else if (element.tag === 0x87) ips.push(readIpAddress(from, element.content));
     else if (element.tag === 0xa0) others.push(readOtherName(from.inside(element)));
-    else from.refuse('an alternative name must be a DNS name, email address, URI, IP address or otherName');
+    else if (unsupportedNameTags.includes(element.tag)) hasUnsupportedNames = true;
+    else from.refuse('an alternative name must be a GeneralName (RFC 5280 §4.2.1.6)');
     if (names.length + ips.length + uris.length + others.length > namesPerCertificateMax)
       throw new LockstepError(
         'invalid-input',
         `${field}: a certificate must have at most ${namesPerCertificateMax} names`,
       );
   }
-  return { names, ips, uris, others };
+  return { names, ips, uris, others, hasUnsupportedNames };
 }
 
 /** Reads a DNS name or email address and checks that it cannot be mistaken for the other kind. */
@@ -204,6 +208,7 @@ function readOtherName(from: DerReader): OtherName {
   const oidDer = from.next(0x06).whole;
   const wrapper = from.enter(0xa0);
   from.finish();
+  if (wrapper.peek !== 0x0c) wrapper.refuse('in an otherName, a string must be a UTF8String');
   const value = readText(wrapper);
   wrapper.finish();
   const oid = decodeOid(oidDer);

@@ -96,6 +96,25 @@ it.for([
   expect(await logIn(generateChain([ca(), ...Array.from({ length }, () => ca()), web]))).toContain(message);
 });
 
+it.for(['0x800', '0x4'])('matches a BMPString or T61String subject (mask %s) against a role', async (mask, context) => {
+  if (!hasOpenssl) context.skip('openssl is not installed');
+  const [anchor] = generateChain([ca()]);
+  writeFileSync(join(cwd, 'config'), `[req]\ndistinguished_name=dn\nstring_mask=MASK:${mask}\n[dn]`);
+  const command =
+    'req -config config -utf8 -subj /OU=Kjøp/CN=Jørn -newkey ed25519 -nodes -keyout leaf.key -CA 0.pem -CAkey 0.key';
+  const leaf = new X509Certificate(execFileSync('openssl', command.split(' '), { cwd, stdio: 'pipe' }));
+  const from = { address: '127.0.0.1', certificate: leaf.raw, authorities: [] };
+  const mount = tryEngine(cert, { random: randomBytes, startMs: Date.now(), from });
+  await mount.request('write', 'certs/web', {
+    certificate: `text\n${anchor}text`.replaceAll('\n', ' \r\n'),
+    allowed_common_names: 'Jørn',
+    allowed_organizational_units: 'Kjøp',
+  });
+  expect(await captureError(mount.logIn('login', {}))).toContain('no refusal');
+  await mount.request('write', 'certs/web', { allowed_common_names: 'Jorn' });
+  expect(await captureError(mount.logIn('login', {}))).not.toContain('no refusal');
+});
+
 function generateChain(chain: readonly string[], leafOptions?: string): readonly string[] {
   return chain.map((extensions, index) => {
     const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });

@@ -3,7 +3,7 @@ import { type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { unmapIpv4, formatIpAddress } from '@lockstep/x509/general-names';
 import { parseHostOrEmail } from '@lockstep/x509/hostnames';
-import { csrBytesMax, rsaBitsMin } from '@lockstep/x509/limits';
+import { csrBytesMax } from '@lockstep/x509/limits';
 import { encodePem } from '@lockstep/x509/pem';
 import { type VerifiedCsr, verifyCsrDer } from '@lockstep/x509/verify-csr';
 import { findIssuerById } from '../issuers/load-issuer.ts';
@@ -17,6 +17,7 @@ import { authorizationStorageKey, orderKey } from './keys.ts';
 import { finalizedOrderRetentionMs } from './limits.ts';
 import { type OrderWithStatus, identifiersToNames, requireOrder, formatOrder } from './orders.ts';
 import { AcmeProblem } from './problem.ts';
+import { getMinimumKeyBits } from '../certificates/sign-csr.ts';
 
 export interface OrderPathParams {
   readonly order_id: string;
@@ -66,8 +67,8 @@ function parseCsr(encoded: unknown): VerifiedCsr {
 
 /** Checks that the CSR contains exactly the order's identifiers (RFC 8555 §7.4). */
 function checkCsrNames(csr: VerifiedCsr, identifiers: readonly string[]): void {
-  if (csr.uris.length > 0 || csr.others.length > 0)
-    throw new AcmeProblem('badCSR', 'the csr must not contain URI or otherName SANs');
+  if (csr.uris.length > 0 || csr.others.length > 0 || csr.hasUnsupportedNames)
+    throw new AcmeProblem('badCSR', 'the csr must contain only DNS and IP SANs');
   const texts = csr.commonName === undefined || csr.commonName === '' ? csr.names : [csr.commonName, ...csr.names];
   const found = new Set(csr.ips.map((ip) => `ip:${formatIpAddress(unmapIpv4(ip))}`));
   for (const text of texts) {
@@ -86,10 +87,7 @@ function issueForOrder(
   const { role, issuerRef } = directory;
   const { role: rules } = role.profile;
   const type = csr.publicKey.type;
-  if (
-    (rules.key_type !== 'any' && rules.key_type !== type) ||
-    csr.publicKey.bits < getMinimumBits(rules.key_bits, type)
-  )
+  if ((rules.key_type !== 'any' && rules.key_type !== type) || csr.publicKey.bits < getMinimumKeyBits(rules, type))
     throw new AcmeProblem(
       'badCSR',
       `the role requires keys of type ${rules.key_type} with at least ${rules.key_bits} bits`,
@@ -108,9 +106,6 @@ function issueForOrder(
     warnings: [],
   });
 }
-
-const getMinimumBits = (bits: number, type: string): number =>
-  type === 'rsa' ? Math.max(bits, rsaBitsMin) : type === 'ec' ? bits : 0;
 
 const defaultValues = {
   common_name: undefined,

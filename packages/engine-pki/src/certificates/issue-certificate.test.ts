@@ -19,7 +19,6 @@ import { pkiFacts } from '../facts.generated.ts';
 import { issueCertificate } from './issue-certificate.ts';
 import { issueFields } from './issue-fields.ts';
 import { certificateStorageKey } from '../keys.ts';
-import { commonNameLengthMax } from '../limits.ts';
 import {
   issue,
   parseIssuedCertificate,
@@ -61,7 +60,7 @@ describe('rejects a certificate request', () => {
     });
   });
 
-  const long = `${'a'.repeat(commonNameLengthMax - '.example.com'.length + 1)}.example.com`;
+  const long = `${'a'.repeat(256 - '.example.com'.length + 1)}.example.com`;
   const cases: readonly (readonly [string, RawFields, RawFields, string])[] = [
     ['without a common name', {}, {}, 'the common_name field is required, or must be provided in a CSR'],
     [
@@ -102,7 +101,12 @@ describe('rejects a certificate request', () => {
       { common_name: 'My Service' },
       'common name My Service not allowed by this role: it is not a hostname',
     ],
-    ['for a common name that is too long', {}, { common_name: long }, 'common_name must be at most 64 characters long'],
+    [
+      'for a common name that is too long',
+      {},
+      { common_name: long },
+      'common_name must be at most 256 characters long',
+    ],
     [
       'for a common name with a newline',
       { allow_any_name: true, enforce_hostnames: false },
@@ -128,8 +132,8 @@ describe('rejects a certificate request', () => {
       'subject alternate name evil.com not allowed by this role',
     ],
     [
-      'for an IP address in alt_names',
-      { allow_any_name: true },
+      'for a forbidden IP address in alt_names',
+      { allow_any_name: true, allow_ip_sans: false },
       { common_name: 'a.b', alt_names: '10.0.0.1' },
       'which belongs in ip_sans',
     ],
@@ -321,9 +325,9 @@ describe('rejects a certificate request', () => {
       issuer_name: 'other',
       ttl: '720h',
     });
-    const byBody = parseIssuedCertificate(await issue(two, { common_name: 'a.example.com', issuer_ref: 'other' }));
+    await expect(issue(two, { common_name: 'a.example.com', issuer_ref: 'other' })).rejects.toThrow('issuer/other/');
     const byPath = parseIssuedCertificate(await issue(two, { common_name: 'a.example.com' }, 'issuer/other/issue/web'));
-    expect([byBody.issuer, byPath.issuer]).toEqual(['CN=Trial Root', 'CN=Other']);
+    expect(byPath.issuer).toBe('CN=Other');
   });
 
   test('with the role’s name in the error', async () => {
@@ -440,8 +444,7 @@ describe('an issued certificate', () => {
     expect(native.subject.split('\n')).toEqual([
       'C=DE',
       'O=Acme (Berlin)',
-      'OU=Ops',
-      'OU=Größen',
+      'OU=Ops + OU=Größen',
       'CN=a.example.com',
       'serialNumber=N-1',
       'UID=me',

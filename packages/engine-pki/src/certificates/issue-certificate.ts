@@ -4,6 +4,8 @@ import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
 import { formatIpAddress } from '@lockstep/x509/general-names';
 import { generateKey, type KeyPair, type KeySpec, resolveKeySpec } from '@lockstep/x509/generate-key';
 import type { KeyType, PublicKey } from '@lockstep/x509/public-key';
+import * as oids from '@lockstep/x509/oids';
+import type { VerifiedCsr } from '@lockstep/x509/verify-csr';
 import { generateSerial } from '@lockstep/x509/serials';
 import {
   parseRequestedNames,
@@ -27,6 +29,7 @@ import { buildRevocationFact } from '../revocation/revoke-certificate.ts';
 import { type ResolvedRole, requireRole } from '../roles/role-profile.ts';
 import { resolveNameRules } from '../roles/templates.ts';
 import { computeLeafValidity, type Validity } from './validity.ts';
+import { getOmissionWarnings } from './csr-contents.ts';
 
 /**
  * Generates a key and issues a certificate for it. The private key appears only in the reply. A retry with the same
@@ -83,8 +86,12 @@ export interface LeafRequest {
   readonly publicKey: PublicKey;
   readonly key: KeyPair | undefined;
   readonly keyStore?: Pkcs12Options | undefined;
+  /** If set, the reply warns about the parts of this CSR that the certificate omits. */
+  readonly csr?: VerifiedCsr;
   readonly warnings: readonly string[];
 }
+
+const roleControlledExtensions = [oids.subjectAltName, oids.keyUsage, oids.extendedKeyUsage, oids.basicConstraints];
 
 /** Requested validity, output format and issuer. */
 type LeafOptions = ValidityValues & OutputFormatValues & IssuerPathParams;
@@ -124,12 +131,14 @@ export function decideLeafIssuance(
     publicKey: request.publicKey,
     serial: serialBytes,
   });
+  const omissions =
+    request.csr === undefined ? [] : getOmissionWarnings(request.csr, certificate, roleControlledExtensions);
   return buildIssuanceDecision(
     {
       certificate,
       serial: serialBytes.toString('hex'),
       signer,
-      validity: { ...validity, warnings: [...request.warnings, ...validity.warnings] },
+      validity: { ...validity, warnings: [...request.warnings, ...omissions, ...validity.warnings] },
       key: request.key,
       keyStore: request.keyStore,
       role: found.name,

@@ -91,11 +91,11 @@ export const issuerPathFields: { readonly issuer_ref: FieldSpec<string> } = {
   }),
 };
 
-interface SubjectValues {
+export interface SubjectValues {
   readonly serial_number: string | undefined;
   readonly user_ids: readonly string[];
 }
-const subjectFields: { readonly [K in keyof SubjectValues]: FieldSpec<SubjectValues[K]> } = {
+export const subjectFields: { readonly [K in keyof SubjectValues]: FieldSpec<SubjectValues[K]> } = {
   serial_number: text(64, "the subject's serialNumber attribute, not the certificate's serial"),
   user_ids: list("the subject's userId attributes"),
 };

@@ -1,12 +1,12 @@
 // Builds a leaf certificate from validated inputs, without reading state. Parts that depend only on the role or issuer
 // are pre-encoded.
-import { type Der, sequence } from '@lockstep/x509/der';
+import type { Der } from '@lockstep/x509/der';
 import { buildSubjectAltName, buildSubjectKeyIdentifier } from '@lockstep/x509/extensions';
 import { countAlternativeNames } from '@lockstep/x509/general-names';
 import { computeKeyIdentifier, type PublicKey } from '@lockstep/x509/public-key';
 import { type SigningKey, selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
-import { buildSubjectName } from '@lockstep/x509/subject';
+import { buildSubjectName, isEmptyName } from '@lockstep/x509/subject';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 import type { ValidatedNames } from '../roles/name-rules.ts';
 import type { RoleProfile } from '../roles/role-profile.ts';
@@ -45,7 +45,7 @@ export function signLeafCertificate(leaf: LeafParams): Buffer {
     leaf.urlExtensions,
   ];
   if (countAlternativeNames(names.alternatives) > 0)
-    extensions.push(buildSubjectAltName(names.alternatives, { isSubjectEmpty: subject.length === emptyNameLength }));
+    extensions.push(buildSubjectAltName(names.alternatives, { isSubjectEmpty: isEmptyName(subject) }));
   return writeCertificate(
     {
       serial,
@@ -60,5 +60,3 @@ export function signLeafCertificate(leaf: LeafParams): Buffer {
     algorithm,
   );
 }
-
-const emptyNameLength = sequence().length;

@@ -76,7 +76,7 @@ describe('rejects a signing request', () => {
   });
 
   test('if the CSR is too long', async () => {
-    expect(await getRejection({}, { csr: 'x'.repeat(24_577) })).toBe('csr must be at most 24576 characters long');
+    expect(await getRejection({}, { csr: 'x'.repeat(65_537) })).toBe('csr must be at most 65536 characters long');
   });
 });
 

@@ -1,9 +1,8 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, integerField, listField, textField } from '@lockstep/contract/fields';
 import type { Der } from '@lockstep/x509/der';
-import { DerReader } from '@lockstep/x509/der-reader';
-import { type RawExtension, buildSubjectKeyIdentifier } from '@lockstep/x509/extensions';
+import { readKeyUsage, buildSubjectKeyIdentifier } from '@lockstep/x509/extensions';
 import { formatIpAddress } from '@lockstep/x509/general-names';
 import { csrPemLengthMax } from '@lockstep/x509/limits';
 import * as oids from '@lockstep/x509/oids';
@@ -20,6 +19,11 @@ import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
 import { requireRole, buildRoleProfile } from '../roles/role-profile.ts';
 import { buildIssuanceDecision } from './issue-certificate.ts';
 import {
+  type CertificateNameValues,
+  certificateNameFields,
+  parseRequestedNames,
+  type SubjectValues,
+  subjectFields,
   type OutputFormatValues,
   outputFormatFields,
   type IssuerPathParams,
@@ -29,8 +33,14 @@ import {
 } from './issue-fields.ts';
 import { computeLeafValidity } from './validity.ts';
 import { canonicalizeKeyUsage } from '../canonical-forms.ts';
+import {
+  copyCsrExtensions,
+  findAdditionalOtherNames,
+  getIgnoredNameWarnings,
+  getOmissionWarnings,
+} from './csr-contents.ts';
 
-export interface SignVerbatimValues extends ValidityValues, OutputFormatValues {
+export interface SignVerbatimValues extends CertificateNameValues, SubjectValues, ValidityValues, OutputFormatValues {
   readonly csr: string;
   readonly key_usage: readonly string[];
   readonly ext_key_usage: readonly string[];
@@ -40,6 +50,9 @@ export interface SignVerbatimValues extends ValidityValues, OutputFormatValues {
   readonly basic_constraints_valid_for_non_ca: boolean;
 }
 export const signVerbatimFields: { readonly [K in keyof SignVerbatimValues]: FieldSpec<SignVerbatimValues[K]> } = {
+  // Clients such as cert-manager repeat the CSR's names in these fields.
+  ...certificateNameFields,
+  ...subjectFields,
   ...validityFields,
   ...outputFormatFields,
   csr: textField({ default: '', max: csrPemLengthMax, description: 'PEM-encoded CSR (PKCS #10)' }),
@@ -76,6 +89,7 @@ export function signVerbatim(
   const role = buildVerbatimRole(found?.profile.role, values);
   const signer = requireSigningIssuer(call.state, values.issuer_ref ?? role.issuer_ref);
   const csr = verifyCsr(values.csr);
+  rejectAdditions(csr, values);
   const times = { ttl: values.ttl, notAfter: values.not_after, notBefore: values.not_before };
   const validity = computeLeafValidity(call, role, signer.issuer, times);
   const serial = generateSerial(call.random);
@@ -99,14 +113,13 @@ export function signVerbatim(
     selectSignatureAlgorithm(key.record, { bits: values.signature_bits, isPss: values.use_pss }),
   );
   const { commonName, names, ips, uris, others } = csr;
-  const ignored = csr.extensions.some(({ id }) => oids.basicConstraints.equals(id)) ? [constraintsIgnored] : [];
   const all = [commonName ?? '', ...names, ...ips.map(formatIpAddress), ...uris, ...others.map(({ value }) => value)];
   return buildIssuanceDecision(
     {
       certificate,
       serial: serial.toString('hex'),
       signer,
-      validity: { ...validity, warnings: [...ignored, ...validity.warnings] },
+      validity: { ...validity, warnings: [...getWarnings(csr, values, certificate), ...validity.warnings] },
       key: undefined,
       role: found?.name ?? '-',
       isStored: !role.no_store,
@@ -119,6 +132,22 @@ export function signVerbatim(
 }
 
 const constraintsIgnored = 'specified CSR contained a Basic Constraints extension that was ignored during issuance';
+
+function getWarnings(csr: VerifiedCsr, values: SignVerbatimValues, certificate: Buffer): readonly string[] {
+  return [
+    ...(csr.extensions.some(({ id }) => oids.basicConstraints.equals(id)) ? [constraintsIgnored] : []),
+    ...getOmissionWarnings(csr, certificate, [oids.basicConstraints]),
+    ...getIgnoredNameWarnings(parseRequestedNames(values), csr, 'sign-verbatim takes names from the CSR'),
+  ];
+}
+
+/** Rejects fields that would add to the CSR's subject or otherNames. */
+function rejectAdditions(csr: VerifiedCsr, values: SignVerbatimValues): void {
+  const rule = 'must match the CSR, which sign-verbatim does not change; add the value to the CSR';
+  if (findAdditionalOtherNames(parseRequestedNames(values), csr).length > 0) throw fieldError('other_sans', rule);
+  if (values.user_ids.some((id) => !csr.userIds.includes(id))) throw fieldError('user_ids', rule);
+  if (![undefined, '', csr.serialNumber].includes(values.serial_number)) throw fieldError('serial_number', rule);
+}
 
 function buildVerbatimRole(role: Role | undefined, values: SignVerbatimValues): Role {
   const from = role ?? {
@@ -147,35 +176,18 @@ function buildVerbatimRole(role: Role | undefined, values: SignVerbatimValues): 
 
 /** Returns the CSR's extensions, supplemented by the request fields for those that it lacks. */
 function buildLeafExtensions(csr: VerifiedCsr, role: Role): readonly Der[] {
-  const request = csr.extensions.filter(({ id }) => !issuerControlledExtensions.some((own) => own.equals(id)));
-  const has = (oid: Buffer): boolean => request.some(({ id }) => oid.equals(id));
-  for (const extension of request) rejectCaKeyUsage(extension);
+  const has = (oid: Buffer): boolean => csr.extensions.some(({ id }) => oid.equals(id));
+  rejectCaKeyUsage(csr);
   const defaults = buildRoleProfile({
     ...role,
     ...(has(oids.keyUsage) ? { key_usage: [] } : {}),
     ...(has(oids.extendedKeyUsage) ? { ext_key_usage: [], ext_key_usage_oids: [] } : {}),
   });
-  return [defaults.extensions[csr.publicKey.type], ...request.map(({ der }) => der)];
+  return [defaults.extensions[csr.publicKey.type], ...copyCsrExtensions(csr, [oids.nameConstraints])];
 }
 
-/** Extensions that are never copied from a CSR. */
-const issuerControlledExtensions = [
-  oids.basicConstraints,
-  oids.subjectKeyIdentifier,
-  oids.authorityKeyIdentifier,
-  oids.authorityInfoAccess,
-  oids.crlDistributionPoints,
-  oids.freshestCrl,
-  oids.nameConstraints,
-];
-
-function rejectCaKeyUsage({ id, der }: RawExtension): void {
-  if (!oids.keyUsage.equals(id)) return;
-  const extension = new DerReader(der, 'csr').enter(0x30);
-  extension.next(0x06);
-  extension.optional(0x01);
-  const bits = extension.enter(0x04).next(0x03).content[1] ?? 0;
-  if ((bits & 0x06) !== 0)
+function rejectCaKeyUsage(csr: VerifiedCsr): void {
+  if (readKeyUsage(csr.extensions, 'csr').some((name) => name === 'certsign' || name === 'crlsign'))
     throw new LockstepError(
       'invalid-input',
       'csr: the key usages CertSign and CRLSign are for certificate authorities only',

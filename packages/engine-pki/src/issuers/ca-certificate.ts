@@ -12,7 +12,7 @@ import {
   buildSubjectKeyIdentifier,
 } from '@lockstep/x509/extensions';
 import { countAlternativeNames } from '@lockstep/x509/general-names';
-import { encodeOrganisationAttributes, buildSubjectName } from '@lockstep/x509/subject';
+import { encodeOrganisationAttributes, buildSubjectName, isEmptyName } from '@lockstep/x509/subject';
 import { parseRequestedNames } from '../certificates/issue-fields.ts';
 import { issuerNameIndexKey, urlsConfigKey } from '../keys.ts';
 import { roleCodec } from '../facts.generated.ts';
@@ -29,7 +29,6 @@ const anyNameRules = parseNameRules({
   allow_ip_sans: true,
   allowed_uri_sans: ['*'],
   allowed_other_sans: ['*'],
-  require_cn: true,
   cn_validations: ['disabled'],
 });
 
@@ -39,8 +38,6 @@ export interface CaNames {
 }
 
 export function buildCaSubjectAndSans(values: CaSubjectValues): CaNames {
-  if (values.common_name === undefined || values.common_name === '')
-    throw new LockstepError('invalid-input', 'the common_name field is required', { field: 'common_name' });
   const names = checkNames(parseRequestedNames(values), anyNameRules);
   const subject = buildSubjectName(encodeOrganisationAttributes(values), {
     commonName: names.commonName,
@@ -54,7 +51,7 @@ export function buildCaSubjectAndSans(values: CaSubjectValues): CaNames {
 export function buildCaExtensions(
   values: CaConstraintValues,
   keyId: Uint8Array,
-  { alternatives }: ValidatedNames,
+  { subject, names: { alternatives } }: CaNames,
 ): readonly Der[] {
   const purposes = buildExtendedKeyUsage({ ...noFlags, ...values });
   const constraints = buildNameConstraints(values);
@@ -65,7 +62,7 @@ export function buildCaExtensions(
     buildSubjectKeyIdentifier(keyId),
     ...(countAlternativeNames(alternatives) === 0
       ? []
-      : [buildSubjectAltName(alternatives, { isSubjectEmpty: false })]),
+      : [buildSubjectAltName(alternatives, { isSubjectEmpty: isEmptyName(subject) })]),
     ...(constraints === undefined ? [] : [constraints]),
   ];
 }

@@ -44,7 +44,7 @@ const subjectFields: { readonly [K in keyof CaSubjectValues]: FieldSpec<CaSubjec
   serial_number: textField({ default: '', max: 64, description: "the subject's serialNumber attribute" }),
   ou: list('organizational units of the subject'),
   organization: list('organizations of the subject'),
-  country: list('countries of the subject, two letters each'),
+  country: list('countries of the subject'),
   locality: list('localities of the subject'),
   province: list('provinces of the subject'),
   street_address: list('street addresses of the subject'),
@@ -128,12 +128,22 @@ export const generateRootFields: { readonly [K in keyof GenerateRootValues]: Fie
   ...constraintFields,
 };
 
-export type GenerateIntermediateValues = CaSubjectValues & CaKeyValues & { readonly add_basic_constraints: boolean };
+export interface GenerateIntermediateValues extends CaSubjectValues, CaKeyValues, ValidityValues {
+  readonly add_basic_constraints: boolean;
+  readonly key_usage: readonly string[];
+  readonly not_before_duration: number | undefined;
+}
+const setBySigner = 'has no effect, as in Vault: the CA that signs the CSR sets the validity period';
 export const generateIntermediateFields: {
   readonly [K in keyof GenerateIntermediateValues]: FieldSpec<GenerateIntermediateValues[K]>;
 } = {
   ...subjectFields,
   ...caKeyFields,
+  ttl: durationField({ description: setBySigner }),
+  not_after: { ...validityFields.not_after, description: setBySigner },
+  not_before: { ...validityFields.not_before, description: setBySigner },
+  not_before_duration: durationField({ description: setBySigner }),
+  key_usage: constraintFields.key_usage,
   add_basic_constraints: booleanField({
     default: false,
     description: 'add a CA basic constraints extension to the CSR, which some issuers require',

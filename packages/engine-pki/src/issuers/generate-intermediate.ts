@@ -1,9 +1,10 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { FieldSpec } from '@lockstep/contract/fields';
-import { buildCaBasicConstraints, buildSubjectAltName } from '@lockstep/x509/extensions';
+import { buildCaBasicConstraints, buildCaKeyUsage, buildSubjectAltName } from '@lockstep/x509/extensions';
 import { countAlternativeNames } from '@lockstep/x509/general-names';
 import { encodePem } from '@lockstep/x509/pem';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
+import { isEmptyName } from '@lockstep/x509/subject';
 import { writeCsr } from '@lockstep/x509/write-csr';
 import type { PkiFact } from '../facts.generated.ts';
 import { issuersPerMountMax } from '../limits.ts';
@@ -26,7 +27,8 @@ export async function generateIntermediate(call: Call, values: GenerateIntermedi
   const extensions = [
     ...(countAlternativeNames(alternatives) === 0
       ? []
-      : [buildSubjectAltName(alternatives, { isSubjectEmpty: false })]),
+      : [buildSubjectAltName(alternatives, { isSubjectEmpty: isEmptyName(subject) })]),
+    ...(values.key_usage.length === 0 ? [] : [buildCaKeyUsage(values.key_usage)]),
     ...(values.add_basic_constraints ? [buildCaBasicConstraints(undefined)] : []),
   ];
   const algorithm = selectSignatureAlgorithm(key.signing.record, {
@@ -46,9 +48,19 @@ export async function generateIntermediate(call: Call, values: GenerateIntermedi
         key_id: key.id,
         ...(privateKey === undefined ? {} : { private_key: privateKey, private_key_type: key.publicKey.type }),
       },
-      getAiaWarnings(call),
+      [...getValidityWarnings(values), ...getAiaWarnings(call)],
     ),
   };
+}
+
+function getValidityWarnings({
+  ttl,
+  not_after,
+  not_before,
+  not_before_duration,
+}: GenerateIntermediateValues): readonly string[] {
+  if (![ttl, not_after, not_before, not_before_duration].some(Boolean)) return [];
+  return ['a CSR has no validity period: set it when the parent CA signs the CSR'];
 }
 
 type CrossSignValues = Omit<GenerateIntermediateValues, 'exported'>;

@@ -37,10 +37,10 @@ describe('rejects a root', () => {
       'key_bits must be one of 2048',
     ],
     [
-      'with a common name of 65 characters',
+      'with a common name of 257 characters',
       'internal',
-      { common_name: 'x'.repeat(65) },
-      'common_name must be at most 64 characters',
+      { common_name: 'x'.repeat(257) },
+      'common_name must be at most 256 characters',
     ],
     ['named "default"', 'internal', { common_name: 'x', issuer_name: 'default' }, 'issuer_name must not be "default"'],
     [

@@ -1,5 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { buildAuthorityKeyIdentifier } from '@lockstep/x509/extensions';
+import { LockstepError } from '@lockstep/contract/errors';
+import { isEmptyName } from '@lockstep/x509/subject';
 import { encodePem } from '@lockstep/x509/pem';
 import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { formatSerial, generateSerial } from '@lockstep/x509/serials';
@@ -30,6 +32,12 @@ export async function generateRoot(call: Call, values: GenerateRootValues): Prom
   checkSignatureBits(values);
   const nameExpects = reserveIssuerName(call.state, values.issuer_name);
   const caNames = buildCaSubjectAndSans(values);
+  if (isEmptyName(caNames.subject))
+    throw new LockstepError(
+      'invalid-input',
+      'the common_name field is required if the subject has no other attribute',
+      { field: 'common_name' },
+    );
   const validity = computeRootValidity(call, values);
   const existing = await loadIssuersAndKeys(call.state);
   checkIssuerAndKeyLimit(issuersPerMountMax - 1, existing);
@@ -40,7 +48,7 @@ export async function generateRoot(call: Call, values: GenerateRootValues): Prom
   const serial = serialBytes.toString('hex');
   const record: Issuer = createIssuerRecord({ name: values.issuer_name, keyId: key.id, certificate });
   const notAfterSeconds = validity.notAfterMs / 1000;
-  const names = values.common_name === undefined ? [] : [values.common_name];
+  const names = caNames.names.commonName === undefined ? [] : [caNames.names.commonName];
   return {
     isSecret: key.exportedKey !== undefined,
     facts: [
@@ -96,7 +104,7 @@ function signRootCertificate(
   values: GenerateRootValues,
   { caNames, key, serialBytes, notBeforeMs, notAfterMs }: RootParams,
 ): Buffer {
-  const { subject, names } = caNames;
+  const { subject } = caNames;
   const keyId = computeKeyIdentifier(key.publicKey);
   return writeCertificate(
     {
@@ -106,7 +114,7 @@ function signRootCertificate(
       notBeforeMs,
       notAfterMs,
       spki: key.publicKey.spki,
-      extensions: [...buildCaExtensions(values, keyId, names), buildAuthorityKeyIdentifier(keyId)],
+      extensions: [...buildCaExtensions(values, keyId, caNames), buildAuthorityKeyIdentifier(keyId)],
     },
     key.signing,
     selectSignatureAlgorithm(key.signing.record, { bits: values.signature_bits, isPss: values.use_pss }),

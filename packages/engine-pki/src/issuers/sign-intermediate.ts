@@ -2,6 +2,11 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import type { Der } from '@lockstep/x509/der';
+import { readKeyUsage } from '@lockstep/x509/extensions';
+import { countAlternativeNames } from '@lockstep/x509/general-names';
+import * as oids from '@lockstep/x509/oids';
+import { isEmptyName } from '@lockstep/x509/subject';
 import { csrPemLengthMax } from '@lockstep/x509/limits';
 import { encodePem } from '@lockstep/x509/pem';
 import { computeKeyIdentifier } from '@lockstep/x509/public-key';
@@ -9,7 +14,8 @@ import { formatSerial, generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
-import type { OutputFormatValues, IssuerPathParams } from '../certificates/issue-fields.ts';
+import { copyCsrExtensions, getIgnoredNameWarnings, getOmissionWarnings } from '../certificates/csr-contents.ts';
+import { type OutputFormatValues, type IssuerPathParams, parseRequestedNames } from '../certificates/issue-fields.ts';
 import { computeIntermediateValidity } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { certificateStorageKey } from '../keys.ts';
@@ -20,7 +26,12 @@ import {
   getAiaWarnings,
   buildReplyWithWarnings,
 } from './ca-certificate.ts';
-import { checkSignatureBits, type CaCertificateValues, caCertificateFields } from './ca-fields.ts';
+import {
+  buildNameConstraints,
+  checkSignatureBits,
+  type CaCertificateValues,
+  caCertificateFields,
+} from './ca-fields.ts';
 import {
   type ResolvedIssuer,
   getIssuerUrlExtensions,
@@ -41,7 +52,8 @@ export const signIntermediateFields: {
   csr: textField({ default: '', max: csrPemLengthMax, description: 'PEM-encoded CSR (PKCS #10)' }),
   use_csr_values: booleanField({
     default: false,
-    description: 'use the subject and SANs of the CSR instead of the request fields',
+    description:
+      'use the subject, SANs and extensions of the CSR; constraints and usages in the request take precedence',
   }),
   skid: textField({
     default: '',
@@ -58,7 +70,9 @@ export function signIntermediate(call: Call, values: SignIntermediateValues & Is
   const csr = verifyCsr(values.csr);
   const caNames = values.use_csr_values
     ? getCsrNames(csr, values)
-    : buildCaSubjectAndSans(applyDefaultCommonName(values, csr));
+    : buildCaSubjectAndSans(applySubjectDefaults(values, csr));
+  if (isEmptyName(caNames.subject) && countAlternativeNames(caNames.names.alternatives) === 0)
+    throw fieldError('common_name', 'is required if the certificate has no other name');
   const validity = computeIntermediateValidity(call, issuer, values);
   const serialBytes = generateSerial(call.random);
   const key = getIssuerSigningKey(call.state, issuer);
@@ -71,7 +85,7 @@ export function signIntermediate(call: Call, values: SignIntermediateValues & Is
       notAfterMs: validity.notAfterMs,
       spki: csr.publicKey.spki,
       extensions: [
-        ...buildCaExtensions(inheritPathLength(values, issuer), resolveSubjectKeyId(csr, values.skid), caNames.names),
+        ...buildExtensions(csr, inheritPathLength(values, issuer), caNames),
         issuer.authorityKeyId,
         getIssuerUrlExtensions(call.state, found, serialBytes),
       ],
@@ -92,7 +106,7 @@ export function signIntermediate(call: Call, values: SignIntermediateValues & Is
         serial_number: formatSerial(serial),
         expiration: notAfterSeconds,
       },
-      [...validity.warnings, ...getAiaWarnings(call)],
+      [...validity.warnings, ...getCsrWarnings(csr, values, certificate), ...getAiaWarnings(call)],
     ),
   };
 }
@@ -112,10 +126,36 @@ function inheritPathLength(values: SignIntermediateValues, { certificate }: Pars
   return values.max_path_length < 0 ? { ...values, max_path_length: pathLength - 1 } : values;
 }
 
-/** Uses the CSR's common name if the request gives none. */
-function applyDefaultCommonName<T extends SignIntermediateValues>(values: T, csr: VerifiedCsr): T {
-  const isNamed = values.common_name !== undefined && values.common_name !== '';
-  return isNamed ? values : { ...values, common_name: csr.commonName };
+/** Builds the extensions from the request fields. With `use_csr_values`, the CSR supplies those that the fields omit. */
+function buildExtensions(csr: VerifiedCsr, values: SignIntermediateValues, caNames: CaNames): readonly Der[] {
+  const keyId = resolveSubjectKeyId(csr, values.skid);
+  if (!values.use_csr_values) return buildCaExtensions(values, keyId, caNames);
+  const key_usage = values.key_usage.length === 0 ? readKeyUsage(csr.extensions, 'csr') : values.key_usage;
+  return [
+    ...buildCaExtensions({ ...values, key_usage }, keyId, caNames),
+    ...copyCsrExtensions(csr, [
+      oids.subjectAltName,
+      oids.keyUsage,
+      ...(values.ext_key_usage.length + values.ext_key_usage_oids.length === 0 ? [] : [oids.extendedKeyUsage]),
+      ...(buildNameConstraints(values) === undefined ? [] : [oids.nameConstraints]),
+    ]),
+  ];
+}
+
+function getCsrWarnings(csr: VerifiedCsr, values: SignIntermediateValues, certificate: Buffer): readonly string[] {
+  return [
+    ...getOmissionWarnings(csr, certificate, values.use_csr_values ? [oids.subjectAltName] : []),
+    ...(values.use_csr_values ? getIgnoredNameWarnings(parseRequestedNames(values), csr, 'use_csr_values is set') : []),
+  ];
+}
+
+/** Uses the CSR's common name and serialNumber attribute if the request gives none. */
+function applySubjectDefaults(values: SignIntermediateValues, csr: VerifiedCsr): SignIntermediateValues {
+  return {
+    ...values,
+    common_name: (values.common_name ?? '') === '' ? csr.commonName : values.common_name,
+    serial_number: values.serial_number === '' ? (csr.serialNumber ?? '') : values.serial_number,
+  };
 }
 
 /** Returns the CSR's subject verbatim. Its names get the same validation as request fields. */
@@ -123,6 +163,7 @@ function getCsrNames(csr: VerifiedCsr, values: SignIntermediateValues): CaNames 
   const { names } = buildCaSubjectAndSans({
     ...values,
     common_name: csr.commonName,
+    exclude_cn_from_sans: true,
     alt_names: csr.names,
     ip_sans: [],
     uri_sans: csr.uris,

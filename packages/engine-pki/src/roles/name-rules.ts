@@ -12,10 +12,16 @@ import {
   countAlternativeNames,
   parseIpNetwork,
 } from '@lockstep/x509/general-names';
-import { normalizeHostname, type ParsedHostOrEmail, parseHostOrEmail } from '@lockstep/x509/hostnames';
-import { namesPerCertificateMax } from '@lockstep/x509/limits';
+import {
+  isNumericHostname,
+  normalizeHostname,
+  parseDnsName,
+  type ParsedHostOrEmail,
+  parseHostOrEmail,
+} from '@lockstep/x509/hostnames';
+import { namesPerCertificateMax, subjectValueLengthMax } from '@lockstep/x509/limits';
 import { hasControlCharacter } from '@lockstep/x509/subject';
-import { commonNameLengthMax, otherNameLengthMax, uriLengthMax } from '../limits.ts';
+import { otherNameLengthMax, uriLengthMax } from '../limits.ts';
 import type { Role } from '../facts.generated.ts';
 
 /** A role's parsed name restrictions. */
@@ -119,11 +125,8 @@ function checkCommonName(name: string | undefined, rules: NameRules): CommonName
   }
   if (hasControlCharacter(name))
     throw new LockstepError('invalid-input', 'common_name must not contain control characters');
-  if (Array.from(name).length > commonNameLengthMax)
-    throw new LockstepError(
-      'invalid-input',
-      `common_name must be at most ${commonNameLengthMax} characters long (RFC 5280)`,
-    );
+  if (Array.from(name).length > subjectValueLengthMax)
+    throw new LockstepError('invalid-input', `common_name must be at most ${subjectValueLengthMax} characters long`);
   const parsed = parseHostOrEmail(name);
   if (role.cn_validations.includes('disabled')) return { name, parsed, isChecked: false };
   const form = name.includes('@') ? 'email' : 'hostname';
@@ -144,12 +147,17 @@ function findCommonNameViolation(
   if (parsed !== undefined) return findViolation(parsed, rules);
   const { role } = rules;
   if (name.includes('*') && !role.allow_wildcard_certificates) return 'wildcards are not allowed';
-  if (role.enforce_hostnames) return 'it is not a hostname';
+  if (role.enforce_hostnames && !isNumericHostname(name)) return 'it is not a hostname';
+  if (role.enforce_hostnames && isForbiddenAddress(name, rules)) return 'it is not among the allowed IP addresses';
+  if (/@.*@|[*.].*\*/.test(name)) return explainInvalidName(name);
+  const dnsName = parseDnsName(name);
+  if (dnsName !== undefined) return findViolation(dnsName, rules);
   if (role.allow_any_name) return undefined;
   const lower = name.toLowerCase();
   const isListed = rules.domains.some(
     (domain) =>
       (role.allow_bare_domains && domain === lower) ||
+      (role.allow_subdomains && name.endsWith(`.${domain}`)) ||
       (role.allow_glob_domains && domain.includes('*') && matchesGlob(domain, lower)),
   );
   return isListed ? undefined : 'it is not among the allowed domains';
@@ -159,11 +167,24 @@ function checkSan(name: string, rules: NameRules): ParsedHostOrEmail {
   const kind = name.includes('@') ? 'email address' : 'subject alternate name';
   if (hasControlCharacter(name))
     throw new LockstepError('invalid-input', `a ${kind} must not contain control characters`);
-  const parsed = parseHostOrEmail(name);
+  const parsed = parseHostOrEmail(name) ?? parseIrregularSan(name, rules);
   const violation = parsed === undefined ? explainInvalidName(name) : findViolation(parsed, rules);
   if (parsed === undefined || violation !== undefined)
     throw new LockstepError('invalid-input', `${kind} ${name} not allowed by this role: ${violation}`);
   return parsed;
+}
+
+/** Parses a DNS name that is not a hostname, if the role permits its form. The caller must still check the domain. */
+function parseIrregularSan(name: string, rules: NameRules): ParsedHostOrEmail | undefined {
+  if (isForbiddenAddress(name, rules)) return undefined;
+  return !rules.role.enforce_hostnames || parseIpAddress(name) !== undefined ? parseDnsName(name) : undefined;
+}
+
+/** Reports whether `name` is an IP address that the role forbids. Some clients match addresses against DNS names. */
+function isForbiddenAddress(name: string, { role, networks }: NameRules): boolean {
+  const ip = parseIpAddress(name);
+  if (ip === undefined) return false;
+  return !role.allow_ip_sans || (networks.length > 0 && !networks.some((network) => isIpInNetwork(ip, network)));
 }
 
 function explainInvalidName(name: string): string {

@@ -10,10 +10,11 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
-import { withCanonicalForm } from '@lockstep/contract/canonical';
+import { caseInsensitiveField, withCanonicalForm } from '@lockstep/contract/canonical';
 import { resourceNameLengthMax, notBeforeBackdateSecondsDefault } from '../limits.ts';
 import type { Role } from '../facts.generated.ts';
 import { canonicalizeKeyUsage, canonicalizeName } from '../canonical-forms.ts';
+import { policyIdentifiersField } from './policy-identifiers.ts';
 
 const list = (description: string): FieldSpec<readonly string[]> => listField({ default: [], description });
 const offByDefault = (description: string): FieldSpec<boolean> => booleanField({ default: false, description });
@@ -39,7 +40,7 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   allow_glob_domains: offByDefault('treat * in allowed_domains as a glob'),
   allow_wildcard_certificates: onByDefault('allow names such as *.example.com, subject to the other rules'),
   allow_any_name: offByDefault('allow any hostname'),
-  enforce_hostnames: onByDefault('require the common name to be a hostname, wildcard or email address'),
+  enforce_hostnames: onByDefault('require the common name and DNS SANs to be hostnames, wildcards or email addresses'),
   allow_ip_sans: onByDefault('allow IP SANs'),
   allowed_ip_sans_cidr: list('allowed networks for IP SANs; empty allows all'),
   allowed_uri_sans: list('glob patterns of allowed URI SANs; empty allows none'),
@@ -80,18 +81,20 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   use_csr_sans: onByDefault("use the CSR's SANs instead of the request's"),
   ou: list('organizational units of the subject'),
   organization: list('organizations of the subject'),
-  country: list('countries of the subject, two letters each'),
+  country: list('countries of the subject'),
   locality: list('localities of the subject'),
   province: list('provinces of the subject'),
   street_address: list('street addresses of the subject'),
   postal_code: list('postal codes of the subject'),
   no_store: offByDefault('do not store certificates; revocation then requires the certificate itself'),
   require_cn: onByDefault('require a common name'),
-  cn_validations: listField({
-    default: ['email', 'hostname'],
-    description: 'allowed common name formats: email, hostname; or disabled to skip validation',
-  }),
-  policy_identifiers: list('object identifiers of certificate policies'),
+  cn_validations: caseInsensitiveField(
+    listField({
+      default: ['email', 'hostname'],
+      description: 'allowed common name formats: email, hostname; or disabled to skip validation',
+    }),
+  ),
+  policy_identifiers: policyIdentifiersField,
   basic_constraints_valid_for_non_ca: offByDefault('add a basic constraints extension with CA:FALSE'),
   not_before_duration: durationField({
     default: notBeforeBackdateSecondsDefault,

@@ -15,6 +15,7 @@ import { encodeOrganisationAttributes } from '@lockstep/x509/subject';
 import { roleKey } from '../keys.ts';
 import { type NameRules, parseNameRules } from './name-rules.ts';
 import { type Role, roleCodec } from '../facts.generated.ts';
+import { parsePolicy } from './policy-identifiers.ts';
 
 export interface RoleProfile {
   readonly role: Role;
@@ -35,7 +36,7 @@ export function buildRoleProfile(role: Role): RoleProfile {
   const purposes = buildExtendedKeyUsage(role);
   if (purposes !== undefined) rest.push(purposes);
   if (role.basic_constraints_valid_for_non_ca) rest.push(leafBasicConstraints);
-  if (role.policy_identifiers.length > 0) rest.push(buildCertificatePolicies(role.policy_identifiers));
+  if (role.policy_identifiers.length > 0) rest.push(buildCertificatePolicies(role.policy_identifiers.map(parsePolicy)));
   const extensionsFor = (type: KeyType): Buffer => {
     const usageExtension = buildKeyUsage(usage, type);
     return Buffer.concat([...(usageExtension === undefined ? [] : [usageExtension]), ...rest].map(encode));

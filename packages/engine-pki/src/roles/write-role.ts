@@ -2,7 +2,6 @@ import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/en
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { resolveKeySpec } from '@lockstep/x509/generate-key';
-import { rsaBitsMax } from '@lockstep/x509/limits';
 import { signatureBitsAllowed } from '@lockstep/x509/sign-der';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { parseKeyType } from '../certificates/issue-certificate.ts';
@@ -53,7 +52,7 @@ function pickProvidedFields(values: { readonly [name: string]: unknown }): Parti
 
 function saveRole({ state }: Call, name: string, request: Role): Decision<PkiFact> {
   // `no_store` turns off `generate_lease`, because revoking a lease requires the stored certificate.
-  const role = { ...checkRole(request), generate_lease: request.generate_lease && !request.no_store };
+  const role = { ...checkRole(normalizeRole(request)), generate_lease: request.generate_lease && !request.no_store };
   const warnings = [
     ...(role.generate_lease
       ? [
@@ -76,6 +75,16 @@ function saveRole({ state }: Call, name: string, request: Role): Decision<PkiFac
   };
 }
 
+/** Replaces an empty `issuer_ref` or `cn_validations` with its default, as Vault does. */
+function normalizeRole(role: Role): Role {
+  const forms = role.cn_validations.map((form) => form.toLowerCase());
+  return {
+    ...role,
+    issuer_ref: role.issuer_ref === '' ? roleFields.issuer_ref.initial : role.issuer_ref,
+    cn_validations: forms.length === 0 ? roleFields.cn_validations.initial : forms,
+  };
+}
+
 /** Validates a role on write, so that errors surface before the first issuance. */
 function checkRole(role: Role): Role {
   const reject = (rule: string): never => {
@@ -87,7 +96,6 @@ function checkRole(role: Role): Role {
     if (form !== 'email' && form !== 'hostname' && form !== 'disabled')
       reject(`cn_validations "${form}" is not one of email, hostname, disabled`);
   }
-  if (role.cn_validations.length === 0) reject('cn_validations must name a form, or "disabled"');
   if (role.cn_validations.includes('disabled') && role.cn_validations.length > 1)
     reject('cn_validations must be "disabled" alone, or not have it');
   for (const allowed of role.allowed_other_sans) if (allowed !== '*') parseOtherName('allowed_other_sans', allowed);
@@ -101,12 +109,10 @@ function checkRole(role: Role): Role {
   return { ...role, key_bits: resolveKeyBits(role) };
 }
 
-/** Resolves a `key_bits` of 0 to the key type's default size. It must remain 0 for key type `any`. */
+/** Resolves a `key_bits` of 0 to the key type's default size. For key type `any`, it is the minimum for RSA CSRs. */
 function resolveKeyBits(role: Role): number {
-  if (role.key_type !== 'any') return resolveKeySpec(parseKeyType(role.key_type), role.key_bits).bits;
-  if (role.key_bits > rsaBitsMax || role.key_bits !== 0)
-    throw new LockstepError('invalid-input', 'key_bits must be 0 if key_type is "any"');
-  return 0;
+  if (role.key_type === 'any' || role.key_type === 'ed25519') return role.key_bits;
+  return resolveKeySpec(parseKeyType(role.key_type), role.key_bits).bits;
 }
 
 /**

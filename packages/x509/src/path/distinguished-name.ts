@@ -1,7 +1,7 @@
-import { isUtf8 } from 'node:buffer';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DerElement } from '../der-reader.ts';
 import { parseNameAttributes } from '../format-name.ts';
+import { decodeAsn1String } from '../asn1-string.ts';
 
 /**
  * Converts a DER distinguished name to a canonical string for comparison. As in OpenSSL, it ignores the string type,
@@ -31,15 +31,11 @@ export function getAttributeValues(name: Uint8Array, type: Buffer): readonly str
   return attributes.filter((one) => type.equals(one.type)).map((one) => decodeString(one) ?? '');
 }
 
-const [bitString, utf8String, bmpString] = [0x03, 0x0c, 0x1e];
-/** NumericString, PrintableString, TeletexString, IA5String and VisibleString. */
-const singleByteStrings: readonly number[] = [0x12, 0x13, 0x14, 0x16, 0x1a];
+const bitString = 0x03;
 
 function decodeString({ tag, content }: Pick<DerElement, 'tag' | 'content'>): string | undefined {
-  const bytes = Buffer.from(content);
-  if (tag === utf8String && isUtf8(bytes)) return bytes.toString('utf8');
-  if (singleByteStrings.includes(tag)) return bytes.toString('latin1');
-  if (tag === bmpString && bytes.length % 2 === 0) return bytes.swap16().toString('utf16le');
+  const text = decodeAsn1String({ tag, content });
+  if (text !== undefined) return text;
   // Reject unsupported string encodings. OpenSSL decodes some of them as text. Comparing such a name as raw bytes could
   // miss a name constraint that excludes it.
   if (tag !== bitString) throw new LockstepError('invalid-input', 'a name has an unsupported string encoding');

@@ -1,0 +1,34 @@
+// Handles `issuer_ref` in a request body, which Terraform sends. It cannot select an issuer, because that would bypass
+// policies on the `issuer/NAME/…` paths.
+import type { Call } from '@lockstep/contract/engine';
+import { fieldError } from '@lockstep/contract/errors';
+import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import type { IssuerPathParams, RolePathParams } from '../certificates/issue-fields.ts';
+import { resourceNameLengthMax } from '../limits.ts';
+import { requireRole } from '../roles/role-profile.ts';
+import { findIssuer } from './load-issuer.ts';
+
+export const expectedIssuerFields: { readonly issuer_ref: FieldSpec<string> } = {
+  issuer_ref: textField({
+    default: 'default',
+    max: resourceNameLengthMax,
+    description: 'must be "default" or the issuer that this path uses; the issuer/NAME paths select another one',
+  }),
+};
+
+/** Wraps a handler so that it signs with the role's or the default issuer, and rejects an `issuer_ref` for another one. */
+export function withExpectedIssuer<V extends IssuerPathParams & Partial<RolePathParams>, R>(
+  handle: (call: Call, values: V) => R,
+): (call: Call, values: V) => R {
+  return (call, values) => {
+    const { role, issuer_ref: expected = '' } = values;
+    const actual = role === undefined ? 'default' : requireRole(call.state, role).profile.role.issuer_ref;
+    const isSet = expected !== '' && expected !== 'default';
+    if (isSet && findIssuer(call.state, expected)?.id !== findIssuer(call.state, actual)?.id)
+      throw fieldError(
+        'issuer_ref',
+        `cannot select another issuer on this path; use the path under issuer/${expected}/`,
+      );
+    return handle(call, { ...values, issuer_ref: actual });
+  };
+}

@@ -1,0 +1,39 @@
+// Regression tests for problems that Vault's users reported.
+import { expect, test } from 'vitest';
+import { describeIssuance, type IssuanceRequest, openssl } from './openssl.fixture.ts';
+import { createTestPkiMount, issue } from './pki-mount.fixture.ts';
+
+const web = '/CN=web.example.com';
+const upn = '1.3.6.1.4.1.311.20.2.3;UTF8:ann@example.com';
+const intermediate = 'root/sign-intermediate';
+const policies = JSON.stringify([
+  { oid: '1.2.3', notice: 'Test, only' },
+  { oid: '1.2.4', cps: 'https://example.com/cps' },
+]);
+
+// biome-ignore format: a table
+test.for<readonly [string, string, IssuanceRequest, string | RegExp]>([
+  ['keeps the SANs of a SHA-1 CSR', 'https://github.com/hashicorp/vault/issues/2451', { csr: `${web} -newkey rsa:2048 -sha1 -addext subjectAltName=DNS:a.example.com` }, 'DNS:a.example.com'],
+  ['signs an empty CSR if IP SANs are forbidden', 'https://github.com/hashicorp/vault/issues/2553', { role: { allow_ip_sans: false }, csr: '/', body: { common_name: 'a.example.com' } }, 'Subject: CN=a.example.com\n'],
+  ['marks CA basic constraints as critical', 'https://github.com/hashicorp/vault/issues/4529', { path: intermediate, csr: '/CN=Sub -addext basicConstraints=CA:true', body: { use_csr_values: true } }, 'Basic Constraints: critical\nCA:TRUE'],
+  ['prefers uri_sans to the URIs of a CA CSR', 'https://github.com/hashicorp/vault/issues/6504', { path: intermediate, csr: '/CN=sub -addext subjectAltName=URI:spiffe://a', body: { uri_sans: 'spiffe://b' } }, '\nDNS:sub, URI:spiffe://b\n'],
+  ['allows an email address as a bare domain', 'https://github.com/hashicorp/vault/issues/12659', { role: { allowed_domains: 'ann@example.com', allow_bare_domains: true }, body: { common_name: 'ann@example.com' } }, 'email:ann@example.com'],
+  ['adds other_sans to an intermediate', 'https://github.com/hashicorp/vault/issues/13157', { path: intermediate, csr: '/CN=Sub', body: { other_sans: upn } }, /UPN:+ann@example.com/],
+  ['matches a wildcard against a glob', 'https://github.com/hashicorp/vault/issues/13530', { role: { allowed_domains: '*.*.test', allow_glob_domains: true }, body: { common_name: '*.a.test' } }, 'DNS:*.a.test'],
+  ['encodes policy qualifiers', 'https://github.com/hashicorp/vault/pull/15751', { role: { policy_identifiers: policies }, csr: web }, 'Policy: 1.2.3\nUser Notice:\nExplicit Text: Test, only\nPolicy: 1.2.4\nCPS: https://example.com/cps'],
+  ['signs an EC key with key_type=any and key_bits=2048', 'https://github.com/hashicorp/vault/pull/16246', { role: { key_bits: 2048 }, csr: web }, 'P-256'],
+  ['writes one SAN extension for an otherName', 'https://github.com/hashicorp/vault/pull/16700', { path: 'sign-verbatim', csr: `${web} -addext subjectAltName=otherName:${upn}` }, /^(?!(.*Alternative Name){2}).*UPN/s],
+  ['reports omitted subject attributes', 'https://github.com/hashicorp/vault/issues/17313', { csr: `/O=Shop${web}` }, /Subject: CN=web.example.com\n.*Warnings: .*O=Shop/s],
+  ['ignores case in globs', 'https://github.com/hashicorp/vault/issues/20562', { role: { allowed_domains: '*.shop.test', allow_glob_domains: true }, body: { common_name: 'A.SHOP.TEST' } }, 'DNS:a.shop.test'],
+])('%s (%s)', async ([, , request, expected]) => {
+  expect(await describeIssuance(request)).toMatch(expected);
+});
+
+test('imports a bundle with EC parameters (https://github.com/hashicorp/vault/issues/16667)', async () => {
+  const key = openssl('ecparam -genkey -name prime256v1');
+  const pem_bundle = openssl('req -x509 -key key -subj /CN=Imported', { key }) + key;
+  expect(await issue(await createTestPkiMount(), { pem_bundle }, 'config/ca')).toMatchObject({
+    imported_issuers: [expect.any(String)],
+    imported_keys: [expect.any(String)],
+  });
+});
