@@ -26,6 +26,7 @@ export async function runLdapScenario(
     await write(`auth/ldap/groups/${name}`, { policies: 'reader' });
   }
   for (const kind of ['users', 'groups']) await send({ operation: 'delete', path: `auth/ldap/${kind}/gone` });
+  await send({ operation: 'read', path: 'identity/oidc/.well-known/openid-configuration' });
   await write('identity/oidc/config', { issuer: 'https://lockstep.example.com' });
   for (const name of ['web', 'gone']) {
     await write(`identity/oidc/key/${name}`, { algorithm: 'ES256', allowed_client_ids: 'recorded' });

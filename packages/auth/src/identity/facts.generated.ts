@@ -200,11 +200,14 @@ export const oidcRoleDeletedCodec: wire.MessageCodec<OidcRoleDeleted> = wire.mes
 
 /** Settings shared by all OIDC identity tokens. Used both in the log and in the state. */
 export interface OidcConfig {
-  /** Issuer URL for identity tokens. If empty, the cluster's address is used. */
+  /** Issuer URL for identity tokens. If empty, the default issuer is used. */
   readonly issuer: string;
+  /** The cluster's address when the default issuer was first used. Since fact version 4. */
+  readonly defaultIssuer: string;
 }
 export const oidcConfigCodec: wire.MessageCodec<OidcConfig> = wire.message({
   issuer: wire.text(1),
+  defaultIssuer: wire.text(2),
 });
 
 export type IdentityFact =

@@ -41,6 +41,22 @@ async function verifyToken(tried: EngineHarness, token: string): Promise<JWTPayl
   return (await jwtVerify(token, createLocalJWKSet(jwks as { keys: [] }), options)).payload;
 }
 
+it.each(['oidc/token/web', 'oidc/.well-known/openid-configuration'])(
+  'the default issuer survives membership changes after a read of %s',
+  async (path) => {
+    let address = 'https://first.example';
+    const cluster = { address: () => address, rollback: () => undefined, loginMount: () => undefined };
+    const caller = { ...harnessCaller, entityId: 'e-1', identity: ann };
+    const tried = tryEngine(identity, { random: randomBytes, mountPath: 'identity/', caller, cluster });
+    await tried.request('write', 'oidc/key/k', { algorithm: 'ES256', allowed_client_ids: '*' });
+    await tried.request('write', 'oidc/role/web', { key: 'k' });
+    await tried.request('read', path);
+    address = 'https://second.example';
+    await tried.request('write', 'oidc/config', { issuer: '' });
+    expect((await verifyToken(tried, await issueToken(tried))).iss).toBe('https://first.example/v1/identity/oidc');
+  },
+);
+
 describe('an identity token', () => {
   it.each(['RS256', 'ES384', 'EdDSA'])(
     "signed with %s carries the caller's claims and is publicly verifiable",

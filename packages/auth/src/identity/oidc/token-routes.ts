@@ -1,6 +1,7 @@
 import {
   type Call,
   type Decision,
+  type Expectation,
   observe,
   type Reply,
   type Route,
@@ -18,20 +19,32 @@ import { jwksCacheSeconds, nameLengthMax, signedTokenLengthMax } from '../limits
 import { readEntity } from '../read-identity.ts';
 import { renderClaims } from './claims.ts';
 import { signatureAlgorithms } from './key-routes.ts';
-import { type IdentityFact, oidcConfigCodec } from '../facts.generated.ts';
+import { type IdentityFact, type OidcConfig, oidcConfigCodec } from '../facts.generated.ts';
 import { findRole } from './role-routes.ts';
 import { findSigningKey, isActiveKeyVersion, listPublishedKeyVersions } from './signing-keys.ts';
 
 const route = createRouteFactory<IdentityFact>();
 
-function readConfiguredIssuer(call: Pick<Call, 'state'>): string {
-  const { value } = observe(call.state, oidcConfigStorageKey);
-  return value === undefined ? '' : oidcConfigCodec.decode(value).issuer;
+function readConfig(call: Pick<Call, 'state'>): { readonly config: OidcConfig; readonly unchanged: Expectation } {
+  const { value, unchanged } = observe(call.state, oidcConfigStorageKey);
+  return { config: value === undefined ? oidcConfigCodec.initial : oidcConfigCodec.decode(value), unchanged };
 }
 
 /** Returns the `iss` claim, which is also the base URL of the discovery documents. */
 function getIssuerUrl(call: Call): string {
-  return `${readConfiguredIssuer(call) || call.cluster.address()}/v1/${call.mount.path}oidc`;
+  const { issuer, defaultIssuer } = readConfig(call).config;
+  return `${issuer || defaultIssuer || call.cluster.address()}/v1/${call.mount.path}oidc`;
+}
+
+/** Extends a decision to store the default issuer on its first use, so that membership changes do not affect it. */
+function pinDefaultIssuer(call: Call, decision: Decision<IdentityFact>): Decision<IdentityFact> {
+  const { config, unchanged } = readConfig(call);
+  if (config.issuer !== '' || config.defaultIssuer !== '' || call.factVersion < 4) return decision;
+  return {
+    ...decision,
+    facts: [{ type: 'oidcConfigStored', issuer: '', defaultIssuer: call.cluster.address() }],
+    expects: [...(decision.expects ?? []), unchanged],
+  };
 }
 
 /** Signs an identity token for the caller's entity, with the role's claims and TTL. */
@@ -63,10 +76,10 @@ async function signToken(call: Call, input: { readonly name: string }): Promise<
   const token = await new SignJWT(claims)
     .setProtectedHeader({ alg: key.algorithm, kid: signing.id })
     .sign(loadStoredPrivateKey(signing.pkcs8));
-  return {
+  return pinDefaultIssuer(call, {
     expects: [unchanged, sameKey],
     reply: { data: { client_id: role.clientId, token, ttl: role.ttlSeconds } },
-  };
+  });
 }
 
 /** Reports whether a token was signed by this mount, has not expired and belongs to an enabled entity. */
@@ -143,7 +156,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
         subject_types_supported: ['public'],
         id_token_signing_alg_values_supported: signatureAlgorithms,
       };
-      return { reply: rawJsonReply(body, cacheHeaders) };
+      return pinDefaultIssuer(call, { reply: rawJsonReply(body, cacheHeaders) });
     },
   }),
   route({
@@ -168,7 +181,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
     path: 'oidc/config',
     summary: 'Read the identity token issuer',
     fields: {},
-    handle: (call) => ({ reply: { data: { issuer: readConfiguredIssuer(call) } } }),
+    handle: (call) => ({ reply: { data: { issuer: readConfig(call).config.issuer } } }),
   }),
   route({
     operation: 'write',
@@ -181,15 +194,17 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
         max: nameLengthMax,
       }),
     },
-    handle: (_call, { issuer }) => {
+    handle: (call, { issuer }) => {
       if (issuer !== '' && URL.parse(issuer)?.origin !== issuer.replace(/\/$/, ''))
         throw new LockstepError(
           'invalid-input',
           'invalid issuer, which must include only a scheme, host, and optional port (e.g. https://example.com:8200)',
         );
+      const { config, unchanged } = readConfig(call);
       const warnings = ['Tokens signed with the previous issuer will no longer verify.'];
       return {
-        facts: [{ type: 'oidcConfigStored', issuer: issuer.replace(/\/$/, '') }],
+        expects: [unchanged],
+        facts: [{ type: 'oidcConfigStored', ...config, issuer: issuer.replace(/\/$/, '') }],
         reply: issuer === '' ? {} : { warnings },
       };
     },
