@@ -35,7 +35,7 @@ test('on SIGTERM a leader under load transfers leadership, then finishes its req
     (await node.call('GET', 'sys/leader')).body['is_self'] === true;
   await leader.until('it leads', async () => {
     if (await isLeader(leader)) return true;
-    await leader.call('POST', 'sys/step-down');
+    await leader.call('POST', 'sys/cluster/transfer', { node: leader.name });
     return false;
   });
 

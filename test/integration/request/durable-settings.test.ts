@@ -70,10 +70,11 @@ async function triggerLockout(name: string): Promise<readonly number[]> {
 }
 
 test(
-  'security settings survive a leader change',
+  'security settings survive a step-down requested at a follower',
   async () => {
     const first = await cluster.waitForLeader();
-    expect((await cluster.call(first, 'PUT', 'sys/step-down')).status).toBe(204);
+    const follower = cluster.nodes.find(({ name }) => name !== first.name) ?? expect.unreachable();
+    expect((await cluster.call(follower, 'PUT', 'sys/step-down')).status).toBe(204);
     const next = await vi.waitUntil(
       async () => {
         const leader = await cluster.leader();

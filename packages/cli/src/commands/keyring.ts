@@ -47,12 +47,12 @@ function keyStatus(connect: SessionFactory): Command {
 }
 
 function stepDown(connect: SessionFactory): Command {
-  return command('step-down', 'have the node give up leadership, if it is the leader', ['lockstep step-down']).action(
+  return command('step-down', 'make the leader transfer leadership to another node', ['lockstep step-down']).action(
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       printResponse(terminal, await api.call('write', 'sys/step-down'), {
         format,
-        done: 'Success! The node is not the leader.',
+        done: 'Success! The leader stepped down.',
       });
     },
   );

@@ -112,9 +112,9 @@ export async function seal(node: NodeContext, request: ApiRequest): Promise<ApiR
   return { kind: 'reply', requestId: request.requestId, reply: {} };
 }
 
-/** Transfers leadership to another node if this node is the leader. */
+/** Makes the leader transfer leadership. A follower forwards the request to the leader. */
 export async function handleStepDown(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['update', 'sudo']);
-  if (node.consensus.status().raft.role === 'leader') await requestLeadershipTransfer(node.consensus, undefined);
+  await requestLeadershipTransfer(node.consensus, undefined);
   return { kind: 'reply', requestId: request.requestId, reply: {} };
 }
