@@ -18,3 +18,16 @@ tests:
           - { labels: '{alertname="LockstepDown", instance="a"}', value: 1 }
           - { labels: '{alertname="LockstepSealed", instance="b"}', value: 1 }
           - { labels: '{alertname="LockstepNoLeader"}', value: 1 }
+  - name: one node cannot reload a certificate that expires in a day
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_tls_certificate_reload_failed{instance="a"}', values: 1+0x10 }
+      - { series: 'lockstep_tls_certificate_reload_failed{instance="b"}', values: 1 0+0x9 }
+      - { series: 'lockstep_tls_certificate_expiry_timestamp_seconds{instance="a"}', values: 86400+0x10 }
+      - { series: 'lockstep_tls_certificate_expiry_timestamp_seconds{instance="b"}', values: 864000+0x10 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing", alertname=~"LockstepCertificate.*"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="LockstepCertificateReloadFailed", instance="a"}', value: 1 }
+          - { labels: '{alertname="LockstepCertificateExpiring", instance="a"}', value: 1 }

@@ -63,6 +63,20 @@ groups:
         annotations:
           summary: 'leases cannot be revoked'
           description: '`lockstep lease stuck` lists the leases and their errors.'
+      - alert: LockstepCertificateReloadFailed
+        expr: lockstep_tls_certificate_reload_failed == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.instance }} cannot use its new {{ $labels.transport }} certificate'
+          description: 'It keeps the previous one. Fix the files before a restart; the log event certificate-reload-failed has the reason.'
+      - alert: LockstepCertificateExpiring
+        expr: lockstep_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'the {{ $labels.transport }} certificate of {{ $labels.instance }} expires within 7 days'
+          description: 'Replace the files; no restart is needed: docs/operations/tls.md.'
       - alert: LockstepClockSkew
         expr: abs(lockstep_raft_clock_offset_seconds) > 10
         for: 10m

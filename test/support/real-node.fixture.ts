@@ -89,6 +89,14 @@ export class RealNode {
     return readFileSync(this.auditFile, 'utf8');
   }
 
+  get caFile(): string {
+    return this.#cluster.caFile;
+  }
+
+  async reloadCertificates(): Promise<void> {
+    await this.#node?.reloadCertificates();
+  }
+
   async reopenAudit(): Promise<void> {
     await this.#node?.reopenAudit();
   }

@@ -28,13 +28,18 @@ export class BoundedConnections<Group> {
     const remote = formatRemoteAddress(socket);
     this.remove(remote);
     if (!this.hasRoom) this.#evictOne();
-    this.#groupByRemote.set(remote, group);
-    const members = this.#groups.get(group);
-    if (members === undefined) this.#groups.set(group, new Map([[remote, socket]]));
-    else members.set(remote, socket);
+    this.#insert(remote, socket, group);
     socket.once('close', () => {
-      if (this.#groups.get(group)?.get(remote) === socket) this.remove(remote);
+      if (this.#find(remote) === socket) this.remove(remote);
     });
+  }
+
+  /** Moves a tracked connection to another group, and marks it as recently active. */
+  move(remote: string, group: Group): void {
+    const socket = this.#find(remote);
+    if (socket === undefined) return;
+    this.remove(remote);
+    this.#insert(remote, socket, group);
   }
 
   /** Marks a connection as recently active. `remote` comes from `formatRemoteAddress`. */
@@ -63,6 +68,18 @@ export class BoundedConnections<Group> {
 
   closeAll(): void {
     for (const group of this.#groups.keys()) this.closeGroup(group);
+  }
+
+  #find(remote: string): Socket | undefined {
+    const group = this.#groupByRemote.get(remote);
+    return group === undefined ? undefined : this.#groups.get(group)?.get(remote);
+  }
+
+  #insert(remote: string, socket: Socket, group: Group): void {
+    this.#groupByRemote.set(remote, group);
+    const members = this.#groups.get(group);
+    if (members === undefined) this.#groups.set(group, new Map([[remote, socket]]));
+    else members.set(remote, socket);
   }
 
   #evictOne(): void {

@@ -59,6 +59,7 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
   process.on('SIGUSR1', () => log.info('signal-ignored', { signal: 'SIGUSR1' }));
   // Register this early, so that SIGHUP doesn't kill a node that is still waiting for a join token.
   process.on('SIGHUP', () => {
+    void node?.reloadCertificates();
     node?.reopenAudit().then(
       () => log.info('audit-reopened'),
       (error: unknown) => log.error('audit-not-reopened', toErrorLogFields(error)),

@@ -5,12 +5,24 @@ import type { Server, Socket } from 'node:net';
  * listeners are registered.
  */
 export function filterConnections(server: Server, isAllowed: (socket: Socket) => boolean): void {
+  interceptConnections(server, (socket, accept) => {
+    if (isAllowed(socket)) accept();
+    else socket.destroy();
+  });
+}
+
+/**
+ * Passes each new connection to `intercept`, which must eventually call `accept` or destroy the socket. Call after all
+ * `connection` listeners are registered.
+ */
+export function interceptConnections(server: Server, intercept: (socket: Socket, accept: () => void) => void): void {
   const listeners = server.listeners('connection');
   server.removeAllListeners('connection');
   server.on('connection', (socket: Socket) => {
     // Keep a permanent error listener, because later owners of the socket may remove theirs.
     socket.on('error', () => undefined);
-    if (isAllowed(socket)) for (const listener of listeners) Reflect.apply(listener, server, [socket]);
-    else socket.destroy();
+    intercept(socket, () => {
+      for (const listener of listeners) Reflect.apply(listener, server, [socket]);
+    });
   });
 }

@@ -2,9 +2,19 @@ import type { Server, Socket } from 'node:net';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { BoundedConnections, getNetworkPrefix, formatRemoteAddress } from '@lockstep/net/bounded-connections';
-import { filterConnections } from '@lockstep/core/peers/filter-connections';
+import { isAddressInCidrs } from '@lockstep/net/cidr';
+import { interceptConnections } from '@lockstep/core/peers/filter-connections';
 import { HandshakeLimiter } from '@lockstep/core/peers/handshake-limiter';
 import { inFlightRequestBytesMax, unauthenticatedInFlightBytesMax } from './limits.ts';
+import { normalizeRemoteAddress } from './credentials.ts';
+import { type ForwardedForConfig, type RequestOrigin, resolveRequestOrigin } from './proxy/forwarded-headers.ts';
+import { type ProxyProtocolConfig, readProxyHeader } from './proxy/proxy-protocol.ts';
+
+/** The load balancers that a listener trusts to report client addresses. By default it trusts none. */
+export interface ProxyConfig {
+  readonly protocol?: ProxyProtocolConfig | undefined;
+  readonly forwardedFor?: ForwardedForConfig | undefined;
+}
 
 /** The token lookups that a listener needs to classify its connections. */
 export interface TokenChecker {
@@ -28,6 +38,10 @@ export interface MemoryReservation extends Disposable {
 
 interface TrackedConnection {
   readonly socket: Socket;
+  /** The TCP peer or the address in its PROXY header, and whether that address may send `X-Forwarded-For`. */
+  source: { readonly address: string; readonly isTrustedProxy: boolean };
+  /** Client of the latest request. */
+  clientAddress: string;
   kind: 'unauthenticated' | 'authenticated' | 'closed';
   heldBytes: number;
 }
@@ -40,6 +54,7 @@ interface TrackedConnection {
  */
 export class ConnectionTracker {
   readonly #tokenChecker: TokenChecker;
+  readonly #proxy: ProxyConfig;
   readonly #unauthenticated: BoundedConnections<string>;
   readonly #authenticated: BoundedConnections<string>;
   readonly #handshakeLimiter = new HandshakeLimiter();
@@ -49,7 +64,9 @@ export class ConnectionTracker {
   constructor(
     tokenChecker: TokenChecker,
     limits: { readonly connectionsMax: number; readonly unauthenticatedMax: number },
+    proxy: ProxyConfig = {},
   ) {
+    this.#proxy = proxy;
     this.#tokenChecker = tokenChecker;
     this.#unauthenticated = new BoundedConnections(limits.unauthenticatedMax);
     this.#authenticated = new BoundedConnections(limits.connectionsMax);
@@ -57,13 +74,40 @@ export class ConnectionTracker {
 
   /** Starts tracking the connections of a TCP or TLS server. */
   watch(server: Server): void {
-    filterConnections(server, (socket) => {
+    const { protocol } = this.#proxy;
+    interceptConnections(server, (socket, accept) => {
       // A socket without an address is either closed or a wrapper around one that is already tracked.
-      if (socket.remotePort === undefined) return true;
-      if (!this.#handshakeLimiter.tryAdmit(getNetworkPrefix(socket))) return false;
-      this.#admit(socket);
-      return true;
+      if (socket.remotePort === undefined) return accept();
+      const peer = normalizeRemoteAddress(socket.remoteAddress);
+      const isAuthorized =
+        protocol !== undefined &&
+        (protocol.behavior === 'use_always' || isAddressInCidrs(protocol.authorizedCidrs, peer));
+      if (!isAuthorized && (protocol?.behavior === 'deny_unauthorized' || !this.#allowsHandshake(peer)))
+        return void socket.destroy();
+      const connection = this.#admit(socket, peer);
+      if (protocol === undefined) return accept();
+      readProxyHeader(socket, (address = peer) => {
+        if (!isAuthorized) return accept();
+        if (!this.#allowsHandshake(address)) return void socket.destroy();
+        connection.source = this.#describeSource(address);
+        this.#setClientAddress(connection, address);
+        accept();
+      });
     });
+  }
+
+  /** Determines the client of a request, and counts the connection toward that client's limits. */
+  resolveOrigin(remote: string, headerValues: (name: string) => readonly string[]): RequestOrigin {
+    const { protocol, forwardedFor } = this.#proxy;
+    const connection = this.#connections.get(remote);
+    // After a connection has closed, its PROXY header is unknown. The proxy's address must not replace the client's.
+    const source =
+      connection?.source ??
+      this.#describeSource(protocol === undefined ? normalizeRemoteAddress(remote.replace(/:\d+$/, '')) : '');
+    if (forwardedFor === undefined) return source;
+    const origin = resolveRequestOrigin(forwardedFor, source, headerValues);
+    if (connection !== undefined) this.#setClientAddress(connection, origin.address);
+    return origin;
   }
 
   /** Records activity on a connection, which makes its eviction less likely. */
@@ -81,13 +125,16 @@ export class ConnectionTracker {
    */
   authenticate(remote: string, token: Secret | undefined): boolean {
     const connection = this.#connections.get(remote);
-    if (connection?.kind === 'authenticated') return true;
+    // A proxy reuses its connection for other clients, so each request needs its own token.
+    if (connection?.kind === 'authenticated')
+      return !connection.source.isTrustedProxy || (token !== undefined && this.#tokenChecker.isAlive(token));
     if (token === undefined || connection?.kind !== 'unauthenticated' || !this.#tokenChecker.isAlive(token))
       return false;
-    this.#handshakeLimiter.exempt(getNetworkPrefix(connection.socket));
+    const network = getNetworkPrefix({ remoteAddress: connection.clientAddress });
+    this.#handshakeLimiter.exempt(network);
     if (!this.#authenticated.hasRoom) return true;
     this.#unauthenticated.remove(remote);
-    this.#authenticated.add(connection.socket, getNetworkPrefix(connection.socket));
+    this.#authenticated.add(connection.socket, network);
     this.#heldBytes.unauthenticated -= connection.heldBytes;
     this.#heldBytes.authenticated += connection.heldBytes;
     connection.kind = 'authenticated';
@@ -99,7 +146,7 @@ export class ConnectionTracker {
    */
   async authenticateAfterCatchUp(remote: string, token: Secret | undefined): Promise<boolean> {
     if (token === undefined || this.authenticate(remote, token)) return token !== undefined;
-    await this.#tokenChecker.catchUp(token, this.#connections.get(remote)?.socket.remoteAddress ?? '');
+    await this.#tokenChecker.catchUp(token, this.#connections.get(remote)?.clientAddress ?? '');
     return this.authenticate(remote, token);
   }
 
@@ -137,15 +184,43 @@ export class ConnectionTracker {
     };
   }
 
-  #admit(socket: Socket): void {
+  #describeSource(address: string): TrackedConnection['source'] {
+    const cidrs = this.#proxy.forwardedFor?.authorizedCidrs;
+    return { address, isTrustedProxy: cidrs !== undefined && isAddressInCidrs(cidrs, address) };
+  }
+
+  /** Applies the handshake rate limit. A proxy that terminates TLS is exempt, because it connects for all its clients. */
+  #allowsHandshake(address: string): boolean {
+    return (
+      this.#handshakeLimiter.tryAdmit(getNetworkPrefix({ remoteAddress: address })) ||
+      this.#describeSource(address).isTrustedProxy
+    );
+  }
+
+  #setClientAddress(connection: TrackedConnection, address: string): void {
+    if (connection.clientAddress === address) return;
+    connection.clientAddress = address;
+    this.#unauthenticated.move(formatRemoteAddress(connection.socket), getNetworkPrefix({ remoteAddress: address }));
+  }
+
+  #admit(socket: Socket, address: string): TrackedConnection {
     const remote = formatRemoteAddress(socket);
-    const connection: TrackedConnection = { socket, kind: 'unauthenticated', heldBytes: 0 };
+    // Connections to different local addresses can share a remote port. They must not share a PROXY header.
+    if (this.#proxy.protocol !== undefined) this.close(remote);
+    const connection: TrackedConnection = {
+      socket,
+      source: this.#describeSource(address),
+      clientAddress: address,
+      kind: 'unauthenticated',
+      heldBytes: 0,
+    };
     this.#connections.set(remote, connection);
     this.#unauthenticated.add(socket, getNetworkPrefix(socket));
     socket.once('close', () => {
       this.#markClosed(connection);
       if (this.#connections.get(remote) === connection) this.#connections.delete(remote);
     });
+    return connection;
   }
 
   #closeLargestConsumer(): void {

@@ -81,6 +81,12 @@ export const socketIdleTimeoutMs = 120_000;
  */
 export const uploadResponseTimeoutMs: number = 30 * 60_000;
 export const tlsHandshakeTimeoutMs = 5_000;
+/** Timeout for the first bytes of a connection that may start with a PROXY header. Vault uses the same value. */
+export const proxyHeaderTimeoutMs = 10_000;
+/** Maximum size of a PROXY header. The extensions that load balancers add take a few hundred bytes. */
+export const proxyHeaderBytesMax: number = 4 * KiB;
+/** Interval between reads of a listener's certificate files. */
+export const certificatePollIntervalMs = 2_000;
 /** Interval between Node's checks for timed-out requests. */
 export const connectionTimeoutCheckIntervalMs = 1_000;
 /**

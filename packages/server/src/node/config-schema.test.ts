@@ -91,6 +91,19 @@ test.each<[object, string]>([
   expect(() => readTestConfig(overrides)).not.toThrow('canary');
 });
 
+test.each<[object, string]>([
+  [{ proxy_protocol_behavior: 'allow_authorized' }, 'proxy_protocol_authorized_addrs is required'],
+  [{ proxy_protocol_authorized_addrs: '::1' }, 'proxy_protocol_authorized_addrs requires proxy_protocol_behavior'],
+  [{ x_forwarded_for_authorized_addrs: '::1, 127.0.0.0/33' }, 'x_forwarded_for_authorized_addrs[1] must be an IP'],
+  [{ x_forwarded_for_client_cert_header: 'a' }, 'x_forwarded_for_client_cert_header requires x_forwarded_for_auth'],
+  [
+    { x_forwarded_for_client_cert_header_decoders: 'URL,X' },
+    'x_forwarded_for_client_cert_header_decoders[1] must be URL',
+  ],
+])('rejects the load balancer settings %j', (settings, message) => {
+  expect(() => readTestConfig({ http: { ...http, ...settings } })).toThrow(`http.${message}`);
+});
+
 test('accepts empty YAML sections, which parse as null', () => {
   expect(readTestConfig({ disk: null, database_plugins: null, pod_token_hosts: null })).toEqual(readTestConfig({}));
 });

@@ -79,6 +79,11 @@ export function createDynamicNodeSchema(context: ConfigContext): z.ZodType<Dynam
         rejectConfigValue([key], 'is the former name of auto_join; set only auto_join');
       if (given[key]?.nodes.includes(api) === false)
         rejectConfigValue([key, 'nodes'], `must include this node, ${api}`);
+      if (given[key] !== undefined && http.listener.proxy?.forwardedFor?.rejectsMissing === true)
+        rejectConfigValue(
+          ['http', 'x_forwarded_for_reject_not_present'],
+          'must be false with auto_join, because nodes connect directly',
+        );
       return {
         ...toCommonConfig(given, context),
         autoJoin: given[key],

@@ -11,12 +11,27 @@ import { createConfigContextSchema, createDynamicNodeSchema, createStaticNodeSch
 import type { AutoJoinConfig } from '../features/cluster/auto-join/protocol.ts';
 import type { TracesConfig } from '../telemetry/tracing/traces.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';
+import type { ProxyConfig } from '../listeners/connection-tracker.ts';
+
+/** Absolute paths of PEM files. The files of `chain` are concatenated, leaf first. */
+export interface TlsFiles {
+  readonly chain: readonly string[];
+  readonly key: string;
+}
+
+export interface ListenerTls {
+  readonly certPem: string;
+  readonly keyPem: string;
+  /** Files from which the listener reloads the certificate and key. */
+  readonly files?: TlsFiles;
+}
 
 export interface ListenerConfig {
   readonly host: string;
   readonly port: number;
   /** PEM certificate and key. Undefined means plaintext, which is allowed only in `dev` mode on loopback. */
-  readonly tls: { readonly certPem: string; readonly keyPem: string } | undefined;
+  readonly tls: ListenerTls | undefined;
+  readonly proxy?: ProxyConfig;
   /** True if `tls_min_version` is `tls13`. The gRPC listener always requires TLS 1.3. */
   readonly requiresTls13?: boolean;
   /**

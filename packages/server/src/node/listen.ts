@@ -4,6 +4,9 @@ import { createConsoleHandler } from '../listeners/http/console-pages.ts';
 import { type HttpListener, startHttpListener } from '../listeners/http/http-server.ts';
 import { shutdownRequestWaitMs, shutdownBackgroundWaitMs } from '../limits.ts';
 import { createTlsResolverForJoiningNodes } from './open-members.ts';
+import { startCertificateReloaders } from './certificate-reloader.ts';
+import { startCertificateRenewal } from './certificate-renewal.ts';
+import { registerCertificateGauges } from '../telemetry/metrics/certificate-gauges.ts';
 import type { ListenerConfig } from './config.ts';
 import { logCertificateValidityErrors } from './listener-certificate.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
@@ -15,7 +18,11 @@ export async function startListeners(
   node: NodeContext,
   opened: AsyncDisposableStack,
   nowMs: () => number,
-): Promise<{ readonly http: HttpListener; readonly grpc: GrpcListener }> {
+): Promise<{
+  readonly http: HttpListener;
+  readonly grpc: GrpcListener;
+  readonly reloadCertificates: () => Promise<void>;
+}> {
   const { config, sealController, log } = node;
   const common = {
     handle: createRequestHandler(node),
@@ -54,13 +61,21 @@ export async function startListeners(
   closing.push(grpc.close);
   // On shutdown, before the listeners drain, limit how long requests may wait for Raft.
   opened.defer(() => pendingWrites.waits.shorten(shutdownRequestWaitMs));
-  return { http, grpc };
+  const reloaders = startCertificateReloaders(node, { http, grpc }, opened);
+  registerCertificateGauges(node.metrics.registry, () => reloaders.map(({ status }) => status));
+  const renewIfDue = startCertificateRenewal(node, opened);
+  const reloadCertificates = async (): Promise<void> => {
+    await renewIfDue();
+    await Promise.all(reloaders.map((reloader) => reloader.reload()));
+  };
+  return { http, grpc, reloadCertificates };
 }
 
 function toListenerOptions({
   host,
   port,
   tls,
-}: ListenerConfig): Pick<Parameters<typeof startHttpListener>[0], 'host' | 'port' | 'tls'> {
-  return { host, port, tls: tls === undefined ? undefined : { cert: tls.certPem, key: tls.keyPem } };
+  proxy,
+}: ListenerConfig): Pick<Parameters<typeof startHttpListener>[0], 'host' | 'port' | 'tls' | 'proxy'> {
+  return { host, port, proxy, tls: tls === undefined ? undefined : { cert: tls.certPem, key: tls.keyPem } };
 }

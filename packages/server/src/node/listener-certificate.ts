@@ -1,11 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import type { NodeConfig } from './config.ts';
+import { createSecureContext } from 'node:tls';
+import type { ListenerTls, NodeConfig } from './config.ts';
 import type { Logger } from '../telemetry/log.ts';
-
-interface ListenerTls {
-  readonly certPem: string;
-  readonly keyPem: string;
-}
 
 /**
  * Returns the reason why a listener's certificate and key are unusable, if any. The validity period is checked
@@ -19,6 +15,8 @@ export function findCertificateProblem({ certPem, keyPem }: ListenerTls): string
   if (!certificate.checkPrivateKey(key)) return 'does not match its private key';
   if ((certificate.subjectAltName ?? '') === '')
     return 'names no host: clients take names from subject alternative names only (RFC 9525 6.1)';
+  if (tryParse(() => createSecureContext({ cert: certPem, key: keyPem })) === undefined)
+    return 'cannot be used for TLS: the chain is malformed, or a key or signature is too weak';
   return undefined;
 }
 
@@ -32,12 +30,21 @@ export function logCertificateValidityErrors(
   nowMs: number,
 ): void {
   for (const [transport, { tls }] of Object.entries({ http, grpc })) {
-    if (tls === undefined) continue;
-    const { validFromDate, validToDate } = new X509Certificate(tls.certPem);
-    const logError = (reason: string): void => log.error('certificate-refused-by-clients', { transport, reason });
-    if (nowMs > validToDate.getTime()) logError(`it expired at ${validToDate.toISOString()}`);
-    if (nowMs < validFromDate.getTime()) logError(`it is not valid before ${validFromDate.toISOString()}`);
+    const reason = tls === undefined ? undefined : findValidityProblem(tls.certPem, nowMs);
+    if (reason !== undefined) log.error('certificate-refused-by-clients', { transport, reason });
   }
+}
+
+/** Returns a reason if the first certificate of a PEM chain is expired or not yet valid. */
+export function findValidityProblem(certPem: string, nowMs: number): string | undefined {
+  const { validFromDate, validToDate } = new X509Certificate(certPem);
+  if (nowMs > validToDate.getTime()) return `it expired at ${validToDate.toISOString()}`;
+  return nowMs < validFromDate.getTime() ? `it is not valid before ${validFromDate.toISOString()}` : undefined;
+}
+
+/** Returns the expiry of the first certificate of a PEM chain, in milliseconds since the Unix epoch. */
+export function getCertificateExpiryMs(certPem: string): number {
+  return new X509Certificate(certPem).validToDate.getTime();
 }
 
 function tryParse<T>(parse: () => T): T | undefined {

@@ -1,3 +1,4 @@
+import { dirname, resolve } from 'node:path';
 import { z } from 'zod';
 import type { DynamicListenerConfig, ListenerConfig } from './config.ts';
 import {
@@ -9,6 +10,7 @@ import {
   createConfigSectionSchema,
 } from '../config-reader.ts';
 import { findCertificateProblem } from './listener-certificate.ts';
+import { proxyKeys, toProxyConfig } from './proxy-config.ts';
 
 type Address = Pick<ListenerConfig, 'host' | 'port'>;
 type Protocol = 'http' | 'grpc';
@@ -40,7 +42,9 @@ const advertise = addressSchema
 
 const httpKeys = {
   address,
-  tls_cert_file: nonEmptyStringSchema.nullish().describe('PEM file with the certificate chain of the listener.'),
+  tls_cert_file: nonEmptyStringSchema
+    .nullish()
+    .describe('PEM file with the certificate chain. It is reloaded when it changes.'),
   tls_key_file: nonEmptyStringSchema.nullish().describe('PEM file with the private key, without a passphrase.'),
   tls_min_version: z
     .enum(['tls12', 'tls13'], 'must be tls12 or tls13')
@@ -50,6 +54,7 @@ const httpKeys = {
   disable_unauthed_generate_root_endpoints: booleanSchema
     .optional()
     .describe('Require a token for `sys/generate-root`. Default: true.'),
+  ...proxyKeys,
 };
 const listenerKeys = {
   http: httpKeys,
@@ -97,6 +102,7 @@ export const dynamicPeerSchema: z.ZodType<Advertised<Address>> = createConfigSec
 function toListener(given: Settings): Omit<ListenerConfig, 'tls'> {
   return {
     ...given.address,
+    proxy: toProxyConfig(given),
     requiresTls13: given.tls_min_version === 'tls13',
     allowsUnauthenticatedGenerateRoot: given.disable_unauthed_generate_root_endpoints === false,
   };
@@ -110,9 +116,12 @@ function loadTls(given: Settings, { file, isDev }: ListenerContext): ListenerCon
       ? undefined
       : rejectConfigValue(['tls_disable'], 'is only for dev on a loopback address');
   }
-  const read = (key: 'tls_cert_file' | 'tls_key_file'): string =>
-    readReferencedFile(file, given[key] ?? rejectConfigValue([key], 'must be a string, not empty'), [key]);
-  const tls = { certPem: read('tls_cert_file'), keyPem: read('tls_key_file') };
+  const read = (key: 'tls_cert_file' | 'tls_key_file'): { readonly path: string; readonly pem: string } => {
+    const path = resolve(dirname(file), given[key] ?? rejectConfigValue([key], 'must be a string, not empty'));
+    return { path, pem: readReferencedFile(file, path, [key]) };
+  };
+  const [cert, key] = [read('tls_cert_file'), read('tls_key_file')];
+  const tls = { certPem: cert.pem, keyPem: key.pem, files: { chain: [cert.path], key: key.path } };
   const problem = findCertificateProblem(tls);
   return problem === undefined ? tls : rejectConfigValue(['tls_cert_file'], problem);
 }

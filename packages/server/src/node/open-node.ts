@@ -54,6 +54,8 @@ export interface RunningNode {
   readonly grpcPort: number;
   /** Reopens the audit files. Rejects if one cannot be reopened; that device keeps its current file. */
   readonly reopenAudit: () => Promise<void>;
+  /** Renews the node certificate if that is due, and reloads the listeners' certificates. Logs failures; never rejects. */
+  readonly reloadCertificates: () => Promise<void>;
   /**
    * Creates a root token for a program that runs this node in-process, such as the command that inspects a snapshot.
    */
@@ -347,13 +349,14 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     compact: () => compactLog(dependencies),
   };
   startKeyManagement(node, { ...dependencies, setTimer });
-  const { http, grpc } = await startListeners(node, opened, () => Date.now());
+  const { http, grpc, reloadCertificates } = await startListeners(node, opened, () => Date.now());
   startStateSync({ state, consensus, opened });
   log.info('listening', { http: http.port, grpc: grpc.port, peer: config.peer.port });
   return {
     httpPort: http.port,
     grpcPort: grpc.port,
     reopenAudit: () => audit.reopen(),
+    reloadCertificates,
     createRootToken: () => recordRootToken(host, wallMs()),
     initialize: async (rootToken) => await autoInitialize(node, rootToken),
     stepDown: () => stepDown(consensus, log),

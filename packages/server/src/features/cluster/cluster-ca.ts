@@ -13,7 +13,7 @@ import {
 } from '@lockstep/x509/extensions';
 import { parseIpAddress, countAlternativeNames, emptyAlternativeNames } from '@lockstep/x509/general-names';
 import { generateKey, type KeyPair } from '@lockstep/x509/generate-key';
-import { parseCertificate } from '@lockstep/x509/parse-certificate';
+import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { computeKeyIdentifier, type PublicKey } from '@lockstep/x509/public-key';
 import { generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm, signDer, type SigningKey } from '@lockstep/x509/sign-der';
@@ -93,6 +93,17 @@ export function issueNodeCertificate(ca: ClusterCa, options: NodeCertificateOpti
     key: loadSigningKey(ca.pkcs8),
     random,
   });
+}
+
+type Validity = Pick<ParsedCertificate, 'notBeforeMs' | 'notAfterMs'>;
+
+/**
+ * Reports whether a node certificate should be renewed: it is in the last third of its validity and the CA can extend it,
+ * or it is not valid yet because it was issued under a wrong clock.
+ */
+export function isRenewalDue({ notBeforeMs, notAfterMs }: Validity, ca: Validity, nowMs: number): boolean {
+  if (nowMs < ca.notBeforeMs || nowMs >= ca.notAfterMs) return false;
+  return nowMs < notBeforeMs || (notAfterMs < ca.notAfterMs && notAfterMs - nowMs < (notAfterMs - notBeforeMs) / 3);
 }
 
 /** Creates a self-signed DER certificate for a node that has not joined yet. */

@@ -3,6 +3,7 @@ import type { Call } from '@lockstep/contract/engine';
 import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
 import { encodePem } from '@lockstep/x509/pem';
 import { issueNodeCertificate, generateNodeKey } from './cluster-ca.ts';
+import { certificateRenewalIntervalMs } from './limits.ts';
 
 /**
  * TLS server name (SNI) that a joining node sends to get a certificate signed by the cluster CA from the HTTP listener.
@@ -23,7 +24,7 @@ export interface JoinTlsContextOptions {
  */
 export class JoinTlsContext {
   readonly #options: JoinTlsContextOptions;
-  #cached: { readonly authority: Uint8Array; readonly context: SecureContext } | undefined;
+  #cached: { readonly authority: Uint8Array; readonly context: SecureContext; readonly issuedMs: number } | undefined;
 
   constructor(options: JoinTlsContextOptions) {
     this.#options = options;
@@ -34,9 +35,11 @@ export class JoinTlsContext {
     const authority = this.#options.authority();
     if (authority === undefined) return undefined;
     const cached = this.#cached;
-    if (cached !== undefined && Buffer.compare(cached.authority, authority.certificate) === 0) return cached.context;
+    const nowMs = this.#options.wallMs();
+    const isRecent = cached !== undefined && Math.abs(nowMs - cached.issuedMs) < certificateRenewalIntervalMs;
+    if (isRecent && Buffer.compare(cached.authority, authority.certificate) === 0) return cached.context;
     const context = await this.#create(authority);
-    this.#cached = { authority: authority.certificate, context };
+    this.#cached = { authority: authority.certificate, context, issuedMs: nowMs };
     return context;
   }
 

@@ -1,13 +1,28 @@
 import { constants } from 'node:crypto';
 import { createServer, type Server as NetServer, type Socket } from 'node:net';
-import { createServer as createTlsServer } from 'node:tls';
+import { createServer as createTlsServer, type SecureContextOptions, Server as TlsServer } from 'node:tls';
 import { type Server, ServerCredentials } from '@grpc/grpc-js';
 import { catchGrpcStreamErrors } from '@lockstep/core/peers/catch-stream-errors';
 import { tlsHandshakeTimeoutMs } from '../limits.ts';
 import type { ConnectionTracker } from '../connection-tracker.ts';
 
+const secureContextOptions: SecureContextOptions = {
+  minVersion: 'TLSv1.3',
+  // A resumed session would allow a certificate login without the private key.
+  secureOptions: constants.SSL_OP_NO_TICKET,
+};
+
+interface GrpcAcceptorOptions {
+  readonly host: string;
+  readonly port: number;
+  readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
+  readonly handshakeTimeoutMs?: number;
+}
+
 export interface GrpcAcceptor {
   readonly port: number;
+  /** Replaces the PEM certificate chain and key for new TLS connections. Open connections are not affected. */
+  readonly setCertificate: (tls: { readonly cert: string; readonly key: string }) => void;
   /** Stops accepting connections and resolves once the last one has closed. */
   readonly close: () => Promise<void>;
 }
@@ -19,17 +34,7 @@ export interface GrpcAcceptor {
 export async function startGrpcAcceptor(
   server: Server,
   connections: ConnectionTracker,
-  {
-    host,
-    port,
-    tls,
-    handshakeTimeoutMs = tlsHandshakeTimeoutMs,
-  }: {
-    host: string;
-    port: number;
-    tls?: { key: string | Buffer; cert: string | Buffer } | undefined;
-    handshakeTimeoutMs?: number;
-  },
+  { host, port, tls, handshakeTimeoutMs = tlsHandshakeTimeoutMs }: GrpcAcceptorOptions,
 ): Promise<GrpcAcceptor> {
   catchGrpcStreamErrors(server);
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
@@ -43,9 +48,7 @@ export async function startGrpcAcceptor(
       : createTlsServer(
           {
             ...tls,
-            minVersion: 'TLSv1.3',
-            // A resumed session would allow a certificate login without the private key.
-            secureOptions: constants.SSL_OP_NO_TICKET,
+            ...secureContextOptions,
             // A client certificate is optional. It is used for certificate login.
             requestCert: true,
             rejectUnauthorized: false,
@@ -69,6 +72,9 @@ export async function startGrpcAcceptor(
   if (address === null || typeof address === 'string') throw new Error('the gRPC listener has no port');
   return {
     port: address.port,
+    setCertificate: (next) => {
+      if (listener instanceof TlsServer) listener.setSecureContext({ ...next, ...secureContextOptions });
+    },
     close: () => new Promise((resolve) => listener.close(() => resolve())),
   };
 }

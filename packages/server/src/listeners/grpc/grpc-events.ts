@@ -29,7 +29,7 @@ export async function serveGrpcEventStream(
   let target: RouteRequest | undefined;
   let reply: ApiResponse;
   try {
-    const context = parseCallContext(call, listener.nowMs());
+    const context = parseCallContext(call, listener);
     if (call.request instanceof UndecodableMessage) throw call.request.error;
     target = parseTarget(call.request);
     reply = await listener.handle({

@@ -1,9 +1,10 @@
 import type { Metadata } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
-import { parseClientToken, validateHeaderValue, normalizeRemoteAddress } from '../credentials.ts';
+import { parseClientToken, validateHeaderValue } from '../credentials.ts';
 import type { ApiRequest, RejectedRequest } from '../../request/api-request.ts';
 import { parseJsonObject } from '../json-body.ts';
 import { clientTimeoutMsMax, headerValueBytesMax, idempotencyKeyBytesMax } from '../limits.ts';
+import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
 import { normalizeRequestPath } from '../request-path.ts';
 import type { PathTemplate } from './path-template.ts';
 
@@ -67,16 +68,23 @@ export interface GrpcCall {
   readonly getAuthContext: () => { readonly sslPeerCertificate?: { readonly raw?: Uint8Array } };
 }
 
+/** Determines the client of a call, which may be behind a trusted proxy. */
+export type CallOriginResolver = (call: Pick<GrpcCall, 'metadata' | 'getPeer'>) => RequestOrigin;
+
 /** Extracts the request properties that come from a call's metadata and connection. */
 export function parseCallContext(
   call: GrpcCall,
-  nowMs: number,
+  listener: { readonly nowMs: () => number; readonly resolveOrigin: CallOriginResolver },
 ): Omit<ApiRequest, 'operation' | 'path' | 'data' | 'requestId' | 'signal'> {
   const { metadata } = call;
+  const { address, forwardedChain, error } = listener.resolveOrigin(call);
+  if (error !== undefined) throw error;
   return {
     token: parseClientToken(getFirstValue(metadata, 'x-vault-token'), getFirstValue(metadata, 'authorization')),
-    remoteAddress: parsePeerAddress(call.getPeer()),
-    clientCertificate: () => call.getAuthContext().sslPeerCertificate?.raw,
+    remoteAddress: address,
+    clientCertificate: () =>
+      forwardedChain === undefined ? call.getAuthContext().sslPeerCertificate?.raw : forwardedChain[0],
+    clientIntermediates: () => forwardedChain?.slice(1) ?? [],
     transport: 'grpc',
     headerValues: (name) => metadata.get(name).map(String),
     namespace: validateHeaderValue(
@@ -90,7 +98,7 @@ export function parseCallContext(
       idempotencyKeyBytesMax,
     ),
     wrapTtl: validateHeaderValue('x-vault-wrap-ttl', getFirstValue(metadata, 'x-vault-wrap-ttl'), headerValueBytesMax),
-    deadlineMs: getRemainingMs(call.getDeadline(), nowMs),
+    deadlineMs: getRemainingMs(call.getDeadline(), listener.nowMs()),
   };
 }
 
@@ -98,12 +106,13 @@ export function parseCallContext(
 export function describeRejectedCall(
   call: GrpcCall,
   target: RouteRequest | undefined,
+  resolveOrigin: CallOriginResolver,
 ): Omit<RejectedRequest, 'requestId' | 'refusal'> {
   return {
     operation: target?.operation,
     path: target?.path ?? call.getPath().replace(/^\//, ''),
     token: tryParseToken(call.metadata),
-    remoteAddress: parsePeerAddress(call.getPeer()),
+    remoteAddress: resolveOrigin(call).address,
     transport: 'grpc',
   };
 }
@@ -133,10 +142,4 @@ function getRemainingMs(deadline: Date | number, nowMs: number): number | undefi
   const left = Math.floor(at - nowMs);
   if (left <= 0) throw new LockstepError('deadline-exceeded', 'the deadline passed before the request was started');
   return Math.min(left, clientTimeoutMsMax);
-}
-
-/** Extracts the address from grpc-js's `address:port` peer string. */
-function parsePeerAddress(peer: string): string {
-  const colon = peer.lastIndexOf(':');
-  return normalizeRemoteAddress(colon < 0 ? peer : peer.slice(0, colon));
 }

@@ -28,12 +28,13 @@ import {
   unauthenticatedConnectionsMax,
 } from '../limits.ts';
 import { type ErrorReply, toErrorReply, isEmptyReadResult } from '../../request/response-format.ts';
-import { type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
+import { type ProxyConfig, type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
 import { toGrpcError } from './grpc-error.ts';
 import { serveGrpcEventStream } from './grpc-events.ts';
 import { type GrpcAcceptor, startGrpcAcceptor } from './grpc-acceptor.ts';
 import { toGenericCallResponse, createTypedResponseMapper } from './grpc-reply.ts';
 import {
+  type CallOriginResolver,
   parseCallContext,
   parseGenericCall,
   type GrpcMessage,
@@ -58,6 +59,7 @@ export interface GrpcListenerOptions {
    * loopback.
    */
   readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
+  readonly proxy?: ProxyConfig | undefined;
   readonly handle: RequestHandler;
   readonly onRefused: RejectionHandler;
   /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
@@ -77,6 +79,8 @@ export interface GrpcListenerOptions {
 
 export interface GrpcListener {
   readonly port: number;
+  /** Replaces the PEM certificate chain and key for new TLS connections. Open connections are not affected. */
+  readonly setCertificate: (tls: { readonly cert: string; readonly key: string }) => void;
   /**
    * Stops accepting connections, waits up to `closeGraceMs` for calls in flight, then closes the remaining connections.
    */
@@ -88,7 +92,11 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
   // grpc-js logs headers that it cannot parse, which may include a token.
   setLogVerbosity(logVerbosity.NONE);
   const unauthenticatedMax = options.unauthenticatedMax ?? unauthenticatedConnectionsMax;
-  const connections = new ConnectionTracker(options.callers ?? rejectAllTokens, { connectionsMax, unauthenticatedMax });
+  const connections = new ConnectionTracker(
+    options.callers ?? rejectAllTokens,
+    { connectionsMax, unauthenticatedMax },
+    options.proxy,
+  );
   const server = new Server({
     ...buildGrpcServerOptions(options.bodyBytesMax ?? requestBodyBytesMax),
     interceptors: [createMessageLimitInterceptor(connections)],
@@ -96,6 +104,7 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
   const closing = new AbortController();
   const listener: ListenerContext = {
     closing: closing.signal,
+    resolveOrigin: (call) => connections.resolveOrigin(call.getPeer(), (name) => call.metadata.get(name).map(String)),
     handle: options.handle,
     onRefused: options.onRefused,
     newRequestId: options.newRequestId ?? randomUUID,
@@ -107,11 +116,12 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
     const service = getServiceDefinition(protos, name);
     server.addService(withStrictDecoding(service), createServiceImplementation(listener, name, service));
   }
-  const health = new HealthService(options.isServing, Object.keys(rpcTable));
+  const health = new HealthService(options.isServing, Object.keys(rpcTable), listener.resolveOrigin);
   server.addService(getServiceDefinition(protos, 'grpc.health.v1.Health'), health.implementation);
   const acceptor = await startGrpcAcceptor(server, connections, options);
   return {
     port: acceptor.port,
+    setCertificate: acceptor.setCertificate,
     close: async () => {
       health.close();
       closing.abort();
@@ -138,6 +148,7 @@ interface ListenerContext {
   readonly closing: AbortSignal;
   readonly handle: RequestHandler;
   readonly onRefused: RejectionHandler;
+  readonly resolveOrigin: CallOriginResolver;
   readonly newRequestId: () => string;
   readonly nowMs: () => number;
   readonly onFault: (error: unknown, requestId: string) => void;
@@ -240,7 +251,7 @@ async function serve(
     if (!hasResponded) abortController.abort();
   });
   try {
-    const context = parseCallContext(call, listener.nowMs());
+    const context = parseCallContext(call, listener);
     if (call.request instanceof UndecodableMessage) throw call.request.error;
     // Typed responses have no wrap info field, so the wrapping token would be lost.
     if (method.isTyped && context.wrapTtl !== undefined)
@@ -265,7 +276,13 @@ async function serve(
   } catch (error) {
     const rejection = toErrorReply(error);
     if (rejection.code === 'internal') listener.onFault(error, requestId);
-    sendError(await listener.onRefused({ ...describeRejectedCall(call, target), requestId, refusal: rejection }));
+    sendError(
+      await listener.onRefused({
+        ...describeRejectedCall(call, target, listener.resolveOrigin),
+        requestId,
+        refusal: rejection,
+      }),
+    );
   }
 
   function sendError(reply: ErrorReply): void {

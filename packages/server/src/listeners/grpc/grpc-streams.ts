@@ -6,6 +6,7 @@ import { toErrorReply } from '../../request/response-format.ts';
 import { toGrpcError } from './grpc-error.ts';
 import {
   type GrpcCall,
+  type CallOriginResolver,
   parseCallContext,
   type GrpcMessage,
   describeRejectedCall,
@@ -18,6 +19,7 @@ import { grpcStreamChunkBytes } from '../limits.ts';
 export interface GrpcStreamContext {
   readonly handle: RequestHandler;
   readonly onRefused: RejectionHandler;
+  readonly resolveOrigin: CallOriginResolver;
   readonly newRequestId: () => string;
   readonly nowMs: () => number;
   readonly onFault: (error: unknown, requestId: string) => void;
@@ -38,7 +40,7 @@ export async function serveSnapshotDownload(
   const abortController = new AbortController();
   call.once('cancelled', () => abortController.abort());
   try {
-    const context = parseCallContext(call, listener.nowMs());
+    const context = parseCallContext(call, listener);
     reply = await listener.handle({ ...context, ...target, requestId, signal: abortController.signal });
   } catch (error) {
     call.emit('error', await rejectGrpcCall(listener, { call, target, requestId }, error));
@@ -85,7 +87,7 @@ export async function serveSnapshotUpload(
   call.once('cancelled', () => abortController.abort());
   let target: RouteRequest | undefined;
   try {
-    const context = parseCallContext(call, listener.nowMs());
+    const context = parseCallContext(call, listener);
     const messages = call.iterator({ destroyOnReturn: false });
     const first = await readNextMessage(call, messages);
     const firstMessage: GrpcMessage = first.done === true ? {} : first.value;
@@ -151,7 +153,11 @@ export async function rejectGrpcCall(
   const rejection = toErrorReply(error);
   if (rejection.code === 'internal') listener.onFault(error, requestId);
   return toGrpcError(
-    await listener.onRefused({ ...describeRejectedCall(call, target), requestId, refusal: rejection }),
+    await listener.onRefused({
+      ...describeRejectedCall(call, target, listener.resolveOrigin),
+      requestId,
+      refusal: rejection,
+    }),
     requestId,
   );
 }

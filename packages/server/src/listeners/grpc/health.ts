@@ -7,7 +7,7 @@ import {
 } from '@grpc/grpc-js';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { healthWatchesMax, healthWatchIntervalMs } from '../limits.ts';
-import type { GrpcMessage } from './grpc-request.ts';
+import type { CallOriginResolver, GrpcMessage } from './grpc-request.ts';
 
 type Status = 'SERVING' | 'NOT_SERVING' | 'SERVICE_UNKNOWN';
 type Watch = ServerWritableStream<GrpcMessage, GrpcMessage>;
@@ -19,10 +19,13 @@ type Watch = ServerWritableStream<GrpcMessage, GrpcMessage>;
 export class HealthService {
   readonly #isServing: () => boolean;
   readonly #services: ReadonlySet<string>;
+  readonly #resolveOrigin: CallOriginResolver;
+  readonly #networks = new WeakMap<Watch, string>();
   readonly #watches = new Map<Watch, Status>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(isServing: () => boolean, services: readonly string[]) {
+  constructor(isServing: () => boolean, services: readonly string[], resolveOrigin: CallOriginResolver) {
+    this.#resolveOrigin = resolveOrigin;
     this.#isServing = isServing;
     this.#services = new Set(['', ...services]);
   }
@@ -52,6 +55,7 @@ export class HealthService {
   }
 
   #watch(call: Watch): void {
+    this.#networks.set(call, getNetworkPrefix({ remoteAddress: this.#resolveOrigin(call).address }));
     if (this.#watches.size >= healthWatchesMax) this.#evictOne();
     const first = this.#status(call.request);
     this.#watches.set(call, first);
@@ -65,9 +69,7 @@ export class HealthService {
    * every slot.
    */
   #evictOne(): void {
-    const byNetwork = Map.groupBy(this.#watches.keys(), (watch) =>
-      getNetworkPrefix({ remoteAddress: watch.getPeer().replace(/:\d+$/, '') }),
-    );
+    const byNetwork = Map.groupBy(this.#watches.keys(), (watch) => this.#networks.get(watch));
     const [most] = [...byNetwork.values()].toSorted((a, b) => b.length - a.length);
     const oldest = most?.[0];
     if (oldest === undefined) return;

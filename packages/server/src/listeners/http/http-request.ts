@@ -2,10 +2,11 @@ import type { IncomingMessage } from 'node:http';
 import type { Operation } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseBoolean } from '@lockstep/contract/fields';
-import { parseClientToken, validateHeaderValue, normalizeRemoteAddress } from '../credentials.ts';
+import { parseClientToken, validateHeaderValue } from '../credentials.ts';
 import type { ApiRequest, RejectedRequest } from '../../request/api-request.ts';
 import { parseJsonObject } from '../json-body.ts';
 import { clientTimeoutMsMax, headerValueBytesMax, idempotencyKeyBytesMax, requestTargetBytesMax } from '../limits.ts';
+import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
 import { parseQuery } from '../query.ts';
 import { parseRequestPath } from '../request-path.ts';
 import { getClientCertificateChain } from './client-chain.ts';
@@ -30,7 +31,8 @@ const rawTypes: ReadonlySet<string> = new Set(['application/ocsp-request']);
 export const allowedMethods = 'GET, HEAD, LIST, SCAN, POST, PUT, PATCH, DELETE';
 
 /** Parses and validates the request line and headers. Throws a `LockstepError` to return to the client. */
-export function parseRequestHead(request: IncomingMessage): RequestHead {
+export function parseRequestHead(request: IncomingMessage, origin: RequestOrigin): RequestHead {
+  if (origin.error !== undefined) throw origin.error;
   const target = request.url ?? '';
   checkTarget(target);
   checkRepeatedHeaders(request.rawHeaders);
@@ -43,14 +45,16 @@ export function parseRequestHead(request: IncomingMessage): RequestHead {
   const takesBody = operation === 'write' || operation === 'patch';
   if (takesBody && Object.keys(query).length > 0)
     throw new LockstepError('invalid-input', 'a write does not accept query parameters; send them in the body');
+  const getChain = (): readonly Uint8Array[] =>
+    origin.forwardedChain ?? getClientCertificateChain(getNetworkSocket(request));
   return {
     known: {
       operation,
       path,
       token: parseClientToken(header(request, 'x-vault-token'), request.headers.authorization),
-      remoteAddress: normalizeRemoteAddress(getNetworkSocket(request).remoteAddress),
-      clientCertificate: () => getClientCertificateChain(getNetworkSocket(request))[0],
-      clientIntermediates: () => getClientCertificateChain(getNetworkSocket(request)).slice(1),
+      remoteAddress: origin.address,
+      clientCertificate: () => getChain()[0],
+      clientIntermediates: () => getChain().slice(1),
       transport: 'http',
       headerValues: (name) => request.headersDistinct[name] ?? [],
       namespace: validateHeaderValue('x-vault-namespace', header(request, 'x-vault-namespace'), headerValueBytesMax),
@@ -70,14 +74,17 @@ export function parseRequestHead(request: IncomingMessage): RequestHead {
 }
 
 /** Describes a request with an invalid request line or headers, for the audit log. Never throws. */
-export function describeRejectedRequest(request: IncomingMessage): Omit<RejectedRequest, 'requestId' | 'refusal'> {
+export function describeRejectedRequest(
+  request: IncomingMessage,
+  origin: RequestOrigin,
+): Omit<RejectedRequest, 'requestId' | 'refusal'> {
   const [sent = ''] = (request.url ?? '').split('?', 1);
   const operation = operationsByMethod[getRequestMethod(request)];
   return {
     operation,
     path: (sent.startsWith('/v1/') ? sent.slice('/v1/'.length) : sent).slice(0, requestPathBytesMax),
     token: tryParseToken(request),
-    remoteAddress: normalizeRemoteAddress(getNetworkSocket(request).remoteAddress),
+    remoteAddress: origin.address,
     transport: 'http',
   };
 }

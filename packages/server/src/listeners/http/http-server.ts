@@ -3,7 +3,7 @@ import { constants, randomUUID } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { Socket } from 'node:net';
-import type { SecureContext } from 'node:tls';
+import { type SecureContext, type SecureContextOptions, Server as TlsServer } from 'node:tls';
 import { isReadOperation } from '@lockstep/contract/operation';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
@@ -27,7 +27,7 @@ import {
   tlsHandshakeTimeoutMs,
 } from '../limits.ts';
 import { toErrorReply } from '../../request/response-format.ts';
-import { type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
+import { type ProxyConfig, type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
 import { type BodyLimit, getContentLength, drainBody, hasBody, readBody } from './http-body.ts';
 import { isEventUpgradeRequest, EventWebSocketServer } from './event-sockets.ts';
 import { type HttpReply, toHttpReply } from './http-reply.ts';
@@ -72,6 +72,7 @@ export interface HttpListenerOptions {
   readonly requiresTls13?: boolean | undefined;
   /** Returns the TLS context for an SNI server name, or undefined to use the default certificate. */
   readonly contextFor?: (serverName: string) => Promise<SecureContext | undefined>;
+  readonly proxy?: ProxyConfig | undefined;
   readonly handle: RequestHandler;
   readonly onRefused: RejectionHandler;
   /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
@@ -88,6 +89,8 @@ export interface HttpListenerOptions {
 
 export interface HttpListener {
   readonly port: number;
+  /** Replaces the PEM certificate chain and key for new TLS connections. Open connections are not affected. */
+  readonly setCertificate: (tls: { readonly cert: string; readonly key: string }) => void;
   /**
    * Stops accepting connections, waits up to `closeGraceMs` for requests in flight, then closes the remaining
    * connections.
@@ -107,7 +110,7 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
     ...options.limits,
   };
   const server = createHttpServer(options, limits);
-  const connections = new ConnectionTracker(options.callers ?? rejectAllTokens, limits);
+  const connections = new ConnectionTracker(options.callers ?? rejectAllTokens, limits, options.proxy);
   connections.watch(server);
   const uploads = new UploadTracker();
   const listener: ListenerContext = {
@@ -147,6 +150,9 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
   if (address === null || typeof address === 'string') throw new Error('the HTTP listener has no port');
   return {
     port: address.port,
+    setCertificate: (tls) => {
+      if (server instanceof TlsServer) server.setSecureContext(buildSecureContextOptions({ ...options, tls }));
+    },
     close: async () => {
       listener.isClosing = true;
       listener.sockets.close();
@@ -178,6 +184,7 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
   const { connections } = listener;
   const remote = formatRemoteAddress(getNetworkSocket(request));
   connections.markActive(remote);
+  const origin = connections.resolveOrigin(remote, (name) => request.headersDistinct[name] ?? []);
   using reservation = connections.reserve(remote);
   const requestId = listener.newRequestId();
   let known: RequestHead['known'] | undefined;
@@ -186,7 +193,7 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
   try {
     // Charge a fixed cost per request, because a pipelining client can have many in flight.
     reservation.grow(requestOverheadBytes);
-    const head = parseRequestHead(request);
+    const head = parseRequestHead(request, origin);
     ({ known } = head);
     if (isStreamedUploadRequest(request)) {
       using body = listener.uploads.open(request, response);
@@ -210,7 +217,7 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
     if (rejection.code === 'internal') listener.onFault(error, requestId);
     if (!request.complete) drainBody(request);
     apiResponse = await listener.onRefused({
-      ...(known ?? describeRejectedRequest(request)),
+      ...(known ?? describeRejectedRequest(request, origin)),
       requestId,
       refusal: rejection,
     });
@@ -305,16 +312,7 @@ function createHttpServer(options: HttpListenerOptions, limits: HttpLimits): Ser
       ? createServer(common)
       : createTlsServer({
           ...common,
-          key: options.tls.key,
-          cert: options.tls.cert,
-          minVersion: options.requiresTls13 === true ? 'TLSv1.3' : 'TLSv1.2',
-          // Restrict TLS 1.2 to cipher suites with forward secrecy and authenticated encryption.
-          ciphers: 'ECDHE+AESGCM:ECDHE+CHACHA20',
-          // Disable renegotiation and session tickets. Tickets have three problems:
-          // - They allow a certificate login without the private key.
-          // - They omit the client's intermediate CAs.
-          // - Node never rotates the ticket key, which can decrypt recorded TLS 1.2 traffic.
-          secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET,
+          ...buildSecureContextOptions(options),
           // A client certificate is optional. It is used for certificate login.
           requestCert: true,
           rejectUnauthorized: false,
@@ -334,6 +332,21 @@ function createHttpServer(options: HttpListenerOptions, limits: HttpLimits): Ser
   return server;
 }
 
+/** Returns all options of the TLS context, because `setSecureContext` resets those that it is not given. */
+function buildSecureContextOptions(options: HttpListenerOptions): SecureContextOptions {
+  return {
+    ...options.tls,
+    minVersion: options.requiresTls13 === true ? 'TLSv1.3' : 'TLSv1.2',
+    // Restrict TLS 1.2 to cipher suites with forward secrecy and authenticated encryption.
+    ciphers: 'ECDHE+AESGCM:ECDHE+CHACHA20',
+    // Disable renegotiation and session tickets. Tickets have three problems:
+    // - They allow a certificate login without the private key.
+    // - They omit the client's intermediate CAs.
+    // - Node never rotates the ticket key, which can decrypt recorded TLS 1.2 traffic.
+    secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET,
+  };
+}
+
 /** Adapts `contextFor` to Node's SNICallback. Node uses the default certificate if the context is undefined. */
 function createSniCallback(
   contextFor: NonNullable<HttpListenerOptions['contextFor']>,
@@ -349,7 +362,7 @@ function createSniCallback(
 /** Handles parse errors: moves a connection that sent LIST or SCAN to a new parser, and rejects all others. */
 function enableCustomVerbs(server: Server, uploads: UploadTracker): void {
   const moved = new WeakSet<object>();
-  const accepted = server instanceof Object && 'setSecureContext' in server ? 'secureConnection' : 'connection';
+  const accepted = server instanceof TlsServer ? 'secureConnection' : 'connection';
   server.on('clientError', (error, socket) => {
     // Ignore errors from an HTTP parser that was replaced to support LIST and SCAN. Also ignore the request timeout
     // during an upload.

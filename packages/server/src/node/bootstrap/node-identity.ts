@@ -5,7 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import { syncDirectory } from '@lockstep/core/log/sync-directory';
-import type { MemberConfig } from '../config.ts';
+import type { MemberConfig, TlsFiles } from '../config.ts';
 
 // Files in `<data_dir>/identity`:
 // - `node.key`: the node's private key. Written first, and never leaves the machine.
@@ -91,11 +91,20 @@ export class NodeIdentityStore {
   }
 
   async writeIdentity(identity: NodeIdentity, keys: Omit<NodeKeys, 'keyPem'>): Promise<void> {
-    await this.write('node.pem', withTrailingNewline(keys.certificatePem));
+    await this.writeCertificate(keys.certificatePem);
     await this.write('ca.pem', withTrailingNewline(keys.authorityPem));
     const { isBootstrapNode, ...rest } = identity;
     const stored = { ...rest, [bootstrapNodeKey]: isBootstrapNode };
     await this.write('node.json', `${JSON.stringify(stored, undefined, 2)}\n`);
+  }
+
+  async writeCertificate(pem: string): Promise<void> {
+    await this.write('node.pem', withTrailingNewline(pem));
+  }
+
+  /** Paths of the node's certificate chain and key. */
+  get tlsFiles(): TlsFiles {
+    return { chain: [join(this.path, 'node.pem'), join(this.path, 'ca.pem')], key: join(this.path, 'node.key') };
   }
 
   /** Writes a file atomically and durably. */

@@ -74,8 +74,9 @@ async function autoJoinWhileListening(
 /** Builds the full configuration of a node that has bootstrapped or joined a cluster. */
 export function buildNodeConfig(config: DynamicNodeConfig, identity: NodeIdentity): NodeConfig {
   const { name, http, grpc, peer, advertised: _, joinTokenFile: __, ...common } = config;
-  const { keyPem, certificatePem, authorityPem } = new NodeIdentityStore(config.dataDirectory).readKeys();
-  const own = { certPem: `${certificatePem}${authorityPem}`, keyPem };
+  const store = new NodeIdentityStore(config.dataDirectory);
+  const { keyPem, certificatePem, authorityPem } = store.readKeys();
+  const own = { certPem: `${certificatePem}${authorityPem}`, keyPem, files: store.tlsFiles };
   const withTls = (listener: DynamicListenerConfig): ListenerConfig => ({
     ...listener,
     tls: listener.tls === 'node-certificate' ? own : listener.tls,

@@ -6,7 +6,7 @@ import { encodePem } from '@lockstep/x509/pem';
 import type { DynamicListenerConfig, DynamicNodeConfig } from '../config.ts';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import { startGrpcListener } from '../../listeners/grpc/grpc-server.ts';
-import { startHttpListener } from '../../listeners/http/http-server.ts';
+import { type HttpListenerOptions, startHttpListener } from '../../listeners/http/http-server.ts';
 import { toErrorReply } from '../../request/response-format.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import { vaultApiVersion, version } from '../../version.ts';
@@ -14,6 +14,7 @@ import { generateNodeKey, createSelfSignedCertificate } from '../../features/clu
 import { autoJoinRequestField } from '../../features/cluster/auto-join/handle-auto-join.ts';
 import { openAutoJoinRequest, sealAutoJoinResponse } from '../../features/cluster/auto-join/protocol.ts';
 import { listAdvertisedHosts } from '../../features/cluster/hosts.ts';
+import { startCertificateReloaders } from '../certificate-reloader.ts';
 import { joinCluster } from './join-cluster.ts';
 import { decodeJoinToken, type JoinToken } from '../../features/cluster/join-token.ts';
 import type { NodeIdentity } from './node-identity.ts';
@@ -68,6 +69,7 @@ export async function waitForJoinToken(
     nowMs: wallMs,
   });
   opened.defer(() => grpc.close());
+  startCertificateReloaders(waiting, { http, grpc }, opened);
   return await joined.promise;
 }
 
@@ -85,11 +87,11 @@ async function createTemporaryTls({ name, advertised }: DynamicNodeConfig, nowMs
 }
 
 function buildListenerOptions(
-  { host, port, tls }: DynamicListenerConfig,
+  { host, port, tls, proxy }: DynamicListenerConfig,
   temporaryTls: Tls,
-): { readonly host: string; readonly port: number; readonly tls: Tls | undefined } {
-  if (tls === 'node-certificate') return { host, port, tls: temporaryTls };
-  return { host, port, tls: tls === undefined ? undefined : { cert: tls.certPem, key: tls.keyPem } };
+): Pick<HttpListenerOptions, 'host' | 'port' | 'tls' | 'proxy'> {
+  if (tls === 'node-certificate') return { host, port, proxy, tls: temporaryTls };
+  return { host, port, proxy, tls: tls === undefined ? undefined : { cert: tls.certPem, key: tls.keyPem } };
 }
 
 const notJoined = 'this node has not joined a cluster yet: send it a join token (lockstep cluster join)';

@@ -1,0 +1,111 @@
+import { readFile } from 'node:fs/promises';
+import { certificatePollIntervalMs } from '../listeners/limits.ts';
+import type { Logger } from '../telemetry/log.ts';
+import type { ListenerCertificateStatus } from '../telemetry/metrics/certificate-gauges.ts';
+import type { DynamicNodeConfig, ListenerTls } from './config.ts';
+import { findCertificateProblem, findValidityProblem, getCertificateExpiryMs } from './listener-certificate.ts';
+
+interface CertificateReloaderOptions {
+  readonly transport: 'http' | 'grpc';
+  readonly tls: ListenerTls;
+  readonly setCertificate: (tls: { readonly cert: string; readonly key: string }) => void;
+  readonly log: Logger;
+  readonly wallMs: () => number;
+}
+
+/**
+ * Keeps a listener on the latest usable certificate in its files, until it is disposed.
+ *
+ * It polls the files' contents, because file system events miss replaced symbolic links and network volumes.
+ */
+export class CertificateReloader implements Disposable {
+  readonly #options: CertificateReloaderOptions;
+  readonly #timer: NodeJS.Timeout;
+  #active: ListenerTls;
+  #lastProblem: string | undefined;
+  #reportedProblem: string | undefined;
+  #pending: Promise<void> | undefined;
+
+  constructor(options: CertificateReloaderOptions) {
+    this.#options = options;
+    this.#active = options.tls;
+    this.#timer = setInterval(() => {
+      if (this.#pending === undefined) void this.#check();
+    }, certificatePollIntervalMs).unref();
+  }
+
+  get status(): ListenerCertificateStatus {
+    return {
+      transport: this.#options.transport,
+      expiresMs: getCertificateExpiryMs(this.#active.certPem),
+      hasReloadFailed: this.#reportedProblem !== undefined,
+    };
+  }
+
+  /** Reads the files now, and logs an error if they are unusable. Never rejects. */
+  async reload(): Promise<void> {
+    await this.#pending;
+    await this.#check();
+    this.#report();
+  }
+
+  [Symbol.dispose](): void {
+    clearInterval(this.#timer);
+  }
+
+  #check(): Promise<void> {
+    this.#pending ??= this.#load()
+      .catch((error: unknown) => (error instanceof Error ? error.message : String(error)))
+      .then((problem) => {
+        // The certificate and the key are often replaced one after the other, so a problem must last for two checks.
+        const isConfirmed = problem === undefined || problem === this.#lastProblem;
+        this.#lastProblem = problem;
+        this.#pending = undefined;
+        if (isConfirmed && problem !== this.#reportedProblem) this.#report();
+      });
+    return this.#pending;
+  }
+
+  #report(): void {
+    const { log, transport } = this.#options;
+    this.#reportedProblem = this.#lastProblem;
+    if (this.#lastProblem !== undefined)
+      log.error('certificate-reload-failed', { transport, reason: this.#lastProblem });
+  }
+
+  /** Installs the certificate if it has changed. Returns the reason if it is unusable. */
+  async #load(): Promise<string | undefined> {
+    const { transport, setCertificate, log, wallMs } = this.#options;
+    const { files } = this.#active;
+    if (files === undefined) return undefined;
+    const [keyPem = '', ...chain] = await Promise.all(
+      [files.key, ...files.chain].map((file) => readFile(file, 'utf8')),
+    );
+    const next = { certPem: chain.join(''), keyPem, files };
+    if (next.certPem === this.#active.certPem && keyPem === this.#active.keyPem) return undefined;
+    const problem = findCertificateProblem(next) ?? findValidityProblem(next.certPem, wallMs());
+    if (problem !== undefined) return `${files.chain[0]}: ${problem}`;
+    setCertificate({ cert: next.certPem, key: keyPem });
+    this.#active = next;
+    log.info('certificate-reloaded', { transport, expires: new Date(this.status.expiresMs).toISOString() });
+    return undefined;
+  }
+}
+
+/** Starts a reloader for each listener that has a certificate in `config`. They stop when `opened` is disposed. */
+export function startCertificateReloaders(
+  {
+    config,
+    log,
+    wallMs,
+  }: Pick<CertificateReloaderOptions, 'log' | 'wallMs'> & { readonly config: Pick<DynamicNodeConfig, 'http' | 'grpc'> },
+  listeners: Readonly<Record<'http' | 'grpc', Pick<CertificateReloaderOptions, 'setCertificate'>>>,
+  opened: AsyncDisposableStack,
+): readonly CertificateReloader[] {
+  return (['http', 'grpc'] as const).flatMap((transport) => {
+    const { tls } = config[transport];
+    if (tls === undefined || tls === 'node-certificate') return [];
+    const { setCertificate } = listeners[transport];
+    return [opened.use(new CertificateReloader({ transport, tls, setCertificate, log, wallMs }))];
+  });
+}

@@ -1,0 +1,62 @@
+import { randomBytes } from 'node:crypto';
+import { readClusterCa } from '@lockstep/engine-system/cluster-state';
+import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
+import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
+import { isRenewalDue, issueNodeCertificate } from '../features/cluster/cluster-ca.ts';
+import { certificateRenewalIntervalMs } from '../features/cluster/limits.ts';
+import { toErrorLogFields } from '../telemetry/log.ts';
+import { NodeIdentityStore } from './bootstrap/node-identity.ts';
+import type { NodeContext } from './node-context.ts';
+import { createBootstrapCaReader } from './open-members.ts';
+
+/**
+ * Periodically renews the certificate that the cluster CA issued to this node. The listeners reload it from its file.
+ *
+ * @returns A function that checks for a due renewal at once. It never rejects.
+ */
+export function startCertificateRenewal(node: NodeContext, opened: AsyncDisposableStack): () => Promise<void> {
+  let pending: Promise<void> | undefined;
+  const check = (): Promise<void> => {
+    pending ??= renewIfDue(node)
+      .catch((error: unknown) => node.log.error('certificate-renewal-failed', toErrorLogFields(error)))
+      .finally(() => {
+        pending = undefined;
+      });
+    return pending;
+  };
+  const timer = setInterval(() => void check(), certificateRenewalIntervalMs).unref();
+  opened.defer(async () => {
+    clearInterval(timer);
+    await pending;
+  });
+  return check;
+}
+
+async function renewIfDue({ config, sealController, stateCorruption, host, log, wallMs }: NodeContext): Promise<void> {
+  const store = new NodeIdentityStore(config.dataDirectory);
+  if (sealController.isSealed || stateCorruption() !== undefined || store.read() === undefined) return;
+  const { certificatePem, authorityPem } = store.readKeys();
+  const current = parsePemCertificate(certificatePem, 'node.pem');
+  const issuer = parsePemCertificate(authorityPem, 'ca.pem');
+  const nowMs = wallMs();
+  if (!isRenewalDue(current, issuer, nowMs)) return;
+  // Clients trust ca.pem, so no other CA may sign the certificate.
+  const ca = [readClusterCa(host.state(host.mounts.system)), createBootstrapCaReader(config)()].find(
+    (candidate) => candidate !== undefined && Buffer.compare(candidate.certificate, issuer.der) === 0,
+  );
+  if (ca === undefined) {
+    log.error('certificate-renewal-failed', {
+      reason: 'the cluster has no key for ca.pem; remove this node and add it again',
+    });
+    return;
+  }
+  // The key stays the same, because peers pin it.
+  const { publicKey, names: hosts } = current;
+  const renewed = issueNodeCertificate(ca, { publicKey, hosts, name: config.node.name, nowMs, random: randomBytes });
+  await store.writeCertificate(encodePem('CERTIFICATE', renewed));
+  log.info('certificate-renewed');
+}
+
+function parsePemCertificate(pem: string, file: string): ParsedCertificate {
+  return parseCertificate(parsePemBlocks(pem, file)[0]?.der ?? new Uint8Array(), file);
+}
