@@ -45,7 +45,7 @@ it.each(['oidc/token/web', 'oidc/.well-known/openid-configuration'])(
   'the default issuer survives membership changes after a read of %s',
   async (path) => {
     let address = 'https://first.example';
-    const cluster = { address: () => address, rollback: () => undefined, loginMount: () => undefined };
+    const cluster = { address: () => address, rollback: () => expect.unreachable(), loginMount: () => undefined };
     const caller = { ...harnessCaller, entityId: 'e-1', identity: ann };
     const tried = tryEngine(identity, { random: randomBytes, mountPath: 'identity/', caller, cluster });
     await tried.request('write', 'oidc/key/k', { algorithm: 'ES256', allowed_client_ids: '*' });
