@@ -52,6 +52,8 @@ export interface ExtendUserParams {
  */
 export interface DropUserParams {
   readonly username: string;
+  /** The result of {@link DatabaseKind.findAccountHosts} when the account was created. */
+  readonly hosts?: readonly string[];
   readonly statements: readonly string[];
 }
 
@@ -87,7 +89,10 @@ export interface Database {
   /** Sets an account's password or public key. Must be idempotent. */
   readonly changeUser: (user: ChangeUserParams, signal: AbortSignal) => Promise<void>;
   readonly extendUser: (user: ExtendUserParams, signal: AbortSignal) => Promise<void>;
-  /** Drops an account. Succeeds if it does not exist. */
+  /**
+   * Drops an account. Succeeds if it does not exist. Should disable the account and end its sessions first, so that a
+   * failure leaves no access.
+   */
   readonly dropUser: (user: DropUserParams, signal: AbortSignal) => Promise<void>;
   /**
    * Lists usernames, so that Lockstep can drop accounts that it created but that have no lease. Without this method,
@@ -125,6 +130,11 @@ export interface DatabaseKind {
   /** Default `username_template`, in Go template syntax as in Vault. */
   readonly usernameTemplate: string;
   readonly usernameLengthMax: number;
+  /**
+   * Returns the host parts of the accounts in creation statements, for databases with `user@host` accounts. The lease
+   * stores them, because the administrator may be unable to list accounts.
+   */
+  readonly findAccountHosts?: (statements: readonly string[]) => readonly string[];
   /**
    * Validates the details and returns a `Database` that connects on first use. The caller must close it. The optional
    * logger receives each statement sent to the database.

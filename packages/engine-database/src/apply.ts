@@ -1,3 +1,4 @@
+import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import {
@@ -11,6 +12,9 @@ import {
 import { resolveUsername } from './credentials/resolve-username.ts';
 import {
   connectionStorageKey,
+  countedUserStorageKey,
+  deletedConnectionStoragePrefix,
+  leaseCountStorageKey,
   oneTimeOrphanScanJobKey,
   hmacSecretStorageKey,
   roleStorageKey,
@@ -24,10 +28,10 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
   switch (fact.type) {
     case 'connectionWritten':
       state.wake(orphanScanJobPrefix + fact.name, at.timeMs + orphanSweepIntervalMs);
+      discardDeletedConnection(state, fact.name);
       return putConnection(state, fact, at);
     case 'connectionDeleted':
-      state.wake(orphanScanJobPrefix + fact.name, undefined);
-      return deleteRecord(state, connectionStorageKey(fact.name));
+      return deleteConnection(state, fact);
     case 'connectionReset':
       return updateConnection(state, at, fact.name, (before) => ({ ...before, resets: before.resets + 1 }));
     case 'rootPasswordGenerated':
@@ -57,8 +61,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
       if (state.get(hmacSecretStorageKey) === undefined) state.put(hmacSecretStorageKey, fact.key);
       return undefined;
     case 'userLeased':
-      state.put(leasedUserStorageKey(fact.username), emptyValue);
-      return undefined;
+      return addLeasedUser(state, fact);
     case 'userRenamed':
       if (state.get(leasedUserStorageKey(fact.username)) === undefined) return undefined;
       state.put(leasedUserStorageKey(fact.username), Buffer.from(fact.actualUsername));
@@ -66,10 +69,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
       state.put(leasedUserStorageKey(fact.actualUsername), emptyValue);
       return undefined;
     case 'userDropped':
-      state.delete(leasedUserStorageKey(resolveUsername(state, fact.username)));
-      state.delete(leasedUserStorageKey(fact.username));
-      if (fact.sweepAtMs > 0) state.wake(oneTimeOrphanScanJobKey(fact.connection, fact.sweepAtMs), fact.sweepAtMs);
-      return undefined;
+      return removeLeasedUser(state, fact);
     case 'sweepStarted':
       if (state.get(connectionStorageKey(fact.connection)) !== undefined)
         state.wake(orphanScanJobPrefix + fact.connection, at.timeMs + orphanSweepIntervalMs);
@@ -80,6 +80,50 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
     default:
       return fact satisfies never;
   }
+}
+
+function addLeasedUser(state: WritableState, fact: DatabaseFact & { readonly type: 'userLeased' }): undefined {
+  state.put(leasedUserStorageKey(fact.username), emptyValue);
+  if (fact.connection === '') return;
+  state.put(countedUserStorageKey(fact.username), emptyValue);
+  const countKey = leaseCountStorageKey(fact.connection);
+  state.put(countKey, encodeCounter(readCounter(state.get(countKey)) + 1));
+}
+
+function removeLeasedUser(state: WritableState, fact: DatabaseFact & { readonly type: 'userDropped' }): undefined {
+  state.delete(leasedUserStorageKey(resolveUsername(state, fact.username)));
+  state.delete(leasedUserStorageKey(fact.username));
+  if (fact.sweepAtMs > 0) state.wake(oneTimeOrphanScanJobKey(fact.connection, fact.sweepAtMs), fact.sweepAtMs);
+  // Two nodes may record the same revocation.
+  if (state.get(countedUserStorageKey(fact.username)) === undefined) return;
+  state.delete(countedUserStorageKey(fact.username));
+  const countKey = leaseCountStorageKey(fact.connection);
+  const remaining = readCounter(state.get(countKey)) - 1;
+  if (remaining > 0) state.put(countKey, encodeCounter(remaining));
+  else {
+    state.delete(countKey);
+    discardDeletedConnection(state, fact.connection);
+  }
+}
+
+/** Deletes a connection. If it has leases, retains a copy that is used only to revoke them. */
+function deleteConnection(
+  state: WritableState,
+  { name, retainUntilMs }: DatabaseFact & { readonly type: 'connectionDeleted' },
+): undefined {
+  const stored = state.get(connectionStorageKey(name));
+  if (retainUntilMs === 0) discardDeletedConnection(state, name);
+  else if (stored !== undefined && readCounter(state.get(leaseCountStorageKey(name))) > 0) {
+    state.put(deletedConnectionStoragePrefix + name, stored);
+    state.wake(deletedConnectionStoragePrefix + name, retainUntilMs);
+  }
+  state.wake(orphanScanJobPrefix + name, undefined);
+  deleteRecord(state, connectionStorageKey(name));
+}
+
+function discardDeletedConnection(state: WritableState, name: string): void {
+  const key = deletedConnectionStoragePrefix + name;
+  if (state.get(key) !== undefined) deleteRecord(state, key);
 }
 
 function deleteRecord(state: WritableState, key: string): undefined {

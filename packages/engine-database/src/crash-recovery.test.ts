@@ -112,10 +112,12 @@ test.each([
   await server.query(`CREATE ROLE ${name} LOGIN PASSWORD 'old'`);
   await server.query(`GRANT ${name} TO lockstep WITH ADMIN OPTION`);
   await engine.request('write', 'static-roles/fixed', { db_name: 'pg', username: name, rotation_period: 3600 });
+  const before = (await engine.request('read', 'static-creds/fixed')).data;
   const decision = await engine.decide('write', 'rotate-role/fixed');
   engine.record(decision);
   if (isApplied) await decision.effect?.(engine.call());
-  const before = (await engine.request('read', 'static-creds/fixed')).data;
+  const during = (await engine.request('read', 'static-creds/fixed')).data;
+  await server.logIn(name, during?.['password'] as string);
   engine.advance(10_000);
   expect(await engine.runDue()).toContain('static-role/fixed');
   const { data } = await engine.request('read', 'static-creds/fixed');

@@ -12,6 +12,7 @@ import type { ScheduledJob } from '@lockstep/contract/scheduled-job';
 import type { ReadableState } from '@lockstep/contract/state';
 import { apply } from './apply.ts';
 import { connectionRoutes } from './connections/connection-routes.ts';
+import { expireDeletedConnection } from './connections/delete-connection.ts';
 import { rotateRootPasswordIfDue } from './connections/rotate-root.ts';
 import { issueCredential } from './credentials/issue-credential.ts';
 import { dropLeasedUser, renewLeasedUser } from './credentials/leased-users.ts';
@@ -21,6 +22,7 @@ import { type DatabaseFact, databaseFacts, leasedUserCodec } from './facts.gener
 import {
   getConnectionNameFromJobKey,
   connectionStoragePrefix,
+  deletedConnectionStoragePrefix,
   staticRoleStoragePrefix,
   orphanScanJobPrefix,
 } from './keys.ts';
@@ -49,11 +51,13 @@ const tryRoute: Route<DatabaseFact> = route({
   handle: testDatabaseRole,
 });
 
-/** Runs a scheduled job: a credential rotation, or a scan for accounts that have no lease. */
+/** Runs a scheduled job: a rotation, a scan for accounts that have no lease, or the expiry of a deleted connection. */
 async function runScheduledJob(call: Call, key: string): Promise<Decision<DatabaseFact>> {
   if (key.startsWith(staticRoleStoragePrefix))
     return rotateStaticRoleIfDue(call, key.slice(staticRoleStoragePrefix.length));
   if (key.startsWith(orphanScanJobPrefix)) return sweepOrphanedAccounts(call, getConnectionNameFromJobKey(key));
+  if (key.startsWith(deletedConnectionStoragePrefix))
+    return expireDeletedConnection(call, getConnectionNameFromJobKey(key));
   return rotateRootPasswordIfDue(call, key.slice(connectionStoragePrefix.length));
 }
 
@@ -62,9 +66,7 @@ function findConnectionName(job: ScheduledJob, state: ReadableState): string | u
   const { key } = job;
   if (key.startsWith(staticRoleStoragePrefix))
     return findStaticRole(state, key.slice(staticRoleStoragePrefix.length))?.role.connection;
-  return key.startsWith(orphanScanJobPrefix)
-    ? getConnectionNameFromJobKey(key)
-    : key.slice(connectionStoragePrefix.length);
+  return getConnectionNameFromJobKey(key);
 }
 
 export const database: Engine = defineEngine<DatabaseFact>({

@@ -45,9 +45,12 @@ export const connectionCodec: wire.MessageCodec<Connection> = wire.message({
 
 export interface ConnectionDeleted {
   readonly name: string;
+  /** Latest time until which the settings are retained to revoke remaining leases. 0 discards them now. */
+  readonly retainUntilMs: number;
 }
 export const connectionDeletedCodec: wire.MessageCodec<ConnectionDeleted> = wire.message({
   name: wire.text(1),
+  retainUntilMs: wire.uint(2),
 });
 
 /** Makes every node reconnect to the database. */
@@ -243,9 +246,12 @@ export const markerKeyGeneratedCodec: wire.MessageCodec<MarkerKeyGenerated> = wi
 /** Records a dynamic user with its lease, before the user is created in the database. */
 export interface UserLeased {
   readonly username: string;
+  /** Empty before fact version 4. */
+  readonly connection: string;
 }
 export const userLeasedCodec: wire.MessageCodec<UserLeased> = wire.message({
   username: wire.text(1),
+  connection: wire.text(2),
 });
 
 /** Records that a leased account was dropped from the database. */
@@ -343,10 +349,13 @@ export interface LeasedUser {
   readonly username: string;
   readonly role: string;
   readonly revocationStatements: readonly string[];
+  /** Host parts of the user's MySQL accounts. */
+  readonly hosts: readonly string[];
 }
 export const leasedUserCodec: wire.MessageCodec<LeasedUser> = wire.message({
   connection: wire.text(1),
   username: wire.text(2),
   role: wire.text(3),
   revocationStatements: wire.repeatedText(4),
+  hosts: wire.repeatedText(5),
 });

@@ -1,5 +1,7 @@
 /** Storage key prefix of database connection records. */
 export const connectionStoragePrefix = 'connection/';
+/** Storage key prefix of deleted connections that still have leases. Each key also identifies an expiry job. */
+export const deletedConnectionStoragePrefix = 'deleted-connection/';
 export const roleStoragePrefix = 'role/';
 export const staticRoleStoragePrefix = 'static-role/';
 /** Key prefix of the scheduled jobs that scan for accounts without a lease. No values are stored under it. */
@@ -40,4 +42,14 @@ export function roleStorageKey(name: string): string {
 /** Returns a static role's storage key, which also identifies its scheduled rotation. */
 export function staticRoleStorageKey(name: string): string {
   return `${staticRoleStoragePrefix}${name}`;
+}
+
+/** Returns the storage key of the number of leases on a connection. */
+export function leaseCountStorageKey(connection: string): string {
+  return `lease-count/${connection}`;
+}
+
+/** Returns the storage key that marks a user as included in its connection's lease count. */
+export function countedUserStorageKey(username: string): string {
+  return `counted-user/${username}`;
 }

@@ -37,6 +37,18 @@ export const idleConnectionTimeoutMs = 60_000;
 export const requestsWaitingForConnectionMax = 1_000;
 /** Delay before the leader resumes an unfinished rotation. Repeating a rotation is harmless. */
 export const rotationRetryDelayMs = 10_000;
+/** Time that `static-creds` spends testing passwords during an unfinished rotation, if the database hangs. */
+export const pendingPasswordTestTimeoutMs = 5_000;
+/** Maximum times that a delayed rotation restores a newer password. Each repeat needs another concurrent rotation. */
+export const passwordRestoreAttemptsMax = 10;
+/** Time to wait for a catalog lock while disabling an account. The account's own session may hold that lock. */
+export const accountLockTimeoutMs = 1_000;
+/** Interval between checks that terminated sessions have exited. They usually exit within milliseconds. */
+export const sessionExitPollIntervalMs = 20;
+/** Maximum checks that terminated sessions have exited. The revocation then fails and is retried. */
+export const sessionExitPollsMax = 500;
+/** Time that a deleted connection is retained beyond the maximum lease TTL, for retries of failed revocations. */
+export const deletedConnectionGraceMs: number = 7 * 24 * 3_600_000;
 /** Minimum rotation period, as in Vault. With less, passwords would change faster than clients can fetch them. */
 export const rotationPeriodSecondsMin = 5;
 /** Maximum nesting depth of parentheses in a template. */

@@ -8,6 +8,7 @@ import { connectionStoragePrefix } from '../keys.ts';
 import { listNamesUnderPrefix, nameField } from '../names.ts';
 import { hasAutomaticRotation, formatRotationPlan } from '../rotations/rotation-plan.ts';
 import { connectionFields } from './connection-fields.ts';
+import { deleteConnection } from './delete-connection.ts';
 import { findConnection, requireConnection } from './find-connection.ts';
 import { findPasswordInUrl } from './password-in-url.ts';
 import { rotateRootPassword } from './rotate-root.ts';
@@ -57,11 +58,6 @@ function redactDetails({ details }: Connection): JsonObject {
       return [name, password === undefined ? value : value.replaceAll(password, 'xxxxx')];
     }),
   );
-}
-
-function deleteConnection(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
-  if (findConnection(call.state, name) === undefined) return { reply: {} };
-  return { facts: [{ type: 'connectionDeleted', name }], reply: {} };
 }
 
 function resetConnection(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type Connection, connectionCodec } from '../facts.generated.ts';
-import { connectionStorageKey } from '../keys.ts';
+import { connectionStorageKey, deletedConnectionStoragePrefix } from '../keys.ts';
 
 const parse = memoizeParser((bytes) => connectionCodec.decode(bytes));
 
@@ -18,6 +18,12 @@ export function findConnection(
 ): ConnectionLookup | undefined {
   const { value, unchanged } = observe(state, connectionStorageKey(name));
   return value === undefined ? undefined : { connection: parse(value), unchanged };
+}
+
+/** Returns a deleted connection that is retained to revoke its remaining leases. */
+export function findDeletedConnection(state: Pick<ReadableState, 'get'>, name: string): Connection | undefined {
+  const value = state.get(deletedConnectionStoragePrefix + name);
+  return value === undefined ? undefined : parse(value);
 }
 
 /** Returns the connection, or throws `failed-precondition` with Vault's message if it does not exist. */

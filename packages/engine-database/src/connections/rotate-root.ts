@@ -2,11 +2,15 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { generatePassword } from '@lockstep/contract/generate-password';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
+import type { Database } from '@lockstep/database-plugin/database';
+import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { resolvePasswordPolicy } from '../credentials/password-policy.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
+import { passwordRestoreAttemptsMax } from '../limits.ts';
 import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { readStringSetting } from './detail-fields.ts';
 import { findConnection, requireConnection } from './find-connection.ts';
+import { isRejection } from './is-rejection.ts';
 import { prefixErrorMessage, withTemporaryDatabase, withDatabase } from './open-databases.ts';
 
 /**
@@ -16,11 +20,20 @@ import { prefixErrorMessage, withTemporaryDatabase, withDatabase } from './open-
 export function rotateRootPassword(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
   const { connection, unchanged } = requireConnection(call.state, name);
   requireRotatableRootPassword(connection);
-  const facts: readonly DatabaseFact[] =
-    connection.nextPassword === undefined
-      ? [{ type: 'rootPasswordGenerated', connection: name, password: generateRootPassword(call, connection) }]
-      : [];
-  return { facts, expects: [unchanged], reply: {}, effect: (during) => finishRootRotation(during, name) };
+  const start = (): Decision<DatabaseFact> => ({
+    facts: [{ type: 'rootPasswordGenerated', connection: name, password: generateRootPassword(call, connection) }],
+    expects: [unchanged],
+    reply: {},
+    effect: (during) => finishRootRotation(during, name),
+  });
+  if (connection.nextPassword === undefined) return start();
+  const resume = (during: Call): Promise<Decision<DatabaseFact>> =>
+    finishRootRotation(during, name).catch(async (error: unknown) => {
+      // Replace a pending password that the database rejects, so that a corrected password policy takes effect.
+      if (isRejection(error) && (await canLogIn(during, connection))) return start();
+      throw error;
+    });
+  return { expects: [unchanged], reply: {}, effect: resume };
 }
 
 /** Starts a scheduled root rotation, or resumes an unfinished one. */
@@ -56,11 +69,12 @@ export async function finishRootRotation(call: Call, name: string): Promise<Deci
   const connection = findConnection(call.state, name)?.connection;
   const next = connection?.nextPassword;
   if (connection === undefined || next === undefined) return { reply: {} };
-  const username = readStringSetting(JSON.parse(connection.details), 'username');
-  const credential = { type: 'password', password: new Secret(Buffer.from(next)) } as const;
   try {
-    await withDatabase(call, connection, (database) =>
-      database.changeUser({ username, credential, statements: connection.rootRotationStatements }, call.signal),
+    await withDatabase(call, connection, (database) => setPassword(call, database, connection, next)).catch(
+      async (error: unknown) => {
+        // If the old password no longer works, an earlier statement or attempt has already set the new one.
+        if (!isRejection(error) || (await canLogIn(call, connection))) throw error;
+      },
     );
     await withTemporaryDatabase(call, { ...connection, password: next }, (database) => database.verify(call.signal));
   } catch (error) {
@@ -73,5 +87,43 @@ export async function finishRootRotation(call: Call, name: string): Promise<Deci
       { type: 'database/rotate-root', path: `rotate-root/${name}`, dataPath: `config/${name}`, metadata: { name } },
     ],
     reply: {},
+    effect: (during) => restoreNewerPassword(during, connection, next),
   };
+}
+
+/**
+ * Sets the newest password again if it differs from `written`. Two requests can finish the same rotation, and the
+ * slower one can overwrite the password of the following rotation.
+ */
+async function restoreNewerPassword(
+  call: Call,
+  connection: Connection,
+  written: Uint8Array,
+): Promise<Decision<DatabaseFact>> {
+  let password = written;
+  for (let attempt = 0; attempt < passwordRestoreAttemptsMax; attempt++) {
+    const stored = findConnection(call.state, connection.name)?.connection;
+    const newest = stored?.details === connection.details ? (stored.nextPassword ?? stored.password) : undefined;
+    const stale = { ...connection, password };
+    if (newest === undefined || Buffer.compare(newest, password) === 0 || !(await canLogIn(call, stale))) break;
+    await withTemporaryDatabase(call, stale, (database) => setPassword(call, database, connection, newest));
+    password = newest;
+  }
+  return { reply: {} };
+}
+
+function setPassword(call: Call, database: Database, connection: Connection, password: Uint8Array): Promise<void> {
+  const username = readStringSetting(JSON.parse(connection.details), 'username');
+  const credential = { type: 'password', password: new Secret(Buffer.from(password)) } as const;
+  return database.changeUser({ username, credential, statements: connection.rootRotationStatements }, call.signal);
+}
+
+async function canLogIn(call: Call, connection: Connection): Promise<boolean> {
+  try {
+    await withTemporaryDatabase(call, connection, (database) => database.verify(call.signal));
+    return true;
+  } catch (error) {
+    if (error instanceof LoginRefused) return false;
+    throw error;
+  }
 }

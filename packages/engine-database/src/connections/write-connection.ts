@@ -1,15 +1,16 @@
+import { readCounter } from '@lockstep/contract/counter';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireDatabaseKind, getDefaultPluginVersion } from '../databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
-import { connectionStorageKey, hmacSecretStorageKey } from '../keys.ts';
+import { connectionStorageKey, hmacSecretStorageKey, leaseCountStorageKey } from '../keys.ts';
 import { connectionDetailsLengthMax, usernameHmacKeyBytes, connectionUrlLengthMax } from '../limits.ts';
 import { checkUsernameTemplate } from '../credentials/username.ts';
 import { type connectionFields, commonConnectionFieldNames } from './connection-fields.ts';
 import { readStringSetting } from './detail-fields.ts';
-import { findConnection } from './find-connection.ts';
+import { findConnection, findDeletedConnection } from './find-connection.ts';
 import { findPasswordInUrl } from './password-in-url.ts';
 import { requireRotatableRootPassword } from './rotate-root.ts';
 import {
@@ -71,7 +72,7 @@ export async function writeConnection(
   return {
     facts: [...(hasMarkKey ? [] : [generateMarkKeyFact(call)]), { type: 'connectionWritten', ...changed }],
     expects: [found?.unchanged ?? { kind: 'absent', key: connectionStorageKey(fields.name) }],
-    reply: buildWarnings(details),
+    reply: buildWarnings(call, details, before ?? findDeletedConnection(call.state, fields.name)),
   };
 }
 
@@ -100,12 +101,22 @@ async function validateConnection(call: Call, connection: Connection, shouldVeri
   }
 }
 
-function buildWarnings(details: JsonObject): { readonly warnings?: readonly string[] } {
-  const url = readStringSetting(details, 'connection_url');
-  if (findPasswordInUrl(url) === undefined) return {};
-  return {
-    warnings: [
+function buildWarnings(
+  call: Call,
+  details: JsonObject,
+  before: Connection | undefined,
+): { readonly warnings?: readonly string[] } {
+  const warnings: string[] = [];
+  if (findPasswordInUrl(readStringSetting(details, 'connection_url')) !== undefined)
+    warnings.push(
       'Password found in connection_url, use a templated url to enable root rotation and prevent read access to password information.',
-    ],
-  };
+    );
+  if (before !== undefined && readCounter(call.state.get(leaseCountStorageKey(before.name))) > 0) {
+    const stored: JsonObject = JSON.parse(before.details);
+    if (['connection_url', 'host', 'port'].some((name) => stored[name] !== details[name]))
+      warnings.push(
+        'existing leases will be revoked at the new address; if that is an unrelated server, restore the old address and revoke them first',
+      );
+  }
+  return warnings.length === 0 ? {} : { warnings };
 }

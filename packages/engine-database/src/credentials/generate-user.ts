@@ -2,7 +2,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { calculateTtl } from '@lockstep/contract/ttl';
 import { requireDatabaseKind } from '../databases.ts';
-import { type Connection, leasedUserCodec, type Role } from '../facts.generated.ts';
+import { type Connection, type DatabaseFact, leasedUserCodec, type Role } from '../facts.generated.ts';
 import { accountExpiryLeewayMs } from '../limits.ts';
 import { generateCredential, type GeneratedCredential } from './generate-credential.ts';
 import { generateUsername } from './username.ts';
@@ -12,6 +12,8 @@ export interface GeneratedUser {
   readonly drawn: GeneratedCredential;
   /** Lease payload with the information needed to drop the account. */
   readonly payload: Uint8Array;
+  /** The fact to record with the lease. */
+  readonly fact: DatabaseFact;
 }
 
 /** Generates a username and credential for a role, without contacting the database. */
@@ -32,8 +34,10 @@ export async function generateUser(
     username,
     role: role.name,
     revocationStatements,
+    hosts: kind.findAccountHosts?.(role.creationStatements) ?? [],
   });
-  return { username, drawn: generated, payload };
+  const fact = { type: 'userLeased', username, connection: call.factVersion >= 4 ? connection.name : '' } as const;
+  return { username, drawn: generated, payload, fact };
 }
 
 /**

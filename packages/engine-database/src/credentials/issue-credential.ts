@@ -13,11 +13,11 @@ export async function issueCredential(
   { name }: { readonly name: string },
 ): Promise<Decision<DatabaseFact>> {
   const { role, unchanged } = requireKnownRole(findRole(call.state, name), name);
-  const { connection } = requireConnectionForRole(call, role);
-  const { username, drawn: generated, payload } = await generateUser(call, { role, connection });
+  const { connection, unchanged: connectionUnchanged } = requireConnectionForRole(call, role);
+  const { username, drawn: generated, payload, fact } = await generateUser(call, { role, connection });
   return {
-    facts: [{ type: 'userLeased', username }],
-    expects: [unchanged, { kind: 'absent', key: leasedUserStorageKey(username) }],
+    facts: [fact],
+    expects: [unchanged, connectionUnchanged, { kind: 'absent', key: leasedUserStorageKey(username) }],
     lease: { ttlSeconds: role.defaultTtlSeconds, maxTtlSeconds: role.maxTtlSeconds, isRenewable: true, payload },
     reply: {},
     effect: async (during) => {

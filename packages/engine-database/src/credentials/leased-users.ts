@@ -1,7 +1,7 @@
 import type { Call, Decision, IssuedCredential } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { calculateTtl } from '@lockstep/contract/ttl';
-import { requireConnection } from '../connections/find-connection.ts';
+import { findDeletedConnection, requireConnection } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import { type DatabaseFact, leasedUserCodec } from '../facts.generated.ts';
 import { accountExpiryLeewayMs, extraOrphanSweepIntervalMs, accountCreationDurationMsMax } from '../limits.ts';
@@ -38,11 +38,18 @@ export async function renewLeasedUser(
   return { reply: {}, lease: { ttlSeconds: seconds, maxTtlSeconds: role.maxTtlSeconds, isRenewable: true, payload } };
 }
 
+/**
+ * Drops a lease's account with the role's current statements, so that correcting them repairs failed revocations. Uses
+ * the lease's copy if the role was deleted or now belongs to another connection.
+ */
 export async function dropLeasedUser(call: Call, lease: IssuedCredential): Promise<Decision<DatabaseFact>> {
-  const { connection: name, username, revocationStatements: statements } = leasedUserCodec.decode(lease.payload);
-  const { connection } = requireConnection(call.state, name);
+  const leased = leasedUserCodec.decode(lease.payload);
+  const { connection: name, username, hosts } = leased;
+  const role = findRole(call.state, leased.role)?.role;
+  const { revocationStatements: statements } = role?.connection === name ? role : leased;
+  const connection = findDeletedConnection(call.state, name) ?? requireConnection(call.state, name).connection;
   await withDatabase(call, connection, (database) =>
-    database.dropUser({ username: resolveUsername(call.state, username), statements }, call.signal),
+    database.dropUser({ username: resolveUsername(call.state, username), hosts, statements }, call.signal),
   );
   return {
     facts: [{ type: 'userDropped', username, connection: name, sweepAtMs: getExtraSweepMs(call, lease) }],

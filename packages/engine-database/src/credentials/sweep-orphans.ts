@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { ReadableState } from '@lockstep/contract/state';
 import { findConnection } from '../connections/find-connection.ts';
+import { isRejection } from '../connections/is-rejection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { hmacSecretStorageKey, leasedUserStorageKey } from '../keys.ts';
@@ -59,10 +60,18 @@ async function dropOrphans(
   connection: Connection,
   orphans: readonly string[],
 ): Promise<Decision<DatabaseFact>> {
+  let rejection: Error | undefined;
   for (const username of orphans) {
     if (isLeased(call.state, username)) continue;
-    await withDatabase(call, connection, (database) => database.dropUser({ username, statements: [] }, call.signal));
+    try {
+      await withDatabase(call, connection, (database) => database.dropUser({ username, statements: [] }, call.signal));
+    } catch (error) {
+      // An account that cannot be dropped must not keep the remaining ones active.
+      if (!isRejection(error)) throw error;
+      rejection ??= error;
+    }
   }
+  if (rejection !== undefined) throw rejection;
   return { reply: {} };
 }
 

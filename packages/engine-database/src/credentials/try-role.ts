@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { Database } from '@lockstep/database-plugin/database';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { openDatabase } from '../connections/open-databases.ts';
-import type { DatabaseFact, Role } from '../facts.generated.ts';
+import { type DatabaseFact, leasedUserCodec, type Role } from '../facts.generated.ts';
 import { leasedUserStorageKey } from '../keys.ts';
 import { accountExpiryLeewayMs, roleTestTtlSeconds } from '../limits.ts';
 import { findRole, requireKnownRole } from '../roles/find-role.ts';
@@ -15,6 +15,7 @@ interface RoleTest {
   readonly role: Role;
   /** The test account. Mutable, because the plugin may assign a different username. */
   readonly account: { username: string };
+  readonly hosts: readonly string[];
   readonly drawn: GeneratedCredential;
   readonly expiresMs: number;
 }
@@ -30,11 +31,11 @@ export async function testDatabaseRole(
   const { role } = requireKnownRole(findRole(call.state, roleName), roleName);
   if (role.connection !== name)
     throw new LockstepError('invalid-input', `the role "${roleName}" uses the connection "${role.connection}"`);
-  const { connection } = requireConnectionForRole(call, role);
-  const { username, drawn: generated, payload } = await generateUser(call, { role, connection });
+  const { connection, unchanged: connectionUnchanged } = requireConnectionForRole(call, role);
+  const { username, drawn: generated, payload, fact } = await generateUser(call, { role, connection });
   return {
-    facts: [{ type: 'userLeased', username }],
-    expects: [{ kind: 'absent', key: leasedUserStorageKey(username) }],
+    facts: [fact],
+    expects: [connectionUnchanged, { kind: 'absent', key: leasedUserStorageKey(username) }],
     lease: { ttlSeconds: roleTestTtlSeconds, maxTtlSeconds: roleTestTtlSeconds, isRenewable: false, payload },
     reply: {},
     effect: async (during) => {
@@ -46,7 +47,7 @@ export async function testDatabaseRole(
         const steps = await runSteps(during, {
           database,
           statements,
-          trial: { role, account, drawn: generated, expiresMs },
+          trial: { role, account, hosts: leasedUserCodec.decode(payload).hosts, drawn: generated, expiresMs },
         });
         const given = account.username;
         return {
@@ -84,7 +85,7 @@ async function runSteps(
 
 type Step = readonly [name: string, run: (database: Database, signal: AbortSignal) => Promise<void>];
 
-function buildSteps({ role, account, drawn: generated, expiresMs }: RoleTest): readonly Step[] {
+function buildSteps({ role, account, hosts, drawn: generated, expiresMs }: RoleTest): readonly Step[] {
   const { credential } = generated;
   // Only password logins can be tested, so skip these steps for keys and certificates.
   const loginSteps = (name: string, shouldSucceed: boolean): readonly Step[] =>
@@ -116,7 +117,10 @@ function buildSteps({ role, account, drawn: generated, expiresMs }: RoleTest): r
       'renew',
       (database, signal) => database.extendUser({ ...account, expiresMs, statements: renewStatements }, signal),
     ],
-    ['revoke', (database, signal) => database.dropUser({ ...account, statements: revocationStatements }, signal)],
+    [
+      'revoke',
+      (database, signal) => database.dropUser({ ...account, hosts, statements: revocationStatements }, signal),
+    ],
     ...loginSteps('verify revocation', false),
   ];
 }

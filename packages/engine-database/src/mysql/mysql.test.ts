@@ -3,7 +3,7 @@ import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { Secret } from '@lockstep/contract/secret';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { createConformanceChecks } from '@lockstep/database-plugin/conformance';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { database } from '../engine.ts';
 import { type MariadbTestServer, startMariadb } from '../test-servers/mariadb.fixture.ts';
 import { mysql } from './mysql.ts';
@@ -13,6 +13,9 @@ let server: MariadbTestServer | undefined;
 beforeAll(async () => {
   server = await startMariadb();
   await server?.query(disableBackslashEscapes);
+  await server?.query(
+    `GRANT CREATE USER, PROCESS, SELECT ON *.* TO limited IDENTIFIED BY 'admin-password' WITH GRANT OPTION`,
+  );
 }, 60_000);
 afterAll(async () => {
   await server?.stop();
@@ -21,24 +24,26 @@ afterAll(async () => {
 // Password escaping relies on backslash escapes. Disable them globally to check that each session enables them again.
 const disableBackslashEscapes = `SET GLOBAL sql_mode = 'NO_BACKSLASH_ESCAPES,STRICT_TRANS_TABLES'`;
 
-const kit = createConformanceChecks(() => {
-  const { connectionUrl, admin } = server ?? expect.unreachable();
-  return {
-    kind: mysql,
-    details: {
-      fields: { connection_url: connectionUrl, username: admin.username },
-      password: Secret.fromText(admin.password),
-    },
-    creationStatements: [
-      `CREATE USER '{{name}}'@'%' IDENTIFIED BY '{{password}}'; GRANT SELECT ON *.* TO '{{name}}'@'%'`,
-    ],
-    brokenStatements: [`NONSENSE '{{password}}'`],
-    generateUsername: () => `o'"dd\\-${generateAlphanumeric(randomBytes, 12)}`,
-  };
-});
-test.for(kit)('$name', async ({ run }, context) => {
-  if (server === undefined) context.skip('mariadbd is not installed');
-  await run();
+describe.each(['lockstep', 'limited'])('with the administrator %s', (username) => {
+  const kit = createConformanceChecks(() => {
+    const { connectionUrl, admin } = server ?? expect.unreachable();
+    return {
+      kind: mysql,
+      details: {
+        fields: { connection_url: connectionUrl, username },
+        password: Secret.fromText(admin.password),
+      },
+      creationStatements: [
+        `CREATE USER '{{name}}'@'%' IDENTIFIED BY '{{password}}'; GRANT SELECT ON *.* TO '{{name}}'@'%'`,
+      ],
+      brokenStatements: [`NONSENSE '{{password}}'`],
+      generateUsername: () => `o'"dd\\-${generateAlphanumeric(randomBytes, 12)}`,
+    };
+  });
+  test.for(kit)('$name', async ({ run }, context) => {
+    if (server === undefined) context.skip('mariadbd is not installed');
+    await run();
+  });
 });
 
 test('rotates an account that may log in only from another host', async (context) => {

@@ -13,7 +13,8 @@ import type {
 import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
 import { bindStatement, quoteLiteral, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
-import type { SqlSession } from '../statements/sql-session.ts';
+import { isRejection } from '../connections/is-rejection.ts';
+import { findAccountHosts, killSessions, listAccounts, lockAccounts, readLoginRules } from './accounts.ts';
 import { parseConnectionUrl } from './server-address.ts';
 import { MysqlSessionPool } from './sessions.ts';
 
@@ -26,6 +27,7 @@ export const mysql: DatabaseKind = {
     '{{ printf "v-%s-%s-%s" (.DisplayName | truncate 4) (.RoleName | truncate 4) (random 20) | truncate 32 }}',
   // This is MariaDB's limit. MySQL rejects names longer than 32 characters.
   usernameLengthMax: 80,
+  findAccountHosts,
   open: (details, logStatement) => new MysqlDatabase(details, logStatement),
 };
 
@@ -67,7 +69,10 @@ class MysqlDatabase implements Database {
       await this.#run(signal, { statements, credential, values });
     } catch (error) {
       // Ignore a failure to drop the account. It will be dropped when its lease is revoked.
-      await this.dropUser({ username, statements: rollbackStatements }, signal).catch(() => undefined);
+      await this.dropUser(
+        { username, statements: rollbackStatements, hosts: findAccountHosts(statements) },
+        signal,
+      ).catch(() => undefined);
       throw error;
     }
   }
@@ -78,10 +83,10 @@ class MysqlDatabase implements Database {
     await this.#sessions.use(
       signal,
       async (connection) => {
-        for (const account of await listAccounts(connection, username))
-          await connection.query(
-            `ALTER USER ${account} IDENTIFIED BY ${quoteLiteral(revealPassword(credential), 'mysql')}`,
-          );
+        const accounts = await listAccounts(connection, username);
+        const password = quoteLiteral(revealPassword(credential), 'mysql');
+        // Use one statement, so that a lost connection cannot leave the accounts with different passwords.
+        await connection.query(`ALTER USER ${accounts.map((one) => `${one} IDENTIFIED BY ${password}`).join(', ')}`);
       },
       [revealPassword(credential)],
     );
@@ -94,14 +99,28 @@ class MysqlDatabase implements Database {
     await this.#run(signal, { statements, credential: undefined, values });
   }
 
-  async dropUser({ username, statements }: DropUserParams, signal: AbortSignal): Promise<void> {
-    if (statements.length > 0)
-      return await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
-    await this.#sessions.use(signal, async (connection) => {
-      for (const account of await listAccounts(connection, username))
-        await connection.query(`DROP USER IF EXISTS ${account}`);
-      await killSessions(connection, username);
+  /** Locks the accounts and kills their sessions first, so that a failing statement leaves no access. */
+  async dropUser({ username, statements, hosts = [] }: DropUserParams, signal: AbortSignal): Promise<void> {
+    const { accounts, remainingSessions } = await this.#sessions.use(signal, async (connection) => {
+      const found = await listAccounts(connection, username, [...hosts, ...findAccountHosts(statements)]);
+      if (statements.length > 0) await lockAccounts(connection, found);
+      else await connection.query(`DROP USER IF EXISTS ${found.join(', ')}`);
+      return { accounts: found, remainingSessions: await killSessions(connection, username) };
     });
+    if (statements.length > 0) {
+      try {
+        await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
+      } catch (error) {
+        if (!isRejection(error)) throw error;
+        // An account that does not exist counts as dropped. Locking tests that without access to mysql.user.
+        if ((await this.#sessions.use(signal, (session) => lockAccounts(session, accounts))) === 'present') throw error;
+      }
+    }
+    if (remainingSessions > 0 && (await this.#sessions.use(signal, (session) => killSessions(session, username))) > 0)
+      throw new LockstepError(
+        'failed-precondition',
+        `the account "${username}" still has open sessions: kill them, or grant the administrator CONNECTION_ADMIN (CONNECTION ADMIN in MariaDB)`,
+      );
   }
 
   async listUsers(signal: AbortSignal): Promise<readonly string[]> {
@@ -117,10 +136,10 @@ class MysqlDatabase implements Database {
     const { username } = account;
     const login = { user: username, password: account.password.revealText() };
     if (await this.#sessions.canLogIn(login, signal)) return true;
-    // Check whether the account is restricted to certain hosts. MySQL returns the same error for a disallowed host as
-    // for a wrong password.
-    const hosts = await this.#sessions.use(signal, (connection) => listHosts(connection, username));
-    if (hosts.length === 0 || hosts.includes('%')) return false;
+    // MySQL returns the same error for a disallowed host or an unmet TLS requirement as for a wrong password.
+    const rules = await this.#sessions.use(signal, (connection) => readLoginRules(connection, username));
+    if (rules.length === 0 || rules.some(({ host, requiresTls }) => host === '%' && !requiresTls)) return false;
+    const hosts = rules.map(({ host, requiresTls }) => (requiresTls ? `${host} with TLS` : host));
     throw new LockstepError(
       'failed-precondition',
       `cannot verify the login of "${username}": it may log in only from ${hosts.join(', ')}`,
@@ -167,35 +186,4 @@ function buildUsernameValues(username: string): StatementValues {
 
 function formatTimestamp(ms: number): string {
   return new Date(ms).toISOString().slice(0, 19).replace('T', ' ');
-}
-
-/** Returns the quoted `'user'@'host'` accounts for a username. Falls back to `'user'@'%'` if no account is visible. */
-async function listAccounts(connection: SqlSession, username: string): Promise<readonly string[]> {
-  const hosts = await listHosts(connection, username);
-  return (hosts.length === 0 ? ['%'] : hosts).map(
-    (host) => `${quoteLiteral(username, 'mysql')}@${quoteLiteral(host, 'mysql')}`,
-  );
-}
-
-/** Returns the hosts for which the username has an account. */
-async function listHosts(connection: SqlSession, username: string): Promise<readonly string[]> {
-  const rows = await connection.query(
-    `SELECT DISTINCT GRANTEE AS account FROM information_schema.USER_PRIVILEGES WHERE LEFT(GRANTEE, ?) = ?`,
-    [Array.from(username).length + 3, `'${username}'@`],
-  );
-  return rows.map(({ account }) => String(account).slice(username.length + 4, -1));
-}
-
-/** Kills the user's sessions, which DROP USER leaves open. Skips those that the administrator may not see or kill. */
-async function killSessions(connection: SqlSession, username: string): Promise<void> {
-  const rows = await connection.query('SELECT ID AS id FROM information_schema.PROCESSLIST WHERE USER = ?', [username]);
-  for (const { id } of rows) {
-    try {
-      await connection.query(`KILL ${Number(id)}`);
-    } catch (error) {
-      const isIgnorable =
-        error instanceof Error && 'errno' in error && [1094, 1095, 1227].includes(Number(error.errno));
-      if (!isIgnorable) throw error;
-    }
-  }
 }

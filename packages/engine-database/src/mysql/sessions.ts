@@ -51,6 +51,8 @@ export class MysqlSessionPool {
       return true;
     } catch (error) {
       if (getErrorNumber(error) === accessDenied) return false;
+      // The server checks an account's connection limits after authentication.
+      if (getErrorNumber(error) === userLimitReached) return true;
       throw this.#toLockstepError(error, { signal, secrets: [login.password] });
     }
   }
@@ -80,11 +82,12 @@ export class MysqlSessionPool {
 }
 
 const accessDenied = 1045;
+const userLimitReached = 1226;
 /** Transient MySQL errors: too many connections, shutdown, lock wait timeout, deadlock and read-only mode. */
-const transientErrorNumbers: ReadonlySet<number> = new Set([1040, 1053, 1205, 1213, 1290, 1792]);
+export const transientErrorNumbers: ReadonlySet<number> = new Set([1040, 1053, 1205, 1213, 1290, 1792]);
 
 /** Returns the MySQL server error number, or undefined for network and driver errors. */
-function getErrorNumber(error: unknown): number | undefined {
+export function getErrorNumber(error: unknown): number | undefined {
   if (!(error instanceof Error) || !('errno' in error) || !('sqlState' in error)) return undefined;
   return typeof error.errno === 'number' && error.errno >= 1_000 ? error.errno : undefined;
 }

@@ -2,30 +2,39 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { quoteIdentifier } from '../statements/bind-statement.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { runTransaction } from './run-transaction.ts';
+import type { PostgresqlSessionPool } from './sessions.ts';
 
 /**
- * Terminates a role's sessions and drops it with its privileges. If the role owns objects, only disables its login and
- * throws `failed-precondition`, to avoid data loss.
+ * Drops a disabled role with its privileges in every database. Throws `failed-precondition` if the role owns objects,
+ * to avoid data loss.
  */
-export async function dropRole(client: SqlSession, username: string): Promise<void> {
+export async function dropRole(sessions: PostgresqlSessionPool, username: string, signal: AbortSignal): Promise<void> {
   const role = quoteIdentifier(username, 'postgresql');
-  const found = await client.query('SELECT oid FROM pg_catalog.pg_roles WHERE rolname = $1', [username]);
-  if (found.length === 0) return;
-  // Disable the role's logins and end its sessions before counting the objects that it owns. The GRANT lets a
-  // non-superuser end those sessions.
-  await client.query(`ALTER ROLE ${role} NOLOGIN; GRANT ${role} TO CURRENT_USER`);
-  await client.query(terminateSessionsSql, [username]);
-  const [owned] = await client.query(countOwnedObjectsSql, [username]);
-  if (Number(owned?.['count']) > 0)
-    throw new LockstepError(
-      'failed-precondition',
-      `the account "${username}" owns objects in the database, so it was disabled but not dropped: reassign them (REASSIGN OWNED) manually or in the role's revocation_statements`,
-    );
-  // The role owns nothing, so DROP OWNED only revokes its privileges.
-  await runTransaction(client, [`DROP OWNED BY ${role}`, `DROP ROLE IF EXISTS ${role}`]);
+  await sessions.use(signal, async (session) => {
+    const databases = await session.query(listDependentDatabasesSql, [username]);
+    const owning = databases.find((database) => database['owns_objects'] === true);
+    if (owning !== undefined)
+      throw new LockstepError(
+        'failed-precondition',
+        `the account "${username}" owns objects in the database "${String(owning['name'])}", so it was disabled but not dropped: reassign them (REASSIGN OWNED) manually or in the role's revocation_statements`,
+      );
+    // The role owns no data, so DROP OWNED only revokes privileges. It affects one database at a time.
+    const revoke = databases.length === 0 ? [] : [`DROP OWNED BY ${role}`];
+    for (const { name } of databases.filter((database) => database['is_other'] === true))
+      await sessions.useDatabase(String(name), signal, (other) => runTransaction(other, revoke));
+    await runTransaction(session, [...revoke, `DROP ROLE IF EXISTS ${role}`]);
+  });
 }
 
-const terminateSessionsSql = `SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity WHERE usename = $1`;
-const countOwnedObjectsSql = `
-  SELECT count(*) FROM pg_catalog.pg_shdepend d JOIN pg_catalog.pg_roles r ON r.oid = d.refobjid
-  WHERE d.refclassid = 'pg_catalog.pg_authid'::regclass AND d.deptype = 'o' AND r.rolname = $1`;
+/** Returns whether any role's name contains the username. Custom statements may add to the name or fold its case. */
+export async function hasMatchingRole(session: SqlSession, username: string): Promise<boolean> {
+  const sql = 'SELECT 1 FROM pg_catalog.pg_roles WHERE strpos(lower(rolname), lower($1)) > 0 LIMIT 1';
+  return (await session.query(sql, [username])).length > 0;
+}
+
+// Default privileges and user mappings have an owner but hold no data.
+const listDependentDatabasesSql = `
+  SELECT coalesce(datname, current_database()) AS name, datname <> current_database() AS is_other,
+    bool_or(deptype = 'o' AND classid NOT IN ('pg_catalog.pg_default_acl'::regclass, 'pg_catalog.pg_user_mapping'::regclass)) AS owns_objects
+  FROM pg_catalog.pg_shdepend JOIN pg_catalog.pg_roles r ON r.oid = refobjid LEFT JOIN pg_catalog.pg_database d ON d.oid = dbid
+  WHERE refclassid = 'pg_catalog.pg_authid'::regclass AND rolname = $1 GROUP BY datname`;

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { Secret } from '@lockstep/contract/secret';
 import { createConformanceChecks } from '@lockstep/database-plugin/conformance';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { postgresql } from './postgresql.ts';
 import { type PostgresqlTestServer, startPostgresql } from '../test-servers/postgresql.fixture.ts';
 import { parseConnectionUrl } from './server-address.ts';
@@ -13,27 +13,30 @@ beforeAll(async () => {
   // Password escaping relies on standard-conforming strings. Turn them off to check that each session turns them on
   // again.
   await server.query('ALTER ROLE lockstep SET standard_conforming_strings = off');
+  await server.query(`CREATE ROLE noinherit LOGIN CREATEROLE NOINHERIT PASSWORD 'admin-password'`);
 }, 60_000);
 afterAll(async () => {
   await server.stop();
 });
 
-const kit = createConformanceChecks(() => ({
-  kind: postgresql,
-  details: {
-    fields: {
-      connection_url: server.connectionUrl,
-      username: server.admin.username,
-      password_authentication: 'password',
+describe.each(['lockstep', 'noinherit'])('with the administrator %s', (username) => {
+  const kit = createConformanceChecks(() => ({
+    kind: postgresql,
+    details: {
+      fields: {
+        connection_url: server.connectionUrl,
+        username,
+        password_authentication: 'password',
+      },
+      password: Secret.fromText(server.admin.password),
     },
-    password: Secret.fromText(server.admin.password),
-  },
-  creationStatements: [`CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`],
-  brokenStatements: [`GRANT nobody TO "{{name}}"; SELECT '{{password}}'`],
-  generateUsername: () => `o'"dd-${generateAlphanumeric(randomBytes, 12)}`,
-}));
-test.for(kit)('$name', async ({ run }) => {
-  await run();
+    creationStatements: [`CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`],
+    brokenStatements: [`GRANT nobody TO "{{name}}"; SELECT '{{password}}'`],
+    generateUsername: () => `o'"dd-${generateAlphanumeric(randomBytes, 12)}`,
+  }));
+  test.for(kit)('$name', async ({ run }) => {
+    await run();
+  });
 });
 
 test('grants and revokes privileges on one table for many accounts concurrently', async () => {

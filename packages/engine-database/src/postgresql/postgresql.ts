@@ -14,7 +14,9 @@ import type {
 import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
 import { bindStatement, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
-import { dropRole } from './drop-role.ts';
+import { isRejection } from '../connections/is-rejection.ts';
+import { disableRole } from './disable-role.ts';
+import { dropRole, hasMatchingRole } from './drop-role.ts';
 import { runTransaction } from './run-transaction.ts';
 import { computeScramVerifier } from './scram-verifier.ts';
 import { parseConnectionUrl } from './server-address.ts';
@@ -88,9 +90,15 @@ class PostgresqlDatabase implements Database {
   }
 
   async dropUser({ username, statements }: DropUserParams, signal: AbortSignal): Promise<void> {
-    if (statements.length > 0)
-      await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
-    else await this.#sessions.use(signal, (client) => dropRole(client, username));
+    await this.#sessions.use(signal, (client) => disableRole(client, username));
+    try {
+      if (statements.length === 0) await dropRole(this.#sessions, username, signal);
+      else await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
+    } catch (error) {
+      // An account that does not exist counts as dropped.
+      if (!isRejection(error) || (await this.#sessions.use(signal, (client) => hasMatchingRole(client, username))))
+        throw error;
+    }
   }
 
   async listUsers(signal: AbortSignal): Promise<readonly string[]> {

@@ -44,6 +44,12 @@ export class PostgresqlSessionPool {
     }
   }
 
+  /** Runs `work` on a temporary connection to another database of the same server. */
+  async useDatabase(database: string, signal: AbortSignal, work: (client: SqlSession) => Promise<void>): Promise<void> {
+    const size = { openMax: 1, idleMax: 0, lifetimeSeconds: 0 };
+    await new PostgresqlSessionPool({ ...this.#address, database }, size, this.#logStatement).use(signal, work);
+  }
+
   /** Tests the given credentials on a temporary connection. */
   async canLogIn(
     login: { readonly username: string; readonly password: string },
@@ -56,7 +62,7 @@ export class PostgresqlSessionPool {
     } catch (error) {
       if (getSqlState(error) === invalidPassword) return false;
       // Authentication succeeded, but the account may not connect to this database.
-      if (getSqlState(error) === insufficientPrivilege) return true;
+      if (getSqlState(error) === insufficientPrivilege || isOverConnectionLimit(error)) return true;
       throw this.#toLockstepError(error, { signal, secrets: [] });
     }
   }
@@ -87,6 +93,12 @@ export class PostgresqlSessionPool {
 
 const invalidPassword = '28P01';
 const insufficientPrivilege = '42501';
+
+/** Returns whether a role's or database's CONNECTION LIMIT was reached. Both are checked after authentication. */
+function isOverConnectionLimit(error: unknown): boolean {
+  if (!(error instanceof DatabaseError) || error.code !== '53300') return false;
+  return error.routine === 'InitializeSessionUserId' || error.routine === 'CheckMyDatabase';
+}
 
 function getSqlState(error: unknown): string | undefined {
   return error instanceof DatabaseError ? error.code : undefined;

@@ -2,34 +2,64 @@ import { randomBytes } from 'node:crypto';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { Secret } from '@lockstep/contract/secret';
 import { createConformanceChecks } from '@lockstep/database-plugin/conformance';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { createAccountHarness } from '../test-servers/account-harness.fixture.ts';
 import { type RedisTestServer, startRedis } from '../test-servers/redis.fixture.ts';
+import { openSession } from './open-session.ts';
 import { redis } from './redis.ts';
 
 let server: RedisTestServer | undefined;
 beforeAll(async () => {
   server = await startRedis();
+  await server?.command('ACL', 'SETUSER', 'limited', 'on', '>admin-password', '+ping', '+acl', '-acl|save');
 }, 30_000);
 afterAll(async () => {
   await server?.stop();
 });
 
-const kit = createConformanceChecks(() => {
-  const { port, admin } = server ?? expect.unreachable();
-  return {
-    kind: redis,
-    details: {
-      fields: { host: '127.0.0.1', port, username: admin.username },
-      password: Secret.fromText(admin.password),
-    },
-    creationStatements: ['["~{{name}}:*", "+@read", "+ping"]'],
-    brokenStatements: ['+@nonsense'],
-    generateUsername: () => `V_${generateAlphanumeric(randomBytes, 12)}`,
-  };
+describe.each(['lockstep', 'limited'])('with the administrator %s', (username) => {
+  const kit = createConformanceChecks(() => {
+    const { port, admin } = server ?? expect.unreachable();
+    return {
+      kind: redis,
+      details: {
+        fields: { host: '127.0.0.1', port, username },
+        password: Secret.fromText(admin.password),
+      },
+      creationStatements: ['["~{{name}}:*", "+@read", "+ping"]'],
+      brokenStatements: ['+@nonsense'],
+      generateUsername: () => `V_${generateAlphanumeric(randomBytes, 12)}`,
+    };
+  });
+  test.for(kit)('$name', async ({ run }, context) => {
+    if (server === undefined) context.skip('neither valkey-server nor redis-server is installed');
+    await run();
+  });
 });
-test.for(kit)('$name', async ({ run }, context) => {
-  if (server === undefined) context.skip('neither valkey-server nor redis-server is installed');
-  await run();
+
+test('closes sessions on revocation, and rotates a disabled account and the administrator', async (context) => {
+  if (server === undefined) return context.skip('neither valkey-server nor redis-server is installed');
+  const address = { host: '127.0.0.1', port: server.port, tls: undefined };
+  await server.command('ACL', 'SETUSER', 'rotated', 'on', '>old', '+ping', '+acl');
+  const engine = await createAccountHarness({
+    plugin_name: 'redis-database-plugin',
+    ...address,
+    username: 'rotated',
+    password: 'old',
+  });
+  const { user, password } = await engine.issue('+ping');
+  const session = await openSession(address, { username: user, password }, context.signal);
+  await engine.request('write', 'rotate-root/db');
+
+  await server.command('ACL', 'SETUSER', 'disabled', 'off', '>old');
+  expect((await engine.writeStaticRole('disabled')).warnings).toEqual([expect.stringContaining('rejects logins')]);
+  await server.command('ACL', 'SETUSER', 'disabled', 'on');
+  expect(await server.command('AUTH', 'disabled', (await engine.readStaticLogin()).password)).toBe('OK');
+
+  await engine.request('delete', 'config/db');
+  await engine.revokeAll();
+  await expect(session.command(['PING'])).rejects.toBeInstanceOf(Error);
+  await expect(server.command('AUTH', user, password)).rejects.toThrow('WRONGPASS');
 });
 
 test.each([

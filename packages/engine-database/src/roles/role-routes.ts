@@ -57,7 +57,6 @@ function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision
   if (connection === '') throw new LockstepError('invalid-input', 'database name is required');
   const type = fields.credential_type ?? before?.credentialType ?? 'password';
   const keepsConfig = fields.credential_config === undefined && type === before?.credentialType;
-  const checked = parseCredentialConfig(type, fields.credential_config ?? {});
   const role: Role = {
     name,
     connection,
@@ -67,8 +66,10 @@ function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision
     renewStatements: fields.renew_statements ?? before?.renewStatements ?? [],
     defaultTtlSeconds: fields.default_ttl ?? before?.defaultTtlSeconds ?? 0,
     maxTtlSeconds: fields.max_ttl ?? before?.maxTtlSeconds ?? 0,
-    credentialType: checked.type,
-    credentialConfig: keepsConfig ? (before?.credentialConfig ?? []) : checked.settings,
+    credentialType: type,
+    credentialConfig: keepsConfig
+      ? before.credentialConfig
+      : parseCredentialConfig(type, fields.credential_config ?? {}).settings,
   };
   return {
     facts: [{ type: 'roleWritten', ...role }],

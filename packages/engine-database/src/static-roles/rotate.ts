@@ -1,14 +1,16 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { Secret } from '@lockstep/contract/secret';
-import type { Database } from '@lockstep/database-plugin/database';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
-import { withDatabase } from '../connections/open-databases.ts';
-import { generateCredential, buildCredentialFromSecret } from '../credentials/generate-credential.ts';
+import { isRejection } from '../connections/is-rejection.ts';
+import { prefixErrorMessage, withDatabase } from '../connections/open-databases.ts';
+import { generateCredential } from '../credentials/generate-credential.ts';
 import { requireDatabaseKind } from '../databases.ts';
 import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
+import { passwordRestoreAttemptsMax } from '../limits.ts';
 import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { findStaticRole } from '../roles/find-role.ts';
+import { setCredential } from './set-credential.ts';
+import { testLogin } from './test-login.ts';
 
 /**
  * Generates a static role's next credential. The caller must store the credential before changing the database, or a
@@ -48,7 +50,7 @@ export async function rotateStaticRoleIfDue(call: Call, name: string): Promise<D
 }
 
 /** Starts a rotation, or resumes the one in progress. */
-export async function rotateStaticRole(call: Call, name: string): Promise<Decision<DatabaseFact>> {
+async function rotateStaticRole(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const found = findStaticRole(call.state, name);
   if (found === undefined) return { reply: {} };
   const effect = (during: Call): Promise<Decision<DatabaseFact>> => finishStaticRoleRotation(during, name);
@@ -62,46 +64,76 @@ export async function rotateStaticRole(call: Call, name: string): Promise<Decisi
   };
 }
 
+/**
+ * Rotates on request. If the database rejects the password of an unfinished rotation again, replaces that password, so
+ * that a corrected password policy takes effect.
+ */
+export async function rotateStaticRoleNow(
+  call: Call,
+  { name }: { readonly name: string },
+): Promise<Decision<DatabaseFact>> {
+  const found = findStaticRole(call.state, name);
+  if (found === undefined) throw new LockstepError('invalid-input', 'no static role found for role name');
+  const { role, unchanged } = found;
+  const finish = (during: Call): Promise<Decision<DatabaseFact>> =>
+    finishStaticRoleRotation(during, name).catch((error: unknown) => {
+      throw prefixErrorMessage(
+        error,
+        'unable to finish rotating credentials; retries will continue in the background but it is also safe to retry manually',
+      );
+    });
+  const { next } = role;
+  if (next === undefined) return { ...(await rotateStaticRole(call, name)), effect: finish };
+  const { connection } = requireConnectionForRole(call, role);
+  const resume = async (during: Call): Promise<Decision<DatabaseFact>> => {
+    try {
+      return await finish(during);
+    } catch (error) {
+      if (!isRejection(error) || role.credentialType !== 'password') throw error;
+      // Keep the pending password if it may be the only one that works.
+      const login = await withDatabase(during, connection, (database) =>
+        testLogin(database, role.current, during.signal),
+      );
+      if (login !== 'accepted') throw error;
+      const credential = { ...(await generateNextCredential(during, role)), rotation: next.rotation + 1 };
+      const facts = [{ type: 'staticCredentialGenerated', role: name, credential }] as const;
+      return { facts, expects: [unchanged], reply: {}, effect: finish };
+    }
+  };
+  return { reply: {}, effect: resume };
+}
+
 /** Sets the pending credential on the database and verifies it. Safe to repeat. */
 export async function finishStaticRoleRotation(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const role = findStaticRole(call.state, name)?.role;
   const next = role?.next;
   if (role === undefined || next === undefined) return { reply: {} };
-  const { connection } = requireConnectionForRole(call, role);
-  const { username, rotation } = next;
-  const password = new Secret(Buffer.from(next.secret));
-  await withDatabase(call, connection, async (database) => {
-    const { credential } = buildCredentialFromSecret(role.credentialType, password);
-    await database.changeUser({ username, credential, statements: role.rotationStatements }, call.signal);
-    if (credential.type === 'password' && (await isLoginRejected(database, { username, password }, call.signal)))
-      throw new LockstepError(
-        'failed-precondition',
-        `the database accepted a new password for "${username}", but rejects logins with it`,
-      );
-  });
+  const warnings = await setCredential(call, role, next);
   const rotateAtMs = getNextRotationMs(role, call.now);
   return {
-    facts: [{ type: 'staticCredentialChanged', role: name, rotation, rotateAtMs }],
+    facts: [{ type: 'staticCredentialChanged', role: name, rotation: next.rotation, rotateAtMs }],
     events: [
       { type: 'database/rotate', path: `rotate-role/${name}`, dataPath: `static-creds/${name}`, metadata: { name } },
     ],
     reply: {},
+    effect: async (during) => {
+      await restoreNewerCredential(during, name, next);
+      return { reply: warnings.length === 0 ? {} : { warnings } };
+    },
   };
 }
 
 /**
- * Returns true if the database rejects the login. Returns false if the login succeeds or cannot be tested from this
- * host.
+ * Sets the account's newest credential again if it is newer than `written`. Two requests can finish the same rotation,
+ * and the slower one can overwrite the password of the following rotation.
  */
-async function isLoginRejected(
-  database: Database,
-  account: Parameters<Database['canLogIn']>[0],
-  signal: AbortSignal,
-): Promise<boolean> {
-  try {
-    return !(await database.canLogIn(account, signal));
-  } catch (error) {
-    if (error instanceof LockstepError && error.code === 'failed-precondition') return false;
-    throw error;
+async function restoreNewerCredential(call: Call, name: string, written: StaticCredential): Promise<void> {
+  let { rotation } = written;
+  for (let attempt = 0; attempt < passwordRestoreAttemptsMax; attempt++) {
+    const role = findStaticRole(call.state, name)?.role;
+    const newest = [role?.next, role?.current].find((credential) => credential?.username === written.username);
+    if (role === undefined || newest === undefined || newest.rotation === rotation) return;
+    await setCredential(call, role, newest);
+    rotation = newest.rotation;
   }
 }

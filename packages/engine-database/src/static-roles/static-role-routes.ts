@@ -1,16 +1,17 @@
 import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldValues, textField } from '@lockstep/contract/fields';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { booleanField, type FieldValues, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { Secret } from '@lockstep/contract/secret';
+import { mapYielding } from '@lockstep/contract/work-budget';
 import { readStringSetting } from '../connections/detail-fields.ts';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
 import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
-import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
-import { staticRoleStorageKey, staticRoleStoragePrefix } from '../keys.ts';
-import { connectionOrRoleNameLengthMax } from '../limits.ts';
+import type { DatabaseFact, StaticRole } from '../facts.generated.ts';
+import { staticRoleStoragePrefix } from '../keys.ts';
+import { connectionOrRoleNameLengthMax, namesPerListResponseMax } from '../limits.ts';
 import { listNamesUnderPrefix, nameField } from '../names.ts';
 import {
   findRole,
@@ -29,7 +30,9 @@ import {
 } from '../rotations/rotation-plan.ts';
 import { credentialFields } from '../roles/role-routes.ts';
 import { createStatementsField } from '../statements/statement-fields.ts';
-import { generateNextCredential, finishStaticRoleRotation, rotateStaticRole } from './rotate.ts';
+import { importAccount } from './import-account.ts';
+import { finishStaticRoleRotation, rotateStaticRoleNow } from './rotate.ts';
+import { selectCredential } from './select-credential.ts';
 
 const route = createRouteFactory<DatabaseFact>();
 const named = { name: nameField };
@@ -43,17 +46,22 @@ const staticRoleFields = {
   }),
   ...rotationPlanFields,
   rotation_statements: createStatementsField('Custom statements that rotate the password'),
+  skip_import_rotation: booleanField({
+    description: 'On creation, keep the password until the first scheduled rotation; requires password',
+  }),
+  password: textField({ description: "The account's current password, for skip_import_rotation", default: '' }),
+  self_managed_password: textField({ description: 'Not supported; must be empty', default: '' }),
   ...credentialFields,
 };
 
 // biome-ignore format: a table, one row for each route
 export const staticRoleRoutes: readonly Route<DatabaseFact>[] = [
   route({ operation: 'list', path: 'static-roles', summary: 'List static roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNamesUnderPrefix(call, staticRoleStoragePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'static-roles/:name', summary: 'Create or update a static role; creation rotates the password immediately', fields: staticRoleFields, exists: (call, fields) => findStaticRole(call.state, fields.name) !== undefined, handle: writeStaticRole }),
+  route({ operation: 'write', path: 'static-roles/:name', summary: 'Create or update a static role; creation rotates the password by default', fields: staticRoleFields, exists: (call, fields) => findStaticRole(call.state, fields.name) !== undefined, handle: writeStaticRole }),
   route({ operation: 'read', path: 'static-roles/:name', summary: 'Read a static role', fields: named, handle: readStaticRole }),
   route({ operation: 'delete', path: 'static-roles/:name', summary: 'Delete a static role, leaving the account and its password unchanged', fields: named, handle: deleteStaticRole }),
   route({ operation: 'read', path: 'static-creds/:name', summary: 'Read a static role\'s current credentials', fields: named, handle: readCredential }),
-  route({ operation: 'write', path: 'rotate-role/:name', summary: 'Rotate a static role\'s credentials', fields: named, handle: rotateNow }),
+  route({ operation: 'write', path: 'rotate-role/:name', summary: 'Rotate a static role\'s credentials', fields: named, handle: rotateStaticRoleNow }),
 ];
 
 async function writeStaticRole(
@@ -71,28 +79,40 @@ async function writeStaticRole(
       'invalid-input',
       `"${role.username}" is the administrator of "${connection.name}": use database/rotate-root to rotate its password`,
     );
-  if (found !== undefined && before !== undefined) {
-    const rotateAtMs = getNextRotationMs(role, before.current?.sinceMs ?? call.now);
-    const changed = { ...role, next: before.next, rotateAtMs };
-    return { facts: [{ type: 'staticRoleWritten', ...changed }], expects: [found.unchanged], reply: {} };
-  }
-  const first = { ...role, rotateAtMs: 0 };
+  if (role.connection !== before?.connection || role.secondUsername !== before.secondUsername)
+    await requireUnmanagedAccounts(call, role);
+  if (found === undefined) return await importAccount(call, { ...role, next: undefined, rotateAtMs: 0 }, fields);
+  if (fields.password !== '') throw fieldError('password', 'can be set only when the role is created');
+  const { current } = role;
+  // Another connection may lead to another server, so set the current credential there too.
+  const isMoved = role.connection !== found.role.connection && current !== undefined;
+  const next = found.role.next ?? (isMoved ? { ...current, rotation: current.rotation + 1 } : undefined);
+  const rotateAtMs = getNextRotationMs(role, current?.sinceMs ?? call.now);
   return {
-    facts: [{ type: 'staticRoleWritten', ...first, next: await generateNextCredential(call, first) }],
-    expects: [{ kind: 'absent', key: staticRoleStorageKey(name) }],
+    facts: [{ type: 'staticRoleWritten', ...role, next, rotateAtMs }],
+    expects: [found.unchanged],
     reply: {},
-    effect: async (during) => {
-      try {
-        return await finishStaticRoleRotation(during, name);
-      } catch (error) {
-        if (!(error instanceof LockstepError)) throw error;
-        // The first rotation failed, so delete the new role. The database password may have changed, but Lockstep never
-        // knew the old one and cannot restore it.
-        const refusal = new LockstepError(error.code, `error setting credentials: ${error.message}`);
-        return { facts: [{ type: 'staticRoleDeleted', name }], refusal, reply: {} };
-      }
-    },
+    ...(isMoved || current === undefined ? { effect: (during: Call) => finishStaticRoleRotation(during, name) } : {}),
   };
+}
+
+/** Rejects a role whose account belongs to another static role. Each rotation would invalidate the other's password. */
+async function requireUnmanagedAccounts(call: Call, role: Omit<StaticRole, 'next' | 'rotateAtMs'>): Promise<void> {
+  const usernames = [role.username, role.secondUsername].filter((username) => username !== '');
+  const keys = await call.state.keys({ prefix: staticRoleStoragePrefix, limit: namesPerListResponseMax });
+  await mapYielding(keys, (key) => {
+    const other = findStaticRole(call.state, key.slice(staticRoleStoragePrefix.length))?.role;
+    if (other?.connection !== role.connection || other.name === role.name) return;
+    // Different statements can address different credentials, such as Snowflake's two keys or MySQL's host parts.
+    const [ours, theirs] = [role.rotationStatements.join(';'), other.rotationStatements.join(';')];
+    if (other.credentialType !== role.credentialType || (ours !== '' && theirs !== '' && ours !== theirs)) return;
+    const shared = usernames.find((username) => username === other.username || username === other.secondUsername);
+    if (shared !== undefined)
+      throw fieldError(
+        'username',
+        `"${shared}" is already managed by the static role "${other.name}"; use that role or delete it`,
+      );
+  });
 }
 
 /** Validates a static role's fields, with Vault's messages and order of checks. */
@@ -116,6 +136,8 @@ function parseStaticRoleFields(
   if (before !== undefined && type !== before.credentialType)
     refuse('cannot update the credential_type of a static role');
   if (type === 'client_certificate') refuse('static roles support only password and rsa_private_key credentials');
+  if (fields.self_managed_password !== '')
+    throw fieldError('self_managed_password', "is not supported; the connection's administrator rotates passwords");
   const config = fields.credential_config;
   return {
     name: fields.name,
@@ -161,43 +183,19 @@ function deleteStaticRole(call: Call, { name }: { readonly name: string }): Deci
   return { facts: [{ type: 'staticRoleDeleted', name }], reply: {} };
 }
 
-function readCredential(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
+async function readCredential(call: Call, { name }: { readonly name: string }): Promise<Decision<DatabaseFact>> {
   const { role } = requireKnownRole(findStaticRole(call.state, name), name);
-  const current = requireCurrent(role);
+  const { credential: current, ...warnings } = await selectCredential(call, role);
   return {
     isSecret: true,
     reply: {
+      ...warnings,
       data: {
         username: current.username,
         ...buildCredentialFromSecret(role.credentialType, new Secret(Buffer.from(current.secret))).reply(),
         ttl: Math.max(0, Math.floor((role.rotateAtMs - call.now) / 1_000)),
-        ...formatRotationStatus(role),
+        ...formatRotationStatus({ ...role, current }),
       },
-    },
-  };
-}
-
-function requireCurrent({ name, current }: StaticRole): StaticCredential {
-  if (current !== undefined) return current;
-  throw new LockstepError('unavailable', `the first password of "${name}" is being set; try again shortly`);
-}
-
-async function rotateNow(call: Call, { name }: { readonly name: string }): Promise<Decision<DatabaseFact>> {
-  if (findStaticRole(call.state, name) === undefined)
-    throw new LockstepError('invalid-input', 'no static role found for role name');
-  const decision = await rotateStaticRole(call, name);
-  return {
-    ...decision,
-    effect: async (during) => {
-      try {
-        return await finishStaticRoleRotation(during, name);
-      } catch (error) {
-        if (!(error instanceof LockstepError)) throw error;
-        throw new LockstepError(
-          error.code,
-          `unable to finish rotating credentials; retries will continue in the background but it is also safe to retry manually: ${error.message}`,
-        );
-      }
     },
   };
 }

@@ -3,6 +3,8 @@ import { createConnection, createServer, type Server, type Socket } from 'node:n
 /** A network fault that the proxy injects once, when the client sends its TCP chunk number `at`. */
 export interface ProxyFault {
   readonly at: number;
+  /** Delays the fault until a chunk contains this text. */
+  readonly containing?: string;
   /** When to inject the fault: before the request reaches the server, or before the response reaches the client. */
   readonly when: 'request' | 'response';
   /** Injects the fault. Returns the data to forward instead of the chunk, or undefined to drop it. */
@@ -66,7 +68,7 @@ export class FaultInjectingProxy {
     };
     let responseFault: ProxyFault | undefined;
     client.on('data', (piece) => {
-      const triggered = this.#takeDueFault();
+      const triggered = this.#takeDueFault(piece);
       responseFault = triggered?.when === 'response' ? triggered : undefined;
       forward(
         { chunk: piece, from: client, to: server, disconnect },
@@ -92,10 +94,11 @@ export class FaultInjectingProxy {
     return { run: async (piece) => (await this.beforeResponse(), piece) };
   }
 
-  #takeDueFault(): ProxyFault | undefined {
+  #takeDueFault(chunk: Buffer): ProxyFault | undefined {
     const fault = this.#fault;
     this.#clientChunkCount++;
     if (fault === undefined || this.#clientChunkCount < fault.at) return undefined;
+    if (!chunk.includes(fault.containing ?? '')) return undefined;
     this.#fault = undefined;
     return fault;
   }

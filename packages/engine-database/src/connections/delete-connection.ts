@@ -1,0 +1,20 @@
+import { type Call, type Decision, observe } from '@lockstep/contract/engine';
+import type { DatabaseFact } from '../facts.generated.ts';
+import { deletedConnectionStoragePrefix } from '../keys.ts';
+import { deletedConnectionGraceMs } from '../limits.ts';
+import { findConnection } from './find-connection.ts';
+
+/** Deletes a connection. Its settings are retained until its last lease is revoked, so that no account is left behind. */
+export function deleteConnection(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
+  if (findConnection(call.state, name) === undefined) return { reply: {} };
+  const retainUntilMs =
+    call.factVersion >= 4 ? call.now + call.mount.maxLeaseTtlSeconds * 1_000 + deletedConnectionGraceMs : 0;
+  return { facts: [{ type: 'connectionDeleted', name, retainUntilMs }], reply: {} };
+}
+
+/** Discards a deleted connection whose lease count never reached zero, for example after a forced revocation. */
+export function expireDeletedConnection(call: Call, name: string): Decision<DatabaseFact> {
+  const { value, unchanged } = observe(call.state, deletedConnectionStoragePrefix + name);
+  if (value === undefined) return { reply: {} };
+  return { facts: [{ type: 'connectionDeleted', name, retainUntilMs: 0 }], expects: [unchanged], reply: {} };
+}

@@ -1,0 +1,166 @@
+import { type Connection, createConnection } from 'mysql2/promise';
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { type AccountHarness, createAccountHarness, type Login } from '../test-servers/account-harness.fixture.ts';
+import { type MariadbTestServer, startMariadb } from '../test-servers/mariadb.fixture.ts';
+
+let server: MariadbTestServer;
+beforeAll(async () => {
+  const started = await startMariadb();
+  if (started === undefined) return;
+  server = started;
+  await createAdmin('limited', 'CREATE USER, PROCESS, CONNECTION ADMIN');
+}, 60_000);
+beforeEach((context) => context.skip(server === undefined, 'mariadbd is not installed'));
+afterAll(() => server?.stop());
+
+const create = (host = '%'): string => `CREATE USER '{{name}}'@'${host}' IDENTIFIED BY '{{password}}'`;
+const drop = `DROP USER '{{name}}'@'%'`;
+const alter = `ALTER USER '{{name}}'@'%' IDENTIFIED BY '{{password}}'`;
+
+async function createAdmin(user: string, privileges: string, host = '%'): Promise<void> {
+  await server.query(`GRANT ${privileges} ON *.* TO '${user}'@'${host}' IDENTIFIED BY 'admin-password'`);
+}
+
+function setUp(username = 'lockstep', fields = {}): Promise<AccountHarness> {
+  return createAccountHarness({
+    plugin_name: 'mysql-database-plugin',
+    connection_url: server.connectionUrl,
+    ...server.admin,
+    username,
+    ...fields,
+  });
+}
+
+async function connect(login: Login): Promise<Connection> {
+  const session = await createConnection({ host: '127.0.0.1', port: server.port, ...login });
+  session.on('error', () => undefined);
+  onTestFinished(() => session.destroy());
+  return session;
+}
+
+async function expectDropped({ user }: Login): Promise<void> {
+  expect(await server.query(`SELECT 1 FROM mysql.user WHERE User = '${user}'`)).toEqual([]);
+}
+
+async function expectNoAccess(login: Login, session: Connection): Promise<void> {
+  await expect(session.query('SELECT 1')).rejects.toThrow(/closed|killed|ECONNRESET|EPIPE|ended/);
+  await expect(connect(login)).rejects.toThrow('Access denied');
+}
+
+// The administrator `limited` cannot read mysql.user.
+describe.each(['lockstep', 'limited'])('with the administrator %s', (admin) => {
+  // https://github.com/hashicorp/vault/issues/10681
+  test.for([
+    ['default statements', create(), ''],
+    ['custom statements', create(), drop],
+    ['other host parts', `${create('127.0.0.%')}; ${create('localhost')}`, ''],
+  ] as const)('drops a connected account with %s', async ([, creation, revocation]) => {
+    const engine = await setUp(admin);
+    const login = await engine.issue(creation, revocation);
+    const session = await connect(login);
+    await engine.request('delete', 'roles/app');
+    await engine.revokeAll();
+    await expectNoAccess(login, session);
+    await expectDropped(login);
+  });
+
+  // https://github.com/hashicorp/vault/issues/2618
+  test.for(['NONSENSE', drop])('removes access if "%s" fails, then uses corrected statements', async (revocation) => {
+    const engine = await setUp(admin);
+    const login = await engine.issue(create('127.0.0.1'), revocation);
+    const session = await connect(login);
+    await expect(engine.revokeAll()).rejects.toMatchObject({ code: 'failed-precondition' });
+    await expectNoAccess(login, session);
+    await engine.request('write', 'roles/app', { revocation_statements: [] });
+    await engine.revokeAll();
+    await expectDropped(login);
+  });
+
+  // https://github.com/hashicorp/vault/issues/6058
+  test('ends the lease of an account that is already dropped', async () => {
+    const engine = await setUp(admin);
+    const { user } = await engine.issue(create(), drop);
+    await server.query(`DROP USER '${user}'`);
+    await expect(engine.revokeAll()).resolves.toBeUndefined();
+  });
+});
+
+// https://github.com/hashicorp/vault/issues/1386
+test('revokes with only the CREATE USER privilege', async () => {
+  await createAdmin('minimal', 'CREATE USER');
+  const engine = await setUp('minimal');
+  const login = await engine.issue(create());
+  await engine.revokeAll();
+  await expectDropped(login);
+});
+
+test('reports sessions that it may not kill, and uses a procedure named like that of Amazon RDS', async () => {
+  await createAdmin('rds', 'CREATE USER, PROCESS, EXECUTE');
+  const engine = await setUp('rds');
+  const login = await engine.issue(create());
+  const session = await connect(login);
+  await expect(engine.revokeAll()).rejects.toThrow('grant the administrator CONNECTION_ADMIN');
+  await expectDropped(login);
+  await server.query('CREATE PROCEDURE mysql.rds_kill(thread BIGINT) KILL thread');
+  await engine.revokeAll();
+  await expectNoAccess(login, session);
+});
+
+test.for([
+  ['busy', 'WITH MAX_USER_CONNECTIONS -1', alter],
+  ['locked', 'ACCOUNT LOCK', alter],
+  ['certified', 'REQUIRE X509', alter],
+  ['partial', '', `${alter}; NONSENSE`],
+  // https://github.com/hashicorp/vault/issues/7222
+  ['legacy', '', `SET PASSWORD FOR '{{name}}'@'%' = PASSWORD('{{password}}');`],
+] as const)('rotates the %s account', async ([user, restriction, statements]) => {
+  await server.query(`CREATE USER '${user}' IDENTIFIED BY 'old' ${restriction}`);
+  const engine = await setUp();
+  await engine.writeStaticRole(user, { rotation_statements: statements });
+  const before = await engine.readStaticLogin();
+  engine.advance(3_600_000);
+  await engine.runDue();
+  await engine.request('write', 'rotate-role/fixed');
+  const after = await engine.readStaticLogin();
+  await engine.request('delete', 'static-roles/fixed');
+  await server.query(`ALTER USER '${user}' REQUIRE NONE WITH MAX_USER_CONNECTIONS 0 ACCOUNT UNLOCK`);
+  await connect(after);
+  expect(after).not.toEqual(before);
+});
+
+test.for([
+  // https://github.com/hashicorp/vault/issues/6116
+  ['plain_root', '%', ''],
+  ['local_root', '127.0.0.1', ''],
+  // https://github.com/hashicorp/vault/issues/4567
+  ['legacy_root', '%', `SET PASSWORD = PASSWORD('{{password}}')`],
+  ['partial_root', '%', `${alter}; FLUSH PRIVILEGES`],
+] as const)('rotates the administrator %s@%s', async ([user, host, statements]) => {
+  await createAdmin(user, 'CREATE USER', host);
+  const engine = await setUp(user, { root_rotation_statements: statements });
+  await engine.request('write', 'rotate-root/db');
+  await expect(connect({ user, password: 'admin-password' })).rejects.toThrow('Access denied');
+  await connect(await engine.issue(create()));
+});
+
+test.for([
+  ['weak_role', 'rotate-role/fixed'],
+  ['weak_root', 'rotate-root/db'],
+] as const)('replaces a pending password of %s that the server rejects', async ([user, path]) => {
+  await createAdmin(`${user}_admin`, 'ALL');
+  await server.query(`CREATE USER ${user}`);
+  await server.query(`CREATE TABLE mysql.${user} (password varchar(64) UNIQUE)`);
+  // The first attempt fails after it adds the password to a history, so that password can never be set.
+  const remember = `INSERT INTO mysql.${user} VALUES ('{{password}}')`;
+  const engine = await setUp(`${user}_admin`);
+  await engine.writeStaticRole(user);
+  const rotateWith = async (statements: string): Promise<void> => {
+    await engine.writeStaticRole(user, { rotation_statements: statements });
+    await engine.request('write', 'config/db', { root_rotation_statements: statements });
+    await engine.request('write', path);
+  };
+  await expect(rotateWith(`${remember}; NONSENSE`)).rejects.toThrow('NONSENSE');
+  await rotateWith(`${remember}; ${alter}`);
+  await connect(await engine.readStaticLogin());
+  await engine.request('write', 'config/db');
+});

@@ -1,0 +1,85 @@
+// A MySQL account is a pair of a username and a host pattern, so one username can have several accounts.
+import { quoteLiteral } from '../statements/bind-statement.ts';
+import type { SqlSession } from '../statements/sql-session.ts';
+import { getErrorNumber, transientErrorNumbers } from './sessions.ts';
+
+/**
+ * Returns a username's accounts, quoted as `'user'@'host'`. If the administrator sees none, returns candidates for `%`
+ * and `expectedHosts`, which may not exist.
+ */
+export async function listAccounts(
+  session: SqlSession,
+  username: string,
+  expectedHosts: readonly string[] = [],
+): Promise<readonly string[]> {
+  const visible = (await readLoginRules(session, username)).map(({ host }) => host);
+  const hosts = visible.length > 0 ? visible : [...new Set(['%', ...expectedHosts])];
+  return hosts.map((host) => `${quoteLiteral(username, 'mysql')}@${quoteLiteral(host, 'mysql')}`);
+}
+
+/** Returns the login restrictions of each of the username's accounts that the administrator can see. */
+export async function readLoginRules(
+  session: SqlSession,
+  username: string,
+): Promise<readonly { readonly host: string; readonly requiresTls: boolean }[]> {
+  try {
+    const rows = await session.query('SELECT Host AS host, ssl_type AS tls FROM mysql.user WHERE User = ?', [username]);
+    return rows.map(({ host, tls }) => ({ host: String(host), requiresTls: String(tls) !== '' }));
+  } catch (error) {
+    requirePermanentError(error);
+    // Without access to mysql.user, the administrator sees only its own account.
+    const [row] = await session.query('SELECT CURRENT_USER() AS account');
+    const [, name, host = ''] = /^(.*)@([^@]*)$/s.exec(String(row?.['account'])) ?? [];
+    return name === username ? [{ host, requiresTls: false }] : [];
+  }
+}
+
+/** Returns the hosts that follow a username placeholder in statements, such as `10.%` in `'{{name}}'@'10.%'`. */
+export function findAccountHosts(statements: readonly string[]): readonly string[] {
+  const pattern = /\{\{\s*(?:user)?name\s*\}\}['"`]?\s*@['"`]?([\w.%:/-]{1,255})/g;
+  return [...new Set(statements.flatMap((text) => Array.from(text.matchAll(pattern), ([, host = '']) => host)))];
+}
+
+/**
+ * Locks accounts if the server permits it. Old servers cannot lock accounts, and an administrator may manage them only
+ * through stored procedures.
+ *
+ * @returns `absent` if the server reported that none of the accounts exists.
+ */
+export async function lockAccounts(session: SqlSession, accounts: readonly string[]): Promise<'absent' | 'present'> {
+  const errors: (number | undefined)[] = [];
+  for (const account of accounts) errors.push(await tryStatement(session, `ALTER USER ${account} ACCOUNT LOCK`));
+  return errors.every((number) => number === unknownAccount) ? 'absent' : 'present';
+}
+
+/**
+ * Kills a user's sessions, which DROP USER leaves open. The administrator sees them only with the PROCESS privilege.
+ *
+ * @returns The number of sessions that the administrator may not kill.
+ */
+export async function killSessions(session: SqlSession, username: string): Promise<number> {
+  const sql = 'SELECT ID AS id FROM information_schema.PROCESSLIST WHERE USER = ?';
+  const kill = async (statement: string): Promise<boolean> =>
+    [undefined, unknownSession].includes(await tryStatement(session, statement));
+  let remaining = 0;
+  for (const { id } of await session.query(sql, [username])) {
+    // Amazon RDS provides a procedure instead of the privilege.
+    if (!(await kill(`KILL ${Number(id)}`)) && !(await kill(`CALL mysql.rds_kill(${Number(id)})`))) remaining++;
+  }
+  return remaining;
+}
+
+const unknownSession = 1094;
+const unknownAccount = 1396;
+
+/** Runs a statement. Returns the error number if the server rejects it. */
+async function tryStatement(session: SqlSession, statement: string): Promise<number | undefined> {
+  return await session.query(statement).then(() => undefined, requirePermanentError);
+}
+
+/** Returns the number of a permanent server error. Rethrows any other error. */
+function requirePermanentError(error: unknown): number {
+  const number = getErrorNumber(error);
+  if (number === undefined || transientErrorNumbers.has(number)) throw error;
+  return number;
+}

@@ -1,0 +1,76 @@
+import { setTimeout } from 'node:timers/promises';
+import { LockstepError } from '@lockstep/contract/errors';
+import { DatabaseError } from 'pg';
+import { accountLockTimeoutMs, sessionExitPollIntervalMs, sessionExitPollsMax } from '../limits.ts';
+import { quoteIdentifier } from '../statements/bind-statement.ts';
+import type { SqlSession } from '../statements/sql-session.ts';
+
+/**
+ * Disables a role's login and terminates its sessions. Each step commits separately, so a later failure cannot restore
+ * access. Steps that the server does not permit or support are skipped, because an administrator may manage accounts
+ * only through SECURITY DEFINER functions in custom statements.
+ */
+export async function disableRole(session: SqlSession, username: string): Promise<void> {
+  const [found] = await queryIfPermitted(session, findRoleSql, [username]);
+  if (found === undefined) return;
+  const role = quoteIdentifier(username, 'postgresql');
+  const disableLogin = (): Promise<unknown> =>
+    queryIfPermitted(session, `${lockTimeoutSql}; ALTER ROLE ${role} NOLOGIN`);
+  const isBlocked = await disableLogin().then(
+    () => false,
+    (error: unknown) => {
+      if (error instanceof DatabaseError) return true;
+      throw error;
+    },
+  );
+  if (found['has_privileges'] !== true) {
+    // A non-superuser needs the role's privileges to terminate its sessions, and for DROP OWNED and REASSIGN OWNED.
+    // Memberships cannot be circular, so first revoke those that lead to the administrator.
+    const groups: readonly unknown[] = Array.isArray(found['circular_groups']) ? found['circular_groups'] : [];
+    const revokes = groups.map((group) => `REVOKE ${quoteIdentifier(String(group), 'postgresql')} FROM ${role}`);
+    const grant = `GRANT ${role} TO CURRENT_USER${found['has_inherit_option'] === true ? ' WITH INHERIT TRUE' : ''}`;
+    await queryIfPermitted(session, [lockTimeoutSql, ...revokes, grant].join('; '));
+  }
+  await terminateSessions(session, username);
+  if (!isBlocked) return;
+  // A session can block ALTER ROLE by changing its own password in an open transaction. That session has now ended.
+  await disableLogin();
+  await terminateSessions(session, username);
+}
+
+/** Terminates a role's sessions and waits for them to exit, which releases their locks and temporary tables. */
+async function terminateSessions(session: SqlSession, username: string): Promise<void> {
+  for (let poll = 0; poll < sessionExitPollsMax; poll++) {
+    if ((await queryIfPermitted(session, terminateSessionsSql, [username])).length === 0) return;
+    await setTimeout(sessionExitPollIntervalMs);
+  }
+  throw new LockstepError('unavailable', `the sessions of "${username}" were terminated but have not exited yet`);
+}
+
+/** Returns no rows for SQLSTATE classes 42 (syntax or access rule), 0A (not supported) and 0L (invalid grant). */
+async function queryIfPermitted(
+  session: SqlSession,
+  text: string,
+  values?: readonly string[],
+): ReturnType<SqlSession['query']> {
+  try {
+    return await session.query(text, values);
+  } catch (error) {
+    if (error instanceof DatabaseError && /^(42|0A|0L)/.test(error.code ?? '')) return [];
+    throw error;
+  }
+}
+
+const lockTimeoutSql = `SET LOCAL lock_timeout = ${accountLockTimeoutMs}`;
+const findRoleSql = `
+  SELECT pg_catalog.pg_has_role(r.oid, 'USAGE') AS has_privileges,
+    pg_catalog.current_setting('server_version_num')::int >= 160000 AS has_inherit_option,
+    ARRAY(SELECT pg_catalog.pg_get_userbyid(roleid)::text FROM pg_catalog.pg_auth_members
+      WHERE member = r.oid AND pg_catalog.pg_has_role(roleid, CURRENT_USER, 'MEMBER')) AS circular_groups
+  FROM pg_catalog.pg_roles r WHERE rolname = $1`;
+// Before PostgreSQL 16, a NOINHERIT administrator must assume the role. The setting lasts for this statement only.
+const terminateSessionsSql = `
+  SELECT CASE WHEN NOT pg_catalog.pg_has_role(usesysid, 'USAGE') AND NOT pg_catalog.pg_has_role('pg_signal_backend', 'USAGE')
+      THEN pg_catalog.set_config('role', usename::text, true) END,
+    pg_catalog.pg_terminate_backend(pid)
+  FROM pg_catalog.pg_stat_activity WHERE usename = $1`;

@@ -1,0 +1,160 @@
+import pg from 'pg';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { type AccountHarness, createAccountHarness, type Login } from '../test-servers/account-harness.fixture.ts';
+import { FaultInjectingProxy } from '../test-servers/fault-proxy.fixture.ts';
+import { type PostgresqlTestServer, startPostgresql } from '../test-servers/postgresql.fixture.ts';
+
+let server: PostgresqlTestServer;
+beforeAll(async () => {
+  server = await startPostgresql();
+}, 60_000);
+afterAll(() => server.stop());
+
+const alter = `ALTER ROLE "{{name}}" PASSWORD '{{password}}'`;
+const plugin = { plugin_name: 'postgresql-database-plugin' };
+
+/** Creates an engine and an account with the password `old`. */
+async function setUp(user: string, fields = {}): Promise<AccountHarness> {
+  await server.query(`CREATE ROLE ${user} LOGIN PASSWORD 'old' ADMIN lockstep`);
+  return await createAccountHarness({ ...plugin, connection_url: server.connectionUrl, ...server.admin, ...fields });
+}
+
+async function expectWorkingPassword(engine: AccountHarness): Promise<Login> {
+  const login = await engine.readStaticLogin();
+  await server.logIn(login.user, login.password);
+  return login;
+}
+
+async function loseResponse(_: Buffer, disconnect: () => void): Promise<undefined> {
+  disconnect();
+}
+
+async function openProxy(): Promise<{ readonly proxy: FaultInjectingProxy; readonly url: string }> {
+  const proxy = await FaultInjectingProxy.open(server.port);
+  onTestFinished(() => proxy.close());
+  return { proxy, url: server.connectionUrl.replace(String(server.port), String(proxy.port)) };
+}
+
+test.for([
+  ['limited', 'CONNECTION LIMIT 1', ''],
+  ['limited_custom', 'CONNECTION LIMIT 1', alter],
+  ['locked', 'NOLOGIN', alter],
+  ['expired', `VALID UNTIL '2000-01-01'`, ''],
+] as const)('rotates the account %s, which has %s', async ([user, restriction, statements]) => {
+  const engine = await setUp(user);
+  await engine.writeStaticRole(user, { rotation_statements: statements });
+  const before = await engine.readStaticLogin();
+  const client = new pg.Client({ host: '127.0.0.1', port: server.port, database: 'postgres', ...before });
+  await client.connect();
+  onTestFinished(() => client.end());
+  await server.query(`ALTER ROLE ${user} ${restriction}`);
+  const { warnings = [] } = await engine.request('write', 'rotate-role/fixed');
+  expect(warnings).toHaveLength(user.startsWith('limited') ? 0 : 1);
+  await server.query(`ALTER ROLE ${user} LOGIN CONNECTION LIMIT -1 VALID UNTIL 'infinity'`);
+  expect(await expectWorkingPassword(engine)).not.toEqual(before);
+});
+
+test.for([
+  ['failing', 'NONSENSE'],
+  ['ineffective', 'SELECT 1'],
+] as const)('keeps the password after %s statements', async ([user, statements]) => {
+  const engine = await setUp(user);
+  await engine.writeStaticRole(user);
+  await engine.writeStaticRole(user, { rotation_statements: statements });
+  await expect(engine.request('write', 'rotate-role/fixed')).rejects.toThrow('unable to finish');
+  await expectWorkingPassword(engine);
+});
+
+test('does not switch to a second account that is locked', async () => {
+  const engine = await setUp('blue');
+  await server.query('CREATE ROLE green NOLOGIN ADMIN lockstep');
+  await engine.writeStaticRole('blue', { second_username: 'green' });
+  await expect(engine.request('write', 'rotate-role/fixed')).rejects.toThrow('not locked or expired');
+  await expectWorkingPassword(engine);
+});
+
+test('serves the new password if the response to a rotation is lost', async () => {
+  const { proxy, url } = await openProxy();
+  const engine = await setUp('lost', { connection_url: url });
+  const first = await engine.decide('write', 'static-roles/fixed', {
+    db_name: 'db',
+    username: 'lost',
+    rotation_period: '1h',
+  });
+  engine.record(first);
+  proxy.arm({ at: 1, containing: 'ALTER ROLE', when: 'response', run: loseResponse });
+  await expect(first.effect?.(engine.call())).rejects.toThrow('first rotation is incomplete');
+  const before = await expectWorkingPassword(engine);
+  await engine.request('write', 'rotate-role/fixed');
+  proxy.arm({ at: 1, containing: 'ALTER ROLE', when: 'response', run: loseResponse });
+  await expect(engine.request('write', 'rotate-role/fixed')).rejects.toMatchObject({ code: 'unavailable' });
+  expect(await expectWorkingPassword(engine)).not.toEqual(before);
+  await proxy.close();
+  expect((await engine.request('read', 'static-creds/fixed')).warnings).toEqual([
+    expect.stringContaining('unfinished'),
+  ]);
+});
+
+test.for([
+  ['slow_role', 'rotate-role/fixed'],
+  ['slow_root', 'rotate-root/db'],
+] as const)('restores the newest password after the delayed rotation of %s', async ([user, path]) => {
+  const { proxy, url } = await openProxy();
+  await server.query(`CREATE ROLE ${user}_admin LOGIN SUPERUSER PASSWORD 'admin-password'`);
+  const engine = await setUp(user, { connection_url: url, username: `${user}_admin` });
+  await engine.writeStaticRole(user);
+  const overtake = async (piece: Buffer): Promise<Buffer> => {
+    await engine.request('write', path);
+    await engine.request('write', path);
+    return piece;
+  };
+  proxy.arm({ at: 1, containing: 'ALTER ROLE', when: 'request', run: overtake });
+  await engine.request('write', path);
+  await expectWorkingPassword(engine);
+  // Writing the configuration tests the administrator's password.
+  await engine.request('write', 'config/db');
+});
+
+test('keeps an imported password until the first scheduled rotation', async () => {
+  const engine = await setUp('imported', { skip_static_role_import_rotation: true });
+  for (const [fields, field] of [
+    [{}, 'skip_import_rotation'],
+    [{ skip_import_rotation: true }, 'skip_import_rotation'],
+    [{ password: 'wrong' }, 'password'],
+    [{ skip_import_rotation: false, password: 'old' }, 'password'],
+    [{ self_managed_password: 'old' }, 'self_managed_password'],
+  ] as const)
+    await expect(engine.writeStaticRole('imported', fields)).rejects.toMatchObject({ field });
+  await engine.writeStaticRole('imported', { skip_import_rotation: true, password: 'old' });
+  expect((await expectWorkingPassword(engine)).password).toBe('old');
+  engine.advance(3_600_000);
+  await engine.runDue();
+  expect((await expectWorkingPassword(engine)).password).not.toBe('old');
+});
+
+test('rejects a second static role for one account', async () => {
+  const engine = await setUp('shared');
+  await engine.writeStaticRole('shared');
+  const second = engine.request('write', 'static-roles/second', {
+    db_name: 'db',
+    username: 'shared',
+    rotation_period: '1h',
+  });
+  await expect(second).rejects.toThrow('already managed by the static role "fixed"');
+  await expectWorkingPassword(engine);
+});
+
+test('sets the current password through the connection that a role moves to', async () => {
+  const engine = await setUp('moved');
+  await engine.writeStaticRole('moved');
+  const before = await engine.readStaticLogin();
+  await server.query(`ALTER ROLE moved PASSWORD 'on-the-new-server'`);
+  await engine.request('write', 'config/new', {
+    ...plugin,
+    connection_url: server.connectionUrl,
+    ...server.admin,
+    allowed_roles: '*',
+  });
+  await engine.writeStaticRole('moved', { db_name: 'new' });
+  expect(await expectWorkingPassword(engine)).toEqual(before);
+});

@@ -1,0 +1,20 @@
+import { randomBytes } from 'node:crypto';
+import { tryEngine } from '@lockstep/contract/try-engine';
+import { expect, test } from 'vitest';
+import { database } from '../engine.ts';
+import { createTestCa } from '../test-servers/test-ca.fixture.ts';
+
+test("keeps a client certificate role's CA in a partial update", async () => {
+  const { certificate, key } = await createTestCa();
+  const engine = tryEngine(database, { random: randomBytes });
+  await engine.request('write', 'roles/app', {
+    db_name: 'db',
+    credential_type: 'client_certificate',
+    credential_config: { ca_cert: certificate, ca_private_key: key },
+  });
+  await engine.request('write', 'roles/app', { default_ttl: 60 });
+  expect((await engine.request('read', 'roles/app')).data).toMatchObject({
+    default_ttl: 60,
+    credential_config: { ca_cert: certificate },
+  });
+});

@@ -1,0 +1,60 @@
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { Secret } from '@lockstep/contract/secret';
+import type { Database } from '@lockstep/database-plugin/database';
+import { LoginRefused } from '@lockstep/database-plugin/login-refused';
+import { requireConnectionForRole } from '../connections/find-connection.ts';
+import { isRejection } from '../connections/is-rejection.ts';
+import { withDatabase } from '../connections/open-databases.ts';
+import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
+import type { StaticCredential, StaticRole } from '../facts.generated.ts';
+import { testLogin } from './test-login.ts';
+
+/**
+ * Sets a static role's credential in the database and verifies it. Safe to repeat.
+ *
+ * @returns Warnings for the operator.
+ * @throws {LockstepError} If the credential must not replace the current one yet.
+ */
+export async function setCredential(call: Call, role: StaticRole, next: StaticCredential): Promise<readonly string[]> {
+  const { connection } = requireConnectionForRole(call, role);
+  const { credential } = buildCredentialFromSecret(role.credentialType, new Secret(Buffer.from(next.secret)));
+  const change = { username: next.username, credential, statements: role.rotationStatements };
+  return await withDatabase(call, connection, async (database) => {
+    try {
+      await database.changeUser(change, call.signal);
+    } catch (error) {
+      if (error instanceof LoginRefused || !isRejection(error) || credential.type !== 'password') throw error;
+      // Without transactions, a statement can fail after an earlier one set the password. A password history also
+      // rejects a repeated change.
+      if (!(await isPasswordSet(call, database, next))) throw error;
+      return [`the password was changed, but a rotation statement failed: ${error.message}`];
+    }
+    return credential.type === 'password' ? await verifyPassword(database, role, next, call.signal) : [];
+  });
+}
+
+/** Returns whether the account accepts this password but not a random one, as `trust` authentication would. */
+async function isPasswordSet(call: Call, database: Database, credential: StaticCredential): Promise<boolean> {
+  if ((await testLogin(database, credential, call.signal)) !== 'accepted') return false;
+  const wrong = { ...credential, secret: Buffer.from(call.random(16).toString('hex')) };
+  return (await testLogin(database, wrong, call.signal)) !== 'accepted';
+}
+
+async function verifyPassword(
+  database: Database,
+  role: StaticRole,
+  next: StaticCredential,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const result = await testLogin(database, next, signal);
+  if (result === 'accepted') return [];
+  const message = `the database accepted a new password for "${next.username}", but ${result === 'rejected' ? 'rejects logins with it' : 'a login with it could not be verified'}`;
+  // Custom statements can succeed without setting the password. The default statement cannot.
+  const isInDoubt = role.rotationStatements.length > 0 && result !== 'untestable';
+  if (!isInDoubt && (await testLogin(database, role.current, signal)) !== 'accepted') return [message];
+  throw new LockstepError(
+    result === 'unavailable' ? 'unavailable' : 'failed-precondition',
+    `${message}: check rotation_statements, and that the account is not locked or expired`,
+  );
+}
