@@ -152,7 +152,7 @@ export const folderRules: readonly FolderRule[] = [
 /** CLI files that may import server code, because they start a node or access its data directory or snapshots. */
 export const cliFilesAllowedToImportServer: readonly RegExp[] = [
   /^packages\/cli\/src\/(.*\/)?(server|dev)(-command)?\.ts$/,
-  /^packages\/cli\/src\/commands\/(snapshot|cluster-bootstrap|cluster-recover)\.ts$/,
+  /^packages\/cli\/src\/commands\/(break-glass|snapshot|cluster-bootstrap|cluster-recover)\.ts$/,
   /^packages\/cli\/src\/(snapshots|bootstrap)\//,
   // Tests may start a real node.
   /\.test\.ts$/,

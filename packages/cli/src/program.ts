@@ -9,6 +9,7 @@ import { buildClusterCommand } from './commands/cluster.ts';
 import { buildRaftAutopilotCommand } from './commands/cluster-autopilot.ts';
 import { buildDatabaseCommand } from './commands/database.ts';
 import { buildDevCommand } from './commands/dev.ts';
+import { buildBreakGlassCommand } from './commands/break-glass.ts';
 import { buildDoctorCommand } from './commands/doctor.ts';
 import { buildEventsCommand } from './commands/events.ts';
 import { buildImportCommand } from './commands/import.ts';
@@ -98,6 +99,7 @@ function buildCommands(
     buildConfigCommand(terminal),
     ...buildSealCommands(connect),
     ...buildKeyShareCommands(connect),
+buildBreakGlassCommand(terminal),
     ...buildKeyringCommands(connect),
     buildClusterCommand(connect, terminal),
     buildUpgradeCommand(connect),

@@ -145,6 +145,8 @@ export const keyCeremonyIdleTimeoutMs = 900_000;
  * disk.
  */
 export const generateRootRequestsPerMinute = 100;
+/** Lifetime of a break-glass root token: enough to repair access, and short in case it is not revoked. */
+export const breakGlassTokenTtlSeconds = 3_600;
 /**
  * Timeout for auto-unseal providers to encrypt a new root key. Must be shorter than a follower's timeout for a
  * forwarded request.

@@ -10,6 +10,7 @@ import { toErrorLogFields, type Logger, createLogger } from './telemetry/log.ts'
 import { resolveNodeConfig } from './node/bootstrap/resolve-node-config.ts';
 import { deriveInitialRootToken } from './features/cluster/auto-join/initial-root-token.ts';
 import { type RunningNode, openNode } from './node/open-node.ts';
+import { formatLocalUrl } from './node/listener-config.ts';
 import { describeStartFailure } from './node/start-failure.ts';
 import { exitCodeInterrupted, onStopSignals } from './node/stop-signals.ts';
 
@@ -104,13 +105,12 @@ export interface FirstStartContext {
 /** Initializes a new cluster and applies its initial configuration. The node keeps serving even if this fails. */
 async function runFirstStart(
   node: RunningNode,
-  { autoJoin, isJoining, clusterId, http: { host, tls } }: NodeConfig,
+  { autoJoin, isJoining, clusterId, http }: NodeConfig,
   { log, firstStart }: { readonly log: Logger; readonly firstStart: (cluster: FirstStartContext) => Promise<void> },
 ): Promise<void> {
   if (autoJoin === undefined) return;
   const rootToken = deriveInitialRootToken(autoJoin, clusterId);
-  const ownHost = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host;
-  const address = `${tls === undefined ? 'http' : 'https'}://${ownHost.includes(':') ? `[${ownHost}]` : ownHost}:${node.httpPort}`;
+  const address = formatLocalUrl({ ...http, port: node.httpPort });
   try {
     if (!isJoining) await node.initialize(rootToken);
     await firstStart({ address, rootToken, log });

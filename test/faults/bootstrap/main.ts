@@ -73,11 +73,6 @@ async function writeFiles(database: PostgresqlTestServer, kubernetes: FakeApiSer
   };
   set('auth/kubernetes/config', { kubernetes_host: kubernetes.url, token_reviewer_jwt: { file: 'reviewer' } });
   set('database/config/shop', { connection_url: database.connectionUrl, verify_connection: true });
-  set('auth/userpass/users/mia', { token_policies: ['operator'] });
-  file.setIn(
-    ['policies', 'operator'],
-    'path "*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }',
-  );
   file.setIn(['cluster', 'secret_file'], 'secret');
   file.setIn(['cluster', 'seal'], { type: 'static', key_file: 'seal.key' });
   for (const { name, ports } of nodes) {

@@ -32,10 +32,10 @@ export class ServerProcesses {
     });
   }
 
-  async stop(): Promise<void> {
+  async stop(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     const children = [...this.#running.values()];
     this.#running.clear();
-    await Promise.all(children.filter((child) => child.kill('SIGKILL')).map((child) => once(child, 'exit')));
+    await Promise.all(children.filter((child) => child.kill(signal)).map((child) => once(child, 'close')));
   }
 
   /** Runs a Lockstep CLI command and returns its exit code and output. */

@@ -1,4 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
+import { requestBreakGlassToken } from '@lockstep/server/features/seals/break-glass';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readConfig } from '@lockstep/server/node/config';
 import { readTestConfig } from '@lockstep/server/node/config.fixture';
@@ -27,6 +28,38 @@ test('generate-root and rekey require a permitted token by default', async () =>
     for (const [method, path] of requests) expect((await node.call(method, path, { token })).status).toBe(403);
   expect((await node.call('PUT', attempt, { token: '' })).text).toContain(option);
 });
+
+function breakGlass(at: RealNode, config = at.config, requests: { readonly key: string }[] = []) {
+  return requestBreakGlassToken(config, async (body) => {
+    requests.push(body);
+    const response = await at.call('PUT', 'sys/break-glass', { token: '', body });
+    if (response.status !== 200) throw new Error(response.text);
+    return Object(response.body['data'])['encrypted_token'];
+  });
+}
+
+test('break-glass does not bypass key shares', async () => {
+  await expect(breakGlass(node)).rejects.toThrow('this cluster has key shares');
+});
+
+test('break-glass requires the data directory and the seal, and its token expires', async ({ onTestFinished }) => {
+  const own = await openRealNode();
+  onTestFinished(() => own.close());
+  const { dataDirectory, seals } = node.config;
+  await expect(breakGlass(own, { ...own.config, dataDirectory })).rejects.toThrow('permission denied');
+  expect(own.logged).not.toContain('break-glass-token-issued');
+  await expect(breakGlass(own, { ...own.config, seals })).rejects.toThrow('seal "static"');
+
+  const requests: { readonly key: string }[] = [];
+  const token = (await breakGlass(own, own.config, requests)).revealText();
+  for (const body of [...requests, {}, { key: '../identity/node.key', seal: 'static' }])
+    expect((await own.call('PUT', 'sys/break-glass', { body })).status).toBe(403);
+  expect((await own.call('GET', 'auth/token/lookup-self', { token })).body).toMatchObject({
+    data: { policies: ['root'], display_name: 'break-glass', renewable: false },
+  });
+  own.advanceClock(3_601_000);
+  await waitUntil(async () => (await own.call('GET', 'sys/mounts', { token })).status === 403);
+}, 60_000);
 
 test('the option is a boolean of the HTTP listener', () => {
   const read = (name: 'http' | 'grpc', value: unknown) =>

@@ -5,20 +5,28 @@ import { tokenFacts } from './facts.generated.ts';
 import { saltBytes } from './limits.ts';
 import { deriveTokenId } from './token-id.ts';
 
+/** Optional properties of a new root token. */
+export interface RootTokenSettings {
+  /** Token value; generated if omitted. */
+  readonly token?: Secret;
+  /** Name in audit lines. Default: `root`. */
+  readonly displayName?: string;
+  /** Lifetime. By default, the token does not expire. */
+  readonly ttlSeconds?: number;
+}
+
 /**
- * Creates a non-expiring root token during cluster initialization.
+ * Creates a root token without a parent.
  *
  * @returns The token and the facts to record, starting with a new salt if none was supplied. This is the only copy of
  * the token: display it once, then wipe it.
  */
-export function createRootToken(options: {
+export function createRootToken(options: RootTokenSettings & {
   readonly random: (size: number) => Buffer;
   readonly nowMs: number;
   readonly salt?: Uint8Array;
-  /** Token value; generated if omitted. */
-  readonly token?: Secret;
 }): { readonly token: Secret; readonly facts: readonly Buffer[] } {
-  const { random, nowMs } = options;
+  const { random, nowMs, displayName = 'root', ttlSeconds = 0 } = options;
   const salt = options.salt ?? random(saltBytes);
   const token = options.token?.copy() ?? generateToken(random);
   const issued = tokenFacts.encode({
@@ -26,11 +34,11 @@ export function createRootToken(options: {
     id: deriveTokenId(salt, token),
     accessor: generateAccessor(random),
     policies: ['root'],
-    displayName: 'root',
+    displayName,
     meta: [],
     createdMs: nowMs,
-    expiresMs: 0,
-    ttlSeconds: 0,
+    expiresMs: ttlSeconds === 0 ? 0 : nowMs + ttlSeconds * 1_000,
+    ttlSeconds,
     explicitMaxTtlSeconds: 0,
     periodSeconds: 0,
     numUses: 0,

@@ -105,12 +105,6 @@ async function lockstep(
   return { code, out, err };
 }
 
-/** A policy that lets the test user run the documented example and apply the file. */
-const operatorPolicy = `
-  operator: |
-    path "*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }
-`;
-
 test('does not bootstrap if an attacker relays the other nodes’ ports to the first node', {
   timeout: withinMs,
 }, async () => {
@@ -133,12 +127,9 @@ test('does not bootstrap if an attacker relays the other nodes’ ports to the f
 
 test('the other nodes finish the setup if the bootstrap node is killed', { timeout: withinMs }, async () => {
   // Make the last resource in the cluster file invalid, so that the first-start setup cannot finish yet.
-  const early = example
-    .replace('policies:\n', `policies:${operatorPolicy}`)
-    .replace('token_ttl: 1h }', 'token_policies: [operator] }');
   writeFileSync(
     file,
-    `${cluster}${early.replace('  sys/quotas/rate-limit/logins: { path: auth/userpass', '  sys/quotas/rate-limit/logins: { path: auth/none')}`,
+    `${cluster}${example.replace('  sys/quotas/rate-limit/logins: { path: auth/userpass', '  sys/quotas/rate-limit/logins: { path: auth/none')}`,
   );
   names.forEach(start);
   await until('the file is refused', () => readLog('node-1').includes('first-start-retrying'));
@@ -149,7 +140,7 @@ test('the other nodes finish the setup if the bootstrap node is killed', { timeo
   expect((await lockstep('node-1', 'login', rootToken)).code).toBe(0);
   await until('all nodes are voters', areAllVoters);
   await kill('node-1');
-  writeFileSync(file, `${cluster}${early}`);
+  writeFileSync(file, `${cluster}${example}`);
   await until('the setup finishes', () => names.some((name) => readLog(name).includes('first-start-done')));
   expect((await lockstep('node-2', 'token', 'lookup')).err).toMatch(/permission denied/);
   expect(names.map(readLog).join()).not.toContain(rootToken);

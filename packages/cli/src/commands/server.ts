@@ -78,7 +78,8 @@ export function buildConfigCommand(terminal: Terminal): Command {
   return command('config', 'check node configurations', []).addCommand(validate).addCommand(schema);
 }
 
-function loadConfigSource({ file, node }: ServerOptions): { readonly file: string; readonly content: JsonObject } {
+/** Returns the selected node's configuration from the cluster file. */
+export function loadConfigSource({ file, node }: ServerOptions): { readonly file: string; readonly content: JsonObject } {
   if (file === undefined)
     throw createLocalError('specify a node configuration with --config, or a cluster file with -f');
   return { file, content: readNodeConfigFromClusterFile(file, node, hostname()) };

@@ -107,7 +107,7 @@ class PeerConnections {
     const { self } = this.#options;
     const wanted = new Map(peers.filter((peer) => peer.node !== self.node).map((peer) => [peer.node, peer]));
     this.#removedNodes = removedNodes;
-    for (const node of this.#members.keys()) if (!wanted.has(node)) this.#removePeer(node);
+    for (const node of this.#members.keys()) if (!wanted.has(node)) this.#removePeer(node, 'the node is no longer a member');
     this.#setPins([...removedNodes.removed, ...wanted.values()]);
     for (const peer of wanted.values()) {
       const before = this.#members.get(peer.node);
@@ -198,7 +198,7 @@ class PeerConnections {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const node of this.#members.keys()) this.#removePeer(node);
+    for (const node of this.#members.keys()) this.#removePeer(node, 'this node is shutting down');
     await this.server?.close();
   }
 
@@ -223,11 +223,11 @@ class PeerConnections {
     return stream;
   }
 
-  #removePeer(node: NodeId): void {
+  #removePeer(node: NodeId, reason: string): void {
     this.#members.delete(node);
     this.#receiving.get(node)?.stop();
     this.#receiving.delete(node);
-    this.#sending.get(node)?.close('the node is no longer a member');
+    this.#sending.get(node)?.close(reason);
     setTimeout(() => {
       if (!this.#members.has(node)) this.server?.disconnect(node);
     }, removedPeerGraceMs).unref();

@@ -132,6 +132,12 @@ function resolveAdvertised(given: { readonly address: Address; readonly advertis
   return formatAddress(given.advertise ?? given.address);
 }
 
+/** Returns the URL at which a process on the same machine reaches an HTTP listener. */
+export function formatLocalUrl({ host, port, tls }: DynamicListenerConfig): string {
+  const localHost = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host;
+  return `${tls === undefined ? 'http' : 'https'}://${formatAddress({ host: localHost, port })}`;
+}
+
 export function formatAddress({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }

@@ -7,6 +7,7 @@ import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
 import { formatMetricsJson } from '../telemetry/metrics/metrics-json.ts';
 import { handleHostInfo, handleSanitizedConfig } from './diagnostic-routes.ts';
 import { getClusterName, type NodeContext } from './node-context.ts';
+import { handleBreakGlass } from '../features/seals/break-glass.ts';
 import { keyCeremonyRoutes } from '../features/seals/ceremony-routes.ts';
 import { keyRotationRoutes } from '../features/seals/rotation-routes.ts';
 import { handleInit, seal, buildSealStatus, handleStepDown, handleUnseal } from './seal-routes.ts';
@@ -33,6 +34,7 @@ const routes: { readonly [operationAndPath: string]: NodeRoute } = {
   'write sys/unseal': async (node, request) => createFlatResponse(200, await handleUnseal(node, request)),
   'write sys/seal': seal,
   'write sys/step-down': handleStepDown,
+  'write sys/break-glass': handleBreakGlass,
   ...keyCeremonyRoutes,
   ...keyRotationRoutes,
   'write sys/storage/raft/compact': handleCompact,

@@ -195,7 +195,7 @@ export class KeyCeremonies {
     if (shares === undefined)
       throw new LockstepError(
         'failed-precondition',
-        `the cluster has no key shares to authorize this: create them with lockstep seal add ${shamirSealType}`,
+        `the cluster has no key shares to authorize this: run lockstep break-glass on a node for a root token, or create them with lockstep seal add ${shamirSealType}`,
       );
     return shares;
   }

@@ -33,18 +33,18 @@ export const keyCeremonyRoutes: { readonly [operationAndPath: string]: Route } =
   // OpenBao's aliases for rekey, which use the response envelope.
   ...rekeyRoutes('sys/rotate/root', () => undefined, enveloped),
   ...rekeyRoutes('sys/rotate/recovery', requireRecoveryKeys, enveloped),
-  'read sys/generate-root/attempt': breakGlass('read', generationRead, (node) => runStep(node, generationRead())),
-  'write sys/generate-root/attempt': breakGlass(
+  'read sys/generate-root/attempt': generateRootRoute('read', generationRead, (node) => runStep(node, generationRead())),
+  'write sys/generate-root/attempt': generateRootRoute(
     'update',
     parseGenerationStart,
     unauthenticatedRoute(parseGenerationStart),
   ),
-  'write sys/generate-root/update': breakGlass(
+  'write sys/generate-root/update': generateRootRoute(
     'update',
     parseGenerationUpdate,
     unauthenticatedRoute(parseGenerationUpdate),
   ),
-  'delete sys/generate-root/attempt': breakGlass('delete', generationCancel, cancelUnauthenticated),
+  'delete sys/generate-root/attempt': generateRootRoute('delete', generationCancel, cancelUnauthenticated),
   // OpenBao's aliases for generate-root, which always require an authorized token.
   'read sys/generate-root-token/attempt': authenticatedRoute('read', generationRead, enveloped),
   'write sys/generate-root-token/attempt': authenticatedRoute('update', parseGenerationStart, enveloped),
@@ -91,7 +91,7 @@ function authenticatedRoute(
  * Builds a generate-root route. The route requires a token, unless the listener is configured to allow unauthenticated
  * generate-root.
  */
-function breakGlass(capability: Capability, step: StepParser, unauthenticated: Route): Route {
+function generateRootRoute(capability: Capability, step: StepParser, unauthenticated: Route): Route {
   const authenticated = authenticatedRoute(capability, step, flat);
   return async (node, request) => {
     if (node.config[request.transport].allowsUnauthenticatedGenerateRoot === true)
@@ -99,7 +99,7 @@ function breakGlass(capability: Capability, step: StepParser, unauthenticated: R
     if (request.token !== undefined) return await authenticated(node, request);
     throw new LockstepError(
       'denied',
-      'missing client token; if no token is left, restart a node with http.disable_unauthed_generate_root_endpoints set to false',
+      'missing client token; if no token is left, restart a node with http.disable_unauthed_generate_root_endpoints set to false, or run lockstep break-glass if the cluster has no key shares',
     );
   };
 }

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { createRootToken } from '@lockstep/auth/token/create-root-token';
+import { createRootToken, type RootTokenSettings } from '@lockstep/auth/token/create-root-token';
 import { readSalt } from '@lockstep/auth/token/token-id';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { MountId } from '@lockstep/contract/ids';
@@ -11,8 +11,9 @@ import type { Host } from '../../request/host.ts';
 export type FactRecordingHost = Pick<Host, 'state' | 'mounts' | 'record' | 'factVersion' | 'restoredIndex'>;
 
 /** Creates and stores a root token. The caller must have authorized the request. */
-export async function recordRootToken(host: FactRecordingHost, nowMs: number): Promise<Secret> {
+export async function recordRootToken(host: FactRecordingHost, nowMs: number, settings: RootTokenSettings = {}): Promise<Secret> {
   const { token, facts } = createRootToken({
+    ...settings,
     random: randomBytes,
     nowMs,
     salt: readSalt(host.state(host.mounts.token)),
@@ -39,6 +40,6 @@ export async function recordFacts(
   if (kind === 'applied') return;
   throw new LockstepError(
     kind === 'unknown' ? 'outcome-unknown' : 'contended',
-    `${description} could not be recorded: submit the key shares again`,
+    `${description} could not be recorded: start again`,
   );
 }

@@ -1,6 +1,7 @@
 import { type Operation, createRouteFactory } from '@lockstep/contract/engine';
 import type { Fields } from '@lockstep/contract/fields';
 import {
+  breakGlassFields,
   generateRootFields,
   initFields,
   rekeyFields,
@@ -25,6 +26,7 @@ const rows: readonly Row[] = [
   ['write', 'seal', 'Seal this node', 'sudo'],
   ['write', 'step-down', 'Transfer leadership to another node', 'sudo'],
   ['read', 'metrics', "Read this node's metrics in JSON or Prometheus format", 'token'],
+  ['write', 'break-glass', 'Generate a root token with access to a node and its seal', 'public', breakGlassFields],
   ['read', 'generate-root/attempt', 'Read the progress of root token generation', 'token'],
   ['write', 'generate-root/attempt', 'Start root token generation', 'sudo', generateRootFields],
   ['write', 'generate-root/update', 'Submit a key share for root token generation', 'sudo', keyShareFields],

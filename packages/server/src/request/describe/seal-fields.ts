@@ -87,6 +87,11 @@ export const generateRootFields: FieldSpecs<{ readonly pgp_key: string; readonly
   otp: textField({ description: 'Not supported: the server generates the one-time password', default: '' }),
 };
 
+export const breakGlassFields: FieldSpecs<{ readonly key: string; readonly seal: string }> = {
+  key: textField({ description: "Single-use key whose hash names a file in the node's data directory", default: '' }),
+  seal: textField({ description: 'Name of the seal that encrypts the token', default: '' }),
+};
+
 export const keyShareFields: FieldSpecs<{ readonly key: string; readonly nonce: string }> = {
   key: textField({ description: 'One share, hex or base64', default: '' }),
   nonce: textField({ description: 'Nonce of the rekey or generate-root operation', default: '' }),

@@ -1,0 +1,103 @@
+// Emergency access to a cluster without key shares. The operator needs a node's data directory and one of the cluster's
+// seals, which together can already decrypt all data.
+//
+// 1. The client generates a key and creates a proof file, named by the key's hash, in the data directory.
+// 2. The client sends the key. The node deletes the proof file, so the key works once.
+// 3. The node returns a root token, encrypted by a seal. The client calls the seal to decrypt it.
+import { createHash, randomBytes } from 'node:crypto';
+import { rm, unlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { generateToken } from '@lockstep/auth/token/generate-token';
+import { LockstepError } from '@lockstep/contract/errors';
+import { parseFields } from '@lockstep/contract/fields';
+import type { Secret } from '@lockstep/contract/secret';
+import { findMatchingSeals } from '@lockstep/seal/open-root-key';
+import { findShamirSeal } from '@lockstep/seal/seal-configuration';
+import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
+import { getRequestDeadline } from '../../apply/wait.ts';
+import { breakGlassTokenTtlSeconds, unsealTimeoutMs } from '../../limits.ts';
+import type { ApiRequest, ApiResponse } from '../../request/api-request.ts';
+import { breakGlassFields } from '../../request/describe/seal-fields.ts';
+import { createAutoSeals } from './open-seals.ts';
+import { recordRootToken } from './record-root-token.ts';
+import type { SealContext } from './seal-context.ts';
+
+/** Serves `sys/break-glass`. Throws `denied` without a proof file, or `failed-precondition` if key shares exist. */
+export async function handleBreakGlass(
+  { config, host, sealController, log }: SealContext & { readonly config: { readonly dataDirectory: string } },
+  request: ApiRequest,
+): Promise<ApiResponse> {
+  if (sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
+  const { key, seal: name } = parseFields(breakGlassFields, request.data).values;
+  await unlink(getProofPath(config.dataDirectory, key)).catch((cause: unknown) => {
+    throw new LockstepError('denied', "permission denied: run lockstep break-glass on this node's machine", { cause });
+  });
+  const nowMs = await host.confirmRead(getRequestDeadline(request, performance.now()));
+  await host.audit.beginLocal(request, undefined);
+  const { configuration, autoSeals } = sealController;
+  if (configuration === undefined || findShamirSeal(configuration) !== undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      'this cluster has key shares, so a root token requires them: see docs/operations/break-glass.md',
+    );
+  const seal = findMatchingSeals(configuration, autoSeals).find(({ guarded }) => guarded.name === name)?.seal;
+  if (seal === undefined) throw new LockstepError('failed-precondition', `seal "${name}" is not active on this node`);
+  const token = generateToken(randomBytes);
+  try {
+    // Encrypt first, so that a failing seal leaves no token behind.
+    const encrypted = await seal.wrap(token, buildSealContext(key), AbortSignal.timeout(unsealTimeoutMs));
+    const settings = { token, displayName: 'break-glass', ttlSeconds: breakGlassTokenTtlSeconds };
+    (await recordRootToken(host, nowMs, settings)).wipe();
+    log.info('break-glass-token-issued', { request: request.requestId, seal: name });
+    const data = { encrypted_token: Buffer.from(encrypted).toString('base64') };
+    return { kind: 'reply', requestId: request.requestId, reply: { data } };
+  } finally {
+    token.wipe();
+  }
+}
+
+/**
+ * Obtains a root token from the running node on this machine. Tries each of the node's seals in turn.
+ *
+ * @param send - Writes the fields to the node's `sys/break-glass` and returns the response's `encrypted_token`.
+ * @throws {LockstepError} `failed-precondition` with the reason for each seal if no attempt succeeds.
+ */
+export async function requestBreakGlassToken(
+  config: { readonly dataDirectory: string; readonly seals: readonly ConfiguredSeal[] },
+  send: (fields: { readonly key: string; readonly seal: string }) => Promise<string>,
+): Promise<Secret> {
+  const failures = new Set<string>();
+  for (const seal of await createAutoSeals(config.seals, { wallMs: () => Date.now(), onCall: () => undefined })) {
+    const key = randomBytes(32).toString('hex');
+    const proofPath = getProofPath(config.dataDirectory, key);
+    await writeFile(proofPath, '', { flag: 'wx', mode: 0o600 }).catch((cause: unknown) => {
+      const message = `cannot write to ${config.dataDirectory}: run this on the node's machine, as the node's user`;
+      throw new LockstepError('failed-precondition', message, { cause });
+    });
+    try {
+      const encrypted = Buffer.from(await send({ key, seal: seal.name }), 'base64');
+      return await seal.unwrap(encrypted, buildSealContext(key), AbortSignal.timeout(unsealTimeoutMs));
+    } catch (error) {
+      failures.add(error instanceof Error ? error.message : String(error));
+    } finally {
+      await rm(proofPath, { force: true });
+    }
+  }
+  throw new LockstepError(
+    'failed-precondition',
+    [...failures].join('\n') || 'this node has no auto-unseal, so use key shares: see docs/operations/break-glass.md',
+  );
+}
+
+function getProofPath(dataDirectory: string, key: string): string {
+  return join(dataDirectory, `break-glass-${hashKey(key)}`);
+}
+
+/** Binds the ciphertext to one request, and separates it from wrapped root keys. */
+function buildSealContext(key: string): Buffer {
+  return Buffer.from(`lockstep break-glass token 1\0${hashKey(key)}`);
+}
+
+function hashKey(key: string): string {
+  return createHash('sha256').update(key).digest('hex');
+}

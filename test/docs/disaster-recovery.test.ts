@@ -1,0 +1,112 @@
+import { execFile } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { rootCertificates } from 'node:tls';
+import { promisify } from 'node:util';
+import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { ServerProcesses } from '../faults/bootstrap/server-processes.ts';
+import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { docCommandEnv, extractShellScript } from './page-commands.ts';
+
+// Runs the break-glass and restore procedures on clusters that start from one file and use a transit seal.
+const root = mkdtempSync(join(tmpdir(), 'lockstep-disaster-'));
+const timeout = 200_000;
+const passwords = { MIA_PASSWORD: 'change-me-soon', SHOP_PASSWORD: 'shop-password' };
+const login = 'lockstep login -method=userpass username=mia password=$MIA_PASSWORD';
+const started: ServerProcesses[] = [];
+let kms: RealNode;
+
+beforeAll(async () => {
+  kms = await openRealNode();
+  await kms.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } });
+  await kms.call('POST', 'transit/keys/unseal');
+}, timeout);
+
+afterAll(async () => {
+  for (const servers of started) await servers.stop();
+  await kms.close();
+  rmSync(root, { recursive: true });
+});
+
+const readPage = (name: string): string => readFileSync(join(repositoryRoot, 'docs/operations', name), 'utf8');
+
+async function createCluster(name: string, resources: string) {
+  const folder = join(root, name);
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'secret'), randomBytes(32).toString('base64'), { mode: 0o600 });
+  writeFileSync(join(folder, 'kubernetes-ca.pem'), rootCertificates[0] ?? '');
+  const nodes = (await pickPorts(4, nextBasePort())).map((ports, at) => {
+    const [http, grpc, peer] = [ports.http, ports.grpc, ports.peer].map((port) => ({ address: `127.0.0.1:${port}` }));
+    return { http, grpc, peer, data_dir: `node-${at + 1}`, audit: [{ type: 'file', path: `node-${at + 1}.audit` }] };
+  });
+  const servers = new ServerProcesses(folder, { ...docCommandEnv, ...passwords });
+  started.push(servers);
+  const seal = { type: 'transit', address: kms.files.http, token: kms.rootToken, key_name: 'unseal', mount_path: 'transit' };
+  const findLines = (text: string): string[] => servers.log.filter((line) => line.includes(text));
+  let size = 0;
+  return {
+    servers,
+    findLines,
+    read: (file: string) => readFileSync(join(folder, file), 'utf8'),
+    waitForEvent: (event: string, count = 1) =>
+      expect.poll(() => findLines(`"${event}"`).length >= count || servers.log.join('\n'), { timeout: timeout / 2 }).toBe(true),
+    growTo: (count: number) => {
+      const listed = Object.fromEntries(nodes.slice(0, count).map((node) => [node.data_dir, node]));
+      const cluster = { nodes: listed, secret_file: 'secret', seal, disk: { ballast_bytes: 0 } };
+      writeFileSync(join(folder, 'cluster.yaml'), `cluster: ${JSON.stringify(cluster)}\n${resources}`);
+      while (size < count) servers.start(`node-${++size}`);
+    },
+    /** Runs shell commands as if on the machine of the newest node. */
+    run: async (script: string) => {
+      const local = script
+        .replaceAll('lockstep break-glass', `$& --node node-${size}`)
+        .replaceAll('/etc/lockstep/', '')
+        .replaceAll('/var/lib/lockstep', `node-${size}`)
+        .replaceAll('monday.snapshot', '../$&');
+      const env = {
+        ...docCommandEnv,
+        ...passwords,
+        HOME: folder,
+        CLI: join(repositoryRoot, 'packages/cli/src/main.ts'),
+        LOCKSTEP_ADDR: `https://${nodes[size - 1]?.http?.address}`,
+        LOCKSTEP_CACERT: 'node-1/identity/ca.pem',
+      };
+      const args = ['-ec', `lockstep() { node "$CLI" "$@"; }\n${local}`];
+      return (await promisify(execFile)('bash', args, { cwd: folder, env, timeout: timeout / 2 })).stdout;
+    },
+  };
+}
+
+test('an administrator who lost the admin policy regains access', { timeout }, async () => {
+  const cluster = await createCluster('old', /```yaml\n(.*?)```/s.exec(readPage('cluster-file.md'))?.[1] ?? '');
+  cluster.growTo(1);
+  await cluster.waitForEvent('first-start-done');
+  // The invitation stores this cluster's CA in the state, and therefore in the snapshot.
+  await cluster.run(`${login}; lockstep cluster invite; lockstep policy delete admin; ! lockstep policy list`);
+  await cluster.run(extractShellScript(readPage('break-glass.md')));
+  await cluster.run('lockstep snapshot save monday.snapshot');
+  expect(cluster.read('node-1.audit')).toMatch(/"path":"sys\/break-glass".*"display_name":"break-glass"/s);
+  await cluster.servers.stop();
+});
+
+test('a new cluster restores the snapshot, grows and stops without false errors', { timeout }, async () => {
+  const cluster = await createCluster('new', '');
+  cluster.growTo(3);
+  await cluster.waitForEvent('first-start-done');
+  await cluster.waitForEvent('unsealed', 3);
+  const blocks = [...readPage('snapshots.md').matchAll(/```bash\n(.*?)```/gs)].map(([, block]) => block);
+  const output = await cluster.run(blocks.join(''));
+  expect.soft(output).not.toContain('lockstep unseal');
+  expect(output).toMatch(/was_waiting +true/);
+  cluster.growTo(4);
+  await cluster.waitForEvent('restored', 4);
+  expect.soft(cluster.findLines('"level":"error"')).toEqual([]);
+  expect(cluster.read('node-4/identity/ca.pem')).toBe(cluster.read('node-1/identity/ca.pem'));
+  expect(await cluster.run('lockstep kv get -field=user apps/web/db')).toContain('web');
+  await cluster.servers.stop('SIGTERM');
+  expect(cluster.findLines('no longer a member')).toEqual([]);
+});
