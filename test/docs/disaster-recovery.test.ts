@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { promisify } from 'node:util';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -45,7 +46,13 @@ async function createCluster(name: string, resources: string) {
   });
   const servers = new ServerProcesses(folder, { ...docCommandEnv, ...passwords });
   started.push(servers);
-  const seal = { type: 'transit', address: kms.files.http, token: kms.rootToken, key_name: 'unseal', mount_path: 'transit' };
+  const seal = {
+    type: 'transit',
+    address: kms.files.http,
+    token: kms.rootToken,
+    key_name: 'unseal',
+    mount_path: 'transit',
+  };
   const findLines = (text: string): string[] => servers.log.filter((line) => line.includes(text));
   let size = 0;
   return {
@@ -53,12 +60,26 @@ async function createCluster(name: string, resources: string) {
     findLines,
     read: (file: string) => readFileSync(join(folder, file), 'utf8'),
     waitForEvent: (event: string, count = 1) =>
-      expect.poll(() => findLines(`"${event}"`).length >= count || servers.log.join('\n'), { timeout: timeout / 2 }).toBe(true),
+      expect
+        .poll(() => findLines(`"${event}"`).length >= count || servers.log.slice(-15).join('\n'), {
+          timeout: timeout / 2,
+        })
+        .toBe(true),
     growTo: (count: number) => {
       const listed = Object.fromEntries(nodes.slice(0, count).map((node) => [node.data_dir, node]));
       const cluster = { nodes: listed, secret_file: 'secret', seal, disk: { ballast_bytes: 0 } };
       writeFileSync(join(folder, 'cluster.yaml'), `cluster: ${JSON.stringify(cluster)}\n${resources}`);
       while (size < count) servers.start(`node-${++size}`);
+    },
+    /** Sends health checks to the first node, like a load balancer, until the returned function is called. */
+    startProbing: () => {
+      const address = `https://${nodes[0]?.http?.address}`;
+      const request = { address, caFile: join(folder, 'node-1/identity/ca.pem'), method: 'GET', path: 'sys/health' };
+      const timer = setInterval(
+        () => void sendAdminRequest({ ...request, token: 'unknown' }).catch(() => undefined),
+        50,
+      );
+      return () => clearInterval(timer);
     },
     /** Runs shell commands as if on the machine of the newest node. */
     run: async (script: string) => {
@@ -99,14 +120,18 @@ test('a new cluster restores the snapshot, grows and stops without false errors'
   await cluster.waitForEvent('first-start-done');
   await cluster.waitForEvent('unsealed', 3);
   const blocks = [...readPage('snapshots.md').matchAll(/```bash\n(.*?)```/gs)].map(([, block]) => block);
-  const output = await cluster.run(blocks.join(''));
+  // Each request reads the state, which must not look corrupt while the nodes switch to the snapshot's keys.
+  const stopProbing = cluster.startProbing();
+  const output = await cluster.run(blocks.join('')).finally(stopProbing);
   expect.soft(output).not.toContain('lockstep unseal');
   expect(output).toMatch(/was_waiting +true/);
   cluster.growTo(4);
-  await cluster.waitForEvent('restored', 4);
+  await cluster.waitForEvent('unsealed', 7);
   expect.soft(cluster.findLines('"level":"error"')).toEqual([]);
   expect(cluster.read('node-4/identity/ca.pem')).toBe(cluster.read('node-1/identity/ca.pem'));
   expect(await cluster.run('lockstep kv get -field=user apps/web/db')).toContain('web');
+  // The restore must not cancel the promotion of nodes that were still learners.
+  await cluster.waitForEvent('promote', 4);
   await cluster.servers.stop('SIGTERM');
   expect(cluster.findLines('no longer a member')).toEqual([]);
 });

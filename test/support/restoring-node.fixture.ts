@@ -42,6 +42,7 @@ export async function openRestoreTestNode(
     pendingWrites,
     folder,
     restores,
+    carryover: { preserveAcross: (restore) => restore() },
     pull: () => ({ cancel: () => undefined }),
     setTimer: clock.setTimer,
     leaderAddress: () => undefined,

@@ -99,7 +99,7 @@ function buildCommands(
     buildConfigCommand(terminal),
     ...buildSealCommands(connect),
     ...buildKeyShareCommands(connect),
-buildBreakGlassCommand(terminal),
+    buildBreakGlassCommand(terminal),
     ...buildKeyringCommands(connect),
     buildClusterCommand(connect, terminal),
     buildUpgradeCommand(connect),

@@ -48,7 +48,7 @@ test('break-glass requires the data directory and the seal, and its token expire
   const { dataDirectory, seals } = node.config;
   await expect(breakGlass(own, { ...own.config, dataDirectory })).rejects.toThrow('permission denied');
   expect(own.logged).not.toContain('break-glass-token-issued');
-  await expect(breakGlass(own, { ...own.config, seals })).rejects.toThrow('seal "static"');
+  await expect(breakGlass(own, { ...own.config, seals })).rejects.toThrow('the static key does not open');
 
   const requests: { readonly key: string }[] = [];
   const token = (await breakGlass(own, own.config, requests)).revealText();
@@ -57,7 +57,7 @@ test('break-glass requires the data directory and the seal, and its token expire
   expect((await own.call('GET', 'auth/token/lookup-self', { token })).body).toMatchObject({
     data: { policies: ['root'], display_name: 'break-glass', renewable: false },
   });
-  own.advanceClock(3_601_000);
+  own.advance(3_601_000);
   await waitUntil(async () => (await own.call('GET', 'sys/mounts', { token })).status === 403);
 }, 60_000);
 

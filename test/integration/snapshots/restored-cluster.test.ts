@@ -259,7 +259,7 @@ test(
     const destination = await DevCluster.start(sharing, { report: () => undefined });
     try {
       const accepted = await restore(destination, file, true);
-      expect([accepted.status, accepted.text]).toEqual([200, expect.stringMatching(/"sealed":true/)]);
+      expect([accepted.status, accepted.text]).toEqual([200, expect.stringMatching(/"sealed":false/)]);
       // The restore replaced the destination's root token with that of the source cluster.
       const [node] = destination.nodes;
       await expect

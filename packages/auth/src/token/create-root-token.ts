@@ -21,11 +21,13 @@ export interface RootTokenSettings {
  * @returns The token and the facts to record, starting with a new salt if none was supplied. This is the only copy of
  * the token: display it once, then wipe it.
  */
-export function createRootToken(options: RootTokenSettings & {
-  readonly random: (size: number) => Buffer;
-  readonly nowMs: number;
-  readonly salt?: Uint8Array;
-}): { readonly token: Secret; readonly facts: readonly Buffer[] } {
+export function createRootToken(
+  options: RootTokenSettings & {
+    readonly random: (size: number) => Buffer;
+    readonly nowMs: number;
+    readonly salt?: Uint8Array;
+  },
+): { readonly token: Secret; readonly facts: readonly Buffer[] } {
   const { random, nowMs, displayName = 'root', ttlSeconds = 0 } = options;
   const salt = options.salt ?? random(saltBytes);
   const token = options.token?.copy() ?? generateToken(random);

@@ -79,7 +79,10 @@ export function buildConfigCommand(terminal: Terminal): Command {
 }
 
 /** Returns the selected node's configuration from the cluster file. */
-export function loadConfigSource({ file, node }: ServerOptions): { readonly file: string; readonly content: JsonObject } {
+export function loadConfigSource({ file, node }: ServerOptions): {
+  readonly file: string;
+  readonly content: JsonObject;
+} {
   if (file === undefined)
     throw createLocalError('specify a node configuration with --config, or a cluster file with -f');
   return { file, content: readNodeConfigFromClusterFile(file, node, hostname()) };

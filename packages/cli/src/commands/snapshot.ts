@@ -186,7 +186,7 @@ function restore(connect: SessionFactory): Command {
     .argument('<file>', fileArgument)
     .option(
       '--force',
-      "accept a snapshot from another cluster or with different keys; the nodes then seal and need the snapshot's unseal keys",
+      "accept a snapshot from another cluster or with different keys; the nodes need the snapshot's seal or key shares",
     )
     .option(
       '--verify',
@@ -234,7 +234,10 @@ async function restoreFull(
   });
   const restored = response.data ?? {};
   if (format === 'json') terminal.print(formatJson(restored));
-  else terminal.print(`${formatTable(toSortedRows(restored))}${restored['sealed'] === true ? sealedHint : ''}`);
+  else
+    terminal.print(
+      `${formatTable(toSortedRows(restored))}${restored['sealed'] === true ? sealedHint : ''}${resumeHint}`,
+    );
 }
 
 /** Authenticates a snapshot with key shares from the terminal, and returns its SHA-256. The shares stay in this process. */
@@ -288,6 +291,10 @@ function createShareReader(terminal: Terminal): (input: number, needed: number) 
 }
 
 const fileArgument = 'the snapshot: a file, or s3://bucket/prefix/name';
+
+const resumeHint = `
+Only the snapshot's tokens and logins are valid now. To allow changes to external systems again, run: lockstep lease resume.
+`;
 
 const sealedHint = `
 Every node is sealed now. Unseal each with the keys of the cluster that the file was saved from: lockstep unseal.

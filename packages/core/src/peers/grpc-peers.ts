@@ -107,7 +107,8 @@ class PeerConnections {
     const { self } = this.#options;
     const wanted = new Map(peers.filter((peer) => peer.node !== self.node).map((peer) => [peer.node, peer]));
     this.#removedNodes = removedNodes;
-    for (const node of this.#members.keys()) if (!wanted.has(node)) this.#removePeer(node, 'the node is no longer a member');
+    for (const node of this.#members.keys())
+      if (!wanted.has(node)) this.#removePeer(node, 'the node is no longer a member');
     this.#setPins([...removedNodes.removed, ...wanted.values()]);
     for (const peer of wanted.values()) {
       const before = this.#members.get(peer.node);

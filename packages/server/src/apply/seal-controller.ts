@@ -36,6 +36,7 @@ export class SealController {
   readonly #random: Random;
   readonly #onUnsealed: () => void;
   readonly #onSealed: () => void;
+  readonly #isForcedRestorePending: () => boolean;
   #configuration: SealConfiguration | undefined;
   /** Digests of the most recently activated seal configurations, by version. */
   readonly #adopted = new Map<number, Buffer>();
@@ -50,7 +51,10 @@ export class SealController {
     readonly onUnsealed: () => void;
     /** Called after sealing. Must discard all cached plaintext. */
     readonly onSealed: () => void;
+    /** Returns true from the commit of a forced restore until its state is installed. */
+    readonly isForcedRestorePending?: () => boolean;
   }) {
+    this.#isForcedRestorePending = options.isForcedRestorePending ?? (() => false);
     this.barrier = options.barrier;
     this.autoSeals = options.autoSeals;
     this.#random = options.random;
@@ -67,14 +71,20 @@ export class SealController {
     return this.#configuration;
   }
 
+  /** Whether the node cannot decrypt its state: it has no keys, or only the keys of a snapshot that is not installed yet. */
   get isSealed(): boolean {
-    return this.barrier.state.state === 'sealed';
+    return !this.hasKeys || this.#isForcedRestorePending();
+  }
+
+  /** Whether the barrier is unsealed, so that no more key shares are needed. */
+  get hasKeys(): boolean {
+    return this.barrier.state.state === 'unsealed';
   }
 
   /** Whether the node is sealed and may auto-unseal. False after an operator sealed it manually. */
   get canAutoUnseal(): boolean {
     const configuration = this.#configuration;
-    if (configuration === undefined || !this.isSealed || this.#isManuallySealed) return false;
+    if (configuration === undefined || this.hasKeys || this.#isManuallySealed) return false;
     return findMatchingSeals(configuration, this.autoSeals).length > 0;
   }
 
@@ -109,9 +119,9 @@ export class SealController {
 
   /** Passes a configuration to the barrier, which seals itself if it has missed a root key rotation. */
   #updateBarrier(configuration: SealConfiguration): void {
-    const wasSealed = this.isSealed;
+    const hadKeys = this.hasKeys;
     this.barrier.adopt(configuration);
-    if (!wasSealed && this.isSealed) this.#onSealed();
+    if (hadKeys && !this.hasKeys) this.#onSealed();
   }
 
   /**
@@ -133,7 +143,7 @@ export class SealController {
    * cluster.
    */
   submitShare(share: string): void {
-    if (!this.isSealed) return;
+    if (this.hasKeys) return;
     const configuration = this.#requireConfiguration();
     const shares = findShamirSeal(configuration);
     if (this.#collection === undefined || shares === undefined) {
@@ -186,7 +196,7 @@ export class SealController {
     this.#isManuallySealed = false;
     // A newer configuration may have committed while the root key was being unwrapped. Later entries need its keyring.
     this.#updateBarrier(this.#requireConfiguration());
-    if (!this.isSealed) this.#onUnsealed();
+    if (this.hasKeys) this.#onUnsealed();
   }
 
   #requireConfiguration(): SealConfiguration {

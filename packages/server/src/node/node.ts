@@ -4,6 +4,7 @@ import type { ApiResponse, ApiRequest, RejectionHandler, RejectedRequest } from 
 import type { TokenChecker } from '../listeners/connection-tracker.ts';
 import { requestDeadlineMs, requestsInFlightMax } from '../limits.ts';
 import { type NodeContext, requireReadableState } from './node-context.ts';
+import { getRequestDeadline } from '../apply/wait.ts';
 import { matchNodeRoute } from './node-routes.ts';
 import { chargeRateLimitQuota } from '../request/charge-quota.ts';
 import { findValidToken } from '../request/authenticate.ts';
@@ -125,6 +126,9 @@ async function dispatch(node: NodeContext, request: ApiRequest, trace: RequestTr
       await node.host.audit.getLocalWriter(request)?.response(toAuditReply(reply));
       return reply;
     }
+    // A node that is installing a forced restore has keys but no readable state. Wait for the installation.
+    if (node.sealController.isSealed && node.sealController.hasKeys)
+      await node.host.confirmRead(getRequestDeadline(request, performance.now()));
     requireReadableState(node);
     return await handleRequest(node.host, request, trace);
   } catch (error) {

@@ -198,6 +198,8 @@ interface StateComponents {
   readonly machine: NodeStateMachine;
 }
 
+type StateKeys = Pick<Barrier, 'values' | 'stateHashKey'>;
+
 interface StateStorage {
   readonly directory: DataDirectory;
   readonly canResetState: boolean;
@@ -218,7 +220,12 @@ async function openMachine(
 ): Promise<StateComponents> {
   const { config, log, onFatal, freeBytes, metrics, opened, wallMs } = dependencies;
   const barrier = new Barrier({ clusterId: config.clusterId, random: createPooledRandom() });
-  const state = await openStateDatabase(dependencies, storage, barrier, callbacks);
+  // Until a forced restore is installed, the barrier's keys do not match the state, and reads would report corruption.
+  const keys: StateKeys = {
+    values: () => (sealController.isSealed ? undefined : barrier.values()),
+    stateHashKey: () => barrier.stateHashKey(),
+  };
+  const state = await openStateDatabase(dependencies, storage, keys, callbacks);
   const pendingWrites = new PendingWrites(state.appliedIndex);
   const sealController = new SealController({
     barrier,
@@ -226,6 +233,7 @@ async function openMachine(
     random: randomBytes,
     onUnsealed: () => callbacks.unsealed(),
     onSealed: () => state.clearPlaintext(),
+    isForcedRestorePending: (): boolean => restores.pending?.seal !== undefined,
   });
   const onRestored = (restored: PendingRestore): void => {
     machine.restored(restored);
@@ -261,7 +269,7 @@ async function openMachine(
 async function openStateDatabase(
   { config, log, onFatal, opened }: NodeDependencies,
   { directory, canResetState }: StateStorage,
-  barrier: Barrier,
+  barrier: StateKeys,
   callbacks: StateCallbacks,
 ): Promise<StateDb> {
   if (directory.isStateMissing) await markStateMissing(directory.stateDirectory);
@@ -345,7 +353,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     wallMs,
     stateCorruption: () => state.integrity.corruption,
     subscriptions: startEventDelivery(host, dependencies),
-    ...createSnapshotServices({ ...dependencies, ...dependencies.snapshots, host, setTimer }),
+    ...createSnapshotServices({ ...dependencies, ...dependencies.snapshots, host, setTimer }, members.readBootstrapCa),
     compact: () => compactLog(dependencies),
   };
   startKeyManagement(node, { ...dependencies, setTimer });

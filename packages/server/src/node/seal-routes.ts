@@ -25,7 +25,7 @@ export function buildSealStatus(node: NodeContext): JsonObject {
   return {
     type: autoKind ?? shamirSealType,
     initialized: sealController.isInitialized,
-    sealed: sealController.isSealed,
+    sealed: !sealController.hasKeys,
     t: threshold,
     n: shares,
     progress: input,

@@ -27,7 +27,7 @@ export async function requireCapability(
   request: ApiRequest,
   capabilities: readonly Capability[],
 ): Promise<TimeMs> {
-  if (node.sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
+  if (!node.sealController.hasKeys) throw new LockstepError('sealed', 'Vault is sealed');
   if (request.token === undefined) throw new LockstepError('denied', 'missing client token');
   const deadline = getRequestDeadline(request, performance.now());
   const now = await node.host.confirmRead(deadline);

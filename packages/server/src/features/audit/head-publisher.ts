@@ -62,6 +62,7 @@ export class AuditChainHeadPublisher {
     if (heads.length === 0) return;
     // Flush the audit logs first, so that a published hash never refers to a line lost in a power failure.
     await devices.sync();
+    if (!this.#options.isReady()) return;
     const chainHeads = heads.map(({ device, run, sequence, hash, timeMs }): ChainHead => {
       return { device, run, sequence, hash, timeMs };
     });

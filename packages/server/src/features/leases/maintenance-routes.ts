@@ -25,7 +25,11 @@ export function leaseMaintenanceRoutes(host: Host): readonly Route<LeaseFact>[] 
       summary: 'List the leases whose revocation failed, with their errors',
       needsSudo: true,
       fields: { type },
-      handle: async () => ({ reply: { data: await listIrrevocableLeases(host) } }),
+      handle: async () => ({
+        reply: {
+          data: { ...(await listIrrevocableLeases(host)), ...(host.areExternalCallsAllowed() ? {} : { paused: true }) },
+        },
+      }),
     }),
     route({
       operation: 'read',

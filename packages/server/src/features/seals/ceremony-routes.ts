@@ -33,7 +33,9 @@ export const keyCeremonyRoutes: { readonly [operationAndPath: string]: Route } =
   // OpenBao's aliases for rekey, which use the response envelope.
   ...rekeyRoutes('sys/rotate/root', () => undefined, enveloped),
   ...rekeyRoutes('sys/rotate/recovery', requireRecoveryKeys, enveloped),
-  'read sys/generate-root/attempt': generateRootRoute('read', generationRead, (node) => runStep(node, generationRead())),
+  'read sys/generate-root/attempt': generateRootRoute('read', generationRead, (node) =>
+    runStep(node, generationRead()),
+  ),
   'write sys/generate-root/attempt': generateRootRoute(
     'update',
     parseGenerationStart,

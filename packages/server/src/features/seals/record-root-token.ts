@@ -11,7 +11,11 @@ import type { Host } from '../../request/host.ts';
 export type FactRecordingHost = Pick<Host, 'state' | 'mounts' | 'record' | 'factVersion' | 'restoredIndex'>;
 
 /** Creates and stores a root token. The caller must have authorized the request. */
-export async function recordRootToken(host: FactRecordingHost, nowMs: number, settings: RootTokenSettings = {}): Promise<Secret> {
+export async function recordRootToken(
+  host: FactRecordingHost,
+  nowMs: number,
+  settings: RootTokenSettings = {},
+): Promise<Secret> {
   const { token, facts } = createRootToken({
     ...settings,
     random: randomBytes,

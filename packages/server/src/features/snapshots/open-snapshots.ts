@@ -1,10 +1,12 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ConsensusNode, NodeStatusWithMetrics } from '@lockstep/core/node';
 import type { SnapshotDownloader, SnapshotSource } from '@lockstep/core/peers/snapshot-transfer';
+import { listMemberIds } from '@lockstep/core/raft/membership';
 import type { Host } from '../../request/host.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import type { NodeStateMachine } from '../../apply/state-machine.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
+import { MembershipCarryover, type MembershipCarryoverOptions } from './restore/membership-carryover.ts';
 import { RestoreFileStore } from './restore/restore-file-store.ts';
 import { SnapshotRestorer } from './restore/restore-snapshot.ts';
 import { parseRestoreResource, RestoreInstaller } from './restore/restore-installer.ts';
@@ -80,7 +82,11 @@ function findLeaderAddress({ raft, members }: NodeStatusWithMetrics): string | u
 }
 
 export interface SnapshotDependencies extends RestoreServices {
-  readonly config: { readonly clusterId: string; readonly node: { readonly name: string } };
+  readonly config: {
+    readonly clusterId: string;
+    readonly dataDirectory: string;
+    readonly node: { readonly name: string };
+  };
   readonly state: StateDb;
   readonly machine: NodeStateMachine;
   readonly pendingWrites: PendingWrites;
@@ -88,12 +94,17 @@ export interface SnapshotDependencies extends RestoreServices {
   readonly consensus: ConsensusNode;
   readonly pull: SnapshotDownloader;
   readonly host: Host;
+  readonly log: Logger;
+  readonly opened: AsyncDisposableStack;
   readonly wallMs: () => number;
   readonly setTimer: (ms: number, run: () => void) => () => void;
 }
 
 /** Creates the services behind the snapshot save and restore routes. */
-export function createSnapshotServices(deps: SnapshotDependencies): {
+export function createSnapshotServices(
+  deps: SnapshotDependencies,
+  readBootstrapCa: MembershipCarryoverOptions['readBootstrapCa'],
+): {
   readonly saver: SnapshotSaver;
   readonly restorer: SnapshotRestorer;
 } {
@@ -105,8 +116,19 @@ export function createSnapshotServices(deps: SnapshotDependencies): {
     nodeName: config.node.name,
     clusterId: config.clusterId,
   });
+  const carryover = new MembershipCarryover({
+    dataDirectory: config.dataDirectory,
+    host,
+    isSealed: () => deps.sealController.isSealed,
+    listMembers: () => listMemberIds(consensus.status().membership),
+    readBootstrapCa,
+    setTimer: deps.setTimer,
+    onFault: (error) => deps.log.error('restore-failed', toErrorLogFields(error)),
+  });
+  deps.opened.defer(() => carryover.close());
   const restorer = new SnapshotRestorer({
     ...deps,
+    carryover,
     clusterId: config.clusterId,
     leaderAddress: () => findLeaderAddress(consensus.status()),
     logTimeMs: () => host.confirmRead(performance.now() + requestDeadlineMs),

@@ -74,7 +74,8 @@ export class RestoreInstaller {
    * installed.
    */
   begin(pending: PendingRestore): void {
-    this.#pending = pending;
+    // The keys of a superseded forced restore remain in effect.
+    this.#pending = { ...pending, seal: pending.seal ?? this.#pending?.seal };
     this.wake();
   }
 

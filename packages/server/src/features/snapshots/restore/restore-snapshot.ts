@@ -18,6 +18,7 @@ import type { SealController } from '../../../apply/seal-controller.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { restoreInstallTimeoutMs, restoreDiskSpaceFactor, restoreReplicationTimeoutMs } from './limits.ts';
+import type { MembershipCarryover } from './membership-carryover.ts';
 import type { RestoreFileStore } from './restore-file-store.ts';
 import type { RestoreInstaller } from './restore-installer.ts';
 import { replicateRestoreFile } from './replicate-restore-file.ts';
@@ -30,6 +31,7 @@ export interface SnapshotRestorerDependencies {
   readonly pendingWrites: PendingWrites;
   readonly folder: RestoreFileStore;
   readonly restores: RestoreInstaller;
+  readonly carryover: Pick<MembershipCarryover, 'preserveAcross'>;
   readonly pull: SnapshotDownloader;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   /** Returns the leader's API address, or undefined if there is no leader. */
@@ -55,7 +57,7 @@ export interface RestoreResult {
   /** Log index at which the state was replaced. */
   readonly index: LogIndex;
   readonly saved: SavedSnapshot;
-  /** True if the nodes must be unsealed with the snapshot's keys. */
+  /** True if an operator must unseal the nodes with the snapshot's key shares. */
   readonly isSealed: boolean;
 }
 
@@ -88,32 +90,34 @@ export class SnapshotRestorer {
   }
 
   async #restore({ data, force, verifiedId, signal }: RestoreRequest): Promise<RestoreResult> {
-    const { folder, clusterId } = this.#deps;
+    const { folder, clusterId, carryover } = this.#deps;
     const { id, saved } = await folder.write(data, (head) => validateHeader(head, { clusterId, force }));
-    const seal = await this.#prepare(saved, { id, force, verifiedId, signal }).catch(async (error: unknown) => {
-      if (this.#deps.state.restored?.savedId !== id) await folder.remove(id);
-      throw error;
-    });
-    const index = await this.#commit({ id, saved, seal });
-    return { index, saved, isSealed: seal !== undefined };
+    const { seal, needsShares } = await this.#prepare(saved, { id, force, verifiedId, signal }).catch(
+      async (error: unknown) => {
+        if (this.#deps.state.restored?.savedId !== id) await folder.remove(id);
+        throw error;
+      },
+    );
+    const index = await carryover.preserveAcross(() => this.#commit({ id, saved, seal, needsShares }));
+    return { index, saved, isSealed: needsShares };
   }
 
   /**
    * Verifies and replicates the file before the restore is proposed. Returns the new seal configuration for a forced
-   * restore.
+   * restore, and whether only key shares can unseal it.
    */
   async #prepare(
     saved: SavedSnapshot,
     options: { readonly id: string } & Pick<RestoreRequest, 'force' | 'verifiedId' | 'signal'>,
-  ): Promise<SealConfiguration | undefined> {
+  ): Promise<{ readonly seal: SealConfiguration | undefined; readonly needsShares: boolean }> {
     await this.#deps.folder.requireSpace(restoreDiskSpaceFactor * saved.bytes);
     const seal = options.force ? this.#buildRestoredSeal(saved) : undefined;
+    const needsShares = seal !== undefined && !(await this.#verifyWithSeal(options.id, seal));
     if (seal === undefined) await this.#requireDecrypts(options.id, this.#deps.sealController.barrier);
-    else if (!(await this.#verifyWithSeal(options.id, seal)) && options.verifiedId !== options.id)
-      await this.#verifyWithoutShares(options.id, saved);
+    else if (needsShares && options.verifiedId !== options.id) await this.#verifyWithoutShares(options.id, saved);
     await this.#replicate(options.id, options.signal);
     this.#requireReady();
-    return seal;
+    return { seal, needsShares };
   }
 
   /** Returns the leader's address, or undefined if this node is the leader or none is known. */
@@ -236,9 +240,10 @@ export class SnapshotRestorer {
     readonly id: string;
     readonly saved: SavedSnapshot;
     readonly seal: SealConfiguration | undefined;
+    readonly needsShares: boolean;
   }): Promise<LogIndex> {
     const { consensus, pendingWrites, logTimeMs } = this.#deps;
-    const { id, saved, seal } = options;
+    const { id, saved, seal, needsShares } = options;
     const timeMs = await logTimeMs();
     this.#requireReady();
     const restore = { savedId: id, timeMs, versionOffset: this.#versionOffset(saved) };
@@ -268,8 +273,8 @@ export class SnapshotRestorer {
                     'another log entry replaced the restore; nothing was changed, try again',
                   ),
                 );
-              // A forced restore is installed only after unsealing, so do not wait for it.
-              else if (seal !== undefined) resolve(outcome.index);
+              // The restore is installed only after a manual unseal, so do not wait for it.
+              else if (needsShares) resolve(outcome.index);
               else pendingWrites.whenApplied(outcome.index, () => resolve(outcome.index));
             });
         }),

@@ -5,7 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isBackupFileName } from './backup-file-name.ts';
 import type { BackupFile, BackupStore, ChunkSink } from './backup-store.ts';
 
-const partialSuffix = '.part';
+export const partialSuffix = '.part';
 
 export function createDirectoryBackupStore(folder: string): BackupStore {
   return {
