@@ -5,7 +5,7 @@ import { buildListQuery, buildRequestTarget } from '@lockstep/client/http-client
 import { sendHttpRequest, type HttpExchange, type HttpNode, openHttpNode } from '@lockstep/client/http-exchange';
 import { subscribeToEvents, type SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
-import { remoteErrorExitCode, CliError, createLocalError } from './failure.ts';
+import { remoteErrorExitCode, CliError, CliTlsError, createLocalError } from './failure.ts';
 import type { ClientSettings } from './settings.ts';
 
 /** A successful API response. */
@@ -201,8 +201,7 @@ function requireResponse(
   { settings, takesBody }: { settings: ClientSettings; takesBody: boolean },
 ): CompletedExchange {
   if (result.kind === 'response') return result;
-  if (result.kind === 'not-sent')
-    throw new CliError(remoteErrorExitCode, result.message, connectionHint(result.message, settings));
+  if (result.kind === 'not-sent') throw createConnectionError(result.message, settings);
   const hint = takesBody ? 'The request may or may not have been applied: read before you try again.' : undefined;
   throw new CliError(remoteErrorExitCode, result.message, hint);
 }
@@ -330,16 +329,27 @@ function refusalHint(status: number, code: string, settings: ClientSettings): st
   return undefined;
 }
 
-function connectionHint(message: string, settings: ClientSettings): string {
-  if (/ECONNREFUSED/.test(message))
-    return `Is a node running at ${settings.address}? Set LOCKSTEP_ADDR or --address for another.`;
+function createConnectionError(message: string, { address }: ClientSettings): CliError {
+  const tlsHint = /ECONNREFUSED|ENOTFOUND/.test(message) ? undefined : findTlsHint(message);
+  if (tlsHint !== undefined) return new CliTlsError(remoteErrorExitCode, message, tlsHint);
+  const hint = /ECONNREFUSED/.test(message)
+    ? `Is a node running at ${address}? Set LOCKSTEP_ADDR or --address for another.`
+    : 'Set LOCKSTEP_ADDR or --address to a node that can be reached.';
+  return new CliError(remoteErrorExitCode, message, hint);
+}
+
+function findTlsHint(message: string): string | undefined {
   if (/EPROTO|wrong version number|packet length/i.test(message))
     return 'The node may speak plain HTTP: try an address with http://.';
   if (/self.signed|unable to (get|verify)|issuer|SELF_SIGNED/i.test(message))
     return "The node's certificate is signed by an authority that is not known here: set LOCKSTEP_CACERT or --ca-cert to its certificate.";
   if (/altnames|Hostname\/IP/i.test(message))
     return 'The certificate is for another name: use that name in the address, or set LOCKSTEP_TLS_SERVER_NAME.';
-  return 'Set LOCKSTEP_ADDR or --address to a node that can be reached.';
+  if (/has.expired|not.yet.valid/i.test(message))
+    return "Renew the node's certificate, or correct this machine's clock.";
+  return /certificate|CERT_|ERR_SSL|SSL routines/.test(message)
+    ? "Check the node's TLS settings and LOCKSTEP_CACERT."
+    : undefined;
 }
 
 /** Reads a file, or stdin for `-`. This keeps secrets out of command-line arguments. */

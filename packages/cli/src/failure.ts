@@ -18,6 +18,9 @@ export class CliError extends Error {
   }
 }
 
+/** A failed TLS handshake: the node is reachable, but its certificate or protocol was rejected. */
+export class CliTlsError extends CliError {}
+
 export function createLocalError(message: string, hint?: string): CliError {
   return new CliError(localErrorExitCode, message, hint);
 }

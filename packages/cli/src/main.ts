@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 import { homedir } from 'node:os';
 import { stdin } from 'node:process';
+import { createInterface } from 'node:readline/promises';
 import { text } from 'node:stream/consumers';
 import { promptHidden } from './prompt-hidden.ts';
 import { openUrl } from './open-url.ts';
@@ -12,10 +13,20 @@ const terminal: Terminal = {
   printError: (line) => process.stderr.write(line),
   readStdin: () => text(stdin),
   promptHidden: stdin.isTTY ? promptHidden : undefined,
+  prompt: stdin.isTTY ? prompt : undefined,
   openUrl,
   environment: process.env,
   homeDirectory: homedir(),
 };
+
+/** Reads one line from the terminal. Returns an empty string at the end of input. */
+async function prompt(question: string): Promise<string> {
+  process.stderr.write(question);
+  const lines = createInterface({ input: stdin });
+  const first = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  return first.done === true ? '' : first.value;
+}
 
 // A closed pipe, as with `| head`, is not an error.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {

@@ -5,6 +5,8 @@ export interface Terminal {
   readonly readStdin: () => Promise<string>;
   /** Prompts without echoing the input. Undefined if stdin is not a terminal. */
   readonly promptHidden: ((question: string) => Promise<string>) | undefined;
+  /** Prompts for one line. Undefined if stdin is not a terminal. */
+  readonly prompt?: ((question: string) => Promise<string>) | undefined;
   /** Opens a URL in the user's browser. */
   readonly openUrl?: (url: string) => void | Promise<void>;
   readonly environment: { readonly [name: string]: string | undefined };

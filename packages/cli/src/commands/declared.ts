@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { formatFieldChange } from '../declarative/change-text.ts';
 import { exportClusterFile } from '../declarative/export.ts';
+import { findLockout } from '../declarative/lockout/find-lockout.ts';
 import { applyPlanStep, buildChangePlan, type PlanStep } from '../declarative/plan.ts';
 import { readClusterFile, readClusterFileForPlan } from '../declarative/read-file.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
@@ -12,6 +13,11 @@ import { formatJson } from '../output.ts';
 interface FileOptions {
   readonly file: string;
   readonly prune?: boolean;
+}
+
+interface ApplyOptions extends FileOptions {
+  readonly yes?: boolean;
+  readonly force?: boolean;
 }
 
 const exitDrifted = 2;
@@ -42,15 +48,17 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
         if (steps.length > 0) session.exitWith(exitDrifted);
       },
     ),
-    make('apply', 'apply a cluster file; nothing is deleted without --prune').action(
-      async (options: FileOptions, self: Command) => {
+    make('apply', 'apply a cluster file; nothing is deleted without --prune')
+      .option('-y, --yes', 'delete without asking for confirmation')
+      .option('--force', 'apply the file even if it removes your own access')
+      .action(async (options: ApplyOptions, self: Command) => {
         const session = connect(self);
         const steps = await planFile(session, options);
         printPlan(session, steps);
+        await approvePlan(session, steps, options);
         await applyPlanSteps(session, steps);
         await verifyChanges(session, steps);
-      },
-    ),
+      }),
     command('export', 'print the current configuration as a cluster file, without secrets', [
       'lockstep export > cluster.yaml',
     ]).action(async (_: object, self: Command) => {
@@ -72,6 +80,29 @@ async function planFile(
   read = readClusterFile,
 ): Promise<readonly PlanStep[]> {
   return await buildChangePlan(api, read(file, terminal.environment), { prunes: prune === true });
+}
+
+/** Throws if the plan locks out the caller without `--force`, or deletes resources without confirmation. */
+async function approvePlan(
+  { api, terminal }: CommandSession,
+  steps: readonly PlanStep[],
+  { yes, force }: ApplyOptions,
+): Promise<void> {
+  const lockout = force === true ? undefined : await findLockout(api, steps);
+  if (lockout !== undefined)
+    throw createLocalError(
+      lockout,
+      'Nothing was changed. Correct the file, apply it as another administrator, or pass --force.',
+    );
+  const count = steps.filter(({ kind }) => kind === 'delete').length;
+  if (count === 0 || yes === true) return;
+  const resources = count === 1 ? '1 resource' : `${count} resources`;
+  const answer = await terminal.prompt?.(`Delete ${resources}? Type yes to continue: `);
+  if (answer?.trim() !== 'yes')
+    throw createLocalError(
+      `the deletion of ${resources} was not confirmed`,
+      'Nothing was changed. In a script, pass --yes.',
+    );
 }
 
 const done = { create: 'created', change: 'changed', delete: 'deleted' } as const;

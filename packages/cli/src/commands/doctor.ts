@@ -37,7 +37,7 @@ async function checkCluster(api: ApiClient): Promise<readonly DoctorFinding[]> {
   const now = new Date();
   const initialNode = await probeNode(api, { name: 'the node', address: api.address });
   let findings = diagnoseNode(initialNode, now);
-  if (initialNode.health?.['sealed'] === true) return findings;
+  if (initialNode.health === undefined || initialNode.health['sealed'] === true) return findings;
   try {
     const members = await read('sys/cluster/members');
     const nodes = (Array.isArray(members['members']) ? members['members'] : []).filter(isObject);
@@ -54,6 +54,7 @@ async function checkCluster(api: ApiClient): Promise<readonly DoctorFinding[]> {
         upgrade: await read('sys/cluster/upgrade'),
         seals: await read('sys/seals'),
         leases: await read('sys/leases'),
+        sealStatus: await read('sys/seal-status'),
         audit: await read('sys/audit'),
       }),
     ];

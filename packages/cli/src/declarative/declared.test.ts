@@ -106,7 +106,7 @@ test('--prune deletes undeclared resources, except secrets and built-ins', async
   const planned = await lockstep('plan', example, ['--prune']);
   for (const path of pruned) expect(planned.out).toContain(`- ${path}\n`);
   expect(planned.out).not.toMatch(/apps|policies\/acl\/(root|default)|cubbyhole|auth\/token/);
-  expect(await lockstep('apply', example, ['--prune'])).toMatchObject({ code: 0 });
+  expect(await lockstep('apply', example, ['--prune', '--yes'])).toMatchObject({ code: 0 });
   expect((await lockstep('plan', example, ['--prune'])).out).toBe('Nothing differs.\n');
   expect((await node.call('GET', 'apps/data/web/other')).status).toBe(200);
 });

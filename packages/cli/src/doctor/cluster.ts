@@ -11,8 +11,10 @@ export interface ClusterState {
   readonly upgrade: JsonObject;
   /** Response of `sys/seals`. */
   readonly seals: JsonObject;
-  /** Response of `sys/leases`: leases whose revocation is failing. */
+  /** Response of `sys/leases`: leases whose revocation is failing, and whether revocations are paused. */
   readonly leases: JsonObject;
+  /** Response of `sys/seal-status`. */
+  readonly sealStatus: JsonObject;
   /** Response of `sys/audit`. */
   readonly audit: JsonObject;
 }
@@ -22,6 +24,8 @@ export function diagnoseCluster(state: ClusterState): readonly DoctorFinding[] {
     quorumFinding(getObjectField(state.members, 'quorum') ?? {}),
     ...upgradeFindings(state.upgrade),
     ...sealFindings(state.seals),
+    ...keyShareFindings(state.sealStatus),
+    ...pauseFindings(state.leases),
     ...leaseFindings(state.leases),
     auditFinding(state.audit),
   ];
@@ -62,6 +66,26 @@ function sealFindings({ seals }: JsonObject): readonly DoctorFinding[] {
         `this node can't use the seal ${formatValue(name)}: its configuration lacks it`,
         'add it to the node’s configuration, and restart the node   (docs/operations/seals.md)',
       ),
+    ),
+  ];
+}
+
+function keyShareFindings({ n: shares }: JsonObject): readonly DoctorFinding[] {
+  if (Number(shares) > 0) return [];
+  return [
+    createWarningFinding(
+      "there are no recovery keys: if the seals' keys are lost, so are the data and all snapshots",
+      'lockstep seal add shamir   (the keys then replace lockstep break-glass: docs/operations/break-glass.md)',
+    ),
+  ];
+}
+
+function pauseFindings({ paused }: JsonObject): readonly DoctorFinding[] {
+  if (paused !== true) return [];
+  return [
+    createProblemFinding(
+      'changes to external systems are paused after a restore or recovery: database credentials are not issued, rotated or revoked',
+      'lockstep lease resume   (preview with -dry-run)',
     ),
   ];
 }

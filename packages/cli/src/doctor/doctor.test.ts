@@ -41,6 +41,7 @@ const healthyCluster: ClusterState = {
   members: { quorum: { voters: ['1', '2', '3'], failures_tolerated: 1, failures_left: 1 } },
   upgrade: { can_finish: false, blocked_reason: '' },
   seals: { seals: [{ name: 'aws', on_this_node: true }] },
+  sealStatus: { n: 5 },
   leases: { lease_count: 0 },
   audit: { 'file/': { type: 'file' }, 'syslog/': { type: 'syslog' } },
 };
@@ -79,26 +80,42 @@ test('reports a key file that others can read, and suggests chmod', () => {
   ]);
   writeFileSync(config, JSON.stringify({ seal: [{ key_file: 'tls.key' }] }));
   expect(diagnoseLocalFiles(config)).toMatchObject([{ fix: `chmod go= ${home}/tls.key` }]);
+  for (const [content, exposed] of [
+    [{ auto_join: { secret_file: 'tls.key' } }, 'tls.key'],
+    [{ join_token_file: 'tls.key' }, 'tls.key'],
+    [{ seal: { credentials: 'tls.key' } }, 'tls.key'],
+    [{ seal: { token: 'inline' }, join_token_file: 'deleted' }, 'node.json'],
+  ] as const) {
+    writeFileSync(config, JSON.stringify(content));
+    chmodSync(config, 0o644);
+    expect(diagnoseLocalFiles(config)).toMatchObject([{ fix: `chmod go= ${home}/${exposed}` }]);
+  }
   rmSync(home, { recursive: true });
 });
 
 test('a node is diagnosed while it runs, denies the token, is sealed, and is down', async ({ onTestFinished }) => {
-  const node = await openRealNode();
+  const node = await openRealNode({ hasTls: true });
   onTestFinished(() => node.close());
-  const doctor = async (token = node.rootToken): Promise<string> => {
+  const doctor = async (token = node.rootToken, args = ['doctor'], skipVerify = 'true'): Promise<string> => {
     let out = '';
-    const code = await run(['doctor'], {
+    const code = await run(args, {
       print: (line) => (out += line),
       printError: (line) => (out += line),
       readStdin: async () => '',
       promptHidden: undefined,
-      environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: token },
+      environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: token, VAULT_SKIP_VERIFY: skipVerify },
       homeDirectory: tmpdir(),
     });
     return `${code} ${out}`;
   };
   expect(await doctor()).toMatch(/^0 ok {7}\S+ serves.*can't tolerate a failure \(voters: 1\)/s);
   expect(await doctor('wrong')).toMatch(/^2 problem .*permission denied/);
+  expect(await doctor('', ['doctor'], 'false')).toMatch(/^2 problem .*TLS handshake failed.*\n.*LOCKSTEP_CACERT.*\n$/);
+  const snapshot = join(node.config.dataDirectory, '..', 'saved.snapshot');
+  for (const verb of ['save', 'restore']) await doctor(node.rootToken, ['snapshot', verb, snapshot]);
+  expect(await doctor()).toMatch(/^2 .*no recovery keys.*lockstep lease resume/s);
+  await node.call('PUT', 'sys/leases/resume');
+  expect(await doctor()).toMatch(/^0 /);
   await node.call('PUT', 'sys/seal');
   expect(await doctor()).toMatch(/^2 problem .*is sealed\n.*lockstep unseal/);
   await node.stop();

@@ -1,4 +1,4 @@
-import { statfsSync, statSync } from 'node:fs';
+import { existsSync, statfsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject } from '../api.ts';
@@ -12,8 +12,15 @@ export function diagnoseLocalFiles(configFile: string): readonly DoctorFinding[]
   const config = readNodeConfigFile(configFile);
   const resolvePath = (path: string): string => resolve(dirname(configFile), path);
   const audits = (Array.isArray(config['audit']) ? config['audit'] : []).filter(isObject);
+  const privatePaths = listSettings(config).flatMap(([name, value]) => {
+    if (credentialSetting.test(name)) return [resolve(configFile)];
+    // A join token may be deleted after use, and an audit log is created at the first start.
+    if (name === 'join_token_file' || audits.some(({ path }) => path === value))
+      return isFile(resolvePath(value)) ? [resolvePath(value)] : [];
+    return secretPathSetting.test(name) ? [resolvePath(value)] : [];
+  });
   const found = [
-    ...secretFiles(config).flatMap((path) => modeFinding(resolvePath(path))),
+    ...[...new Set(privatePaths)].flatMap(modeFinding),
     ...audits.flatMap(({ path }) => (typeof path === 'string' ? spaceFinding(dirname(resolvePath(path))) : [])),
   ];
   return found.length > 0
@@ -21,21 +28,29 @@ export function diagnoseLocalFiles(configFile: string): readonly DoctorFinding[]
     : [createOkFinding("this node's files are private, and the audit log has enough disk space")];
 }
 
-/** Returns the data directory and all key files in the configuration. */
-function secretFiles(config: JsonObject): readonly string[] {
-  const keys = (section: JsonObject): readonly string[] =>
-    Object.entries(section).flatMap(([name, value]) => {
-      if (Array.isArray(value)) return value.filter(isObject).flatMap(keys);
-      if (isObject(value)) return keys(value);
-      return typeof value === 'string' && /^(tls_key_file|key_file|data_dir)$/.test(name) ? [value] : [];
-    });
-  return keys(config);
+/** Settings that name a file or directory with secrets. */
+const secretPathSetting = /^(data_dir|credentials|(\w+_)?(key|secret|token)_file)$/;
+/** Settings whose value is a credential. */
+const credentialSetting = /^(token|secret_key|session_token|client_secret|authorization)$/i;
+
+/** Returns the name and value of every string setting, at any depth. */
+function listSettings(section: JsonObject): readonly (readonly [name: string, value: string])[] {
+  return Object.entries(section).flatMap(([name, value]) =>
+    typeof value === 'string' ? [[name, value] as const] : [value].flat().filter(isObject).flatMap(listSettings),
+  );
+}
+
+function isFile(path: string): boolean {
+  return existsSync(path) && statSync(path).isFile();
 }
 
 function modeFinding(path: string): readonly DoctorFinding[] {
-  const mode = statSync(path, { throwIfNoEntry: false })?.mode;
-  if (mode === undefined) return [createProblemFinding(`${path} does not exist`, `ls -l ${dirname(path)}`)];
-  return (mode & 0o077) === 0
+  if (!existsSync(path))
+    return [createProblemFinding(`${path} does not exist, or this user can't reach it`, `ls -l ${dirname(path)}`)];
+  const { mode, uid, gid } = statSync(path);
+  // Kubernetes mounts secrets as root and grants access through the pod's group.
+  const isSharedByRoot = uid === 0 && process.getuid?.() !== 0 && gid === process.getgid?.();
+  return (mode & (isSharedByRoot ? 0o007 : 0o077)) === 0
     ? []
     : [createWarningFinding(`${path} is accessible to other users on this machine`, `chmod go= ${path}`)];
 }

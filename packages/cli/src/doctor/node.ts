@@ -1,7 +1,7 @@
 import { connect } from 'node:tls';
 import type { JsonObject } from '@lockstep/client/client';
 import type { ApiClient } from '../api.ts';
-import { CliError } from '../failure.ts';
+import { CliError, CliTlsError } from '../failure.ts';
 import { formatValue } from '../output.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 
@@ -11,6 +11,8 @@ export interface NodeProbeResult {
   readonly address: string;
   /** Response of `sys/health`, or undefined if the request failed. */
   readonly health: JsonObject | undefined;
+  /** The reason why the request failed. */
+  readonly failure?: CliError | undefined;
   /** The node's clock minus this machine's, in seconds. Either clock may be the wrong one. */
   readonly clockOffSeconds: number;
   readonly certificateEnds: Date | undefined;
@@ -23,13 +25,7 @@ const expiryWarningMs = 14 * dayMs;
 
 export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorFinding[] {
   const { name, address, health, clockOffSeconds: skew, certificateEnds: expiry } = node;
-  if (health === undefined)
-    return [
-      createProblemFinding(
-        `${name} does not answer at ${address}`,
-        `on ${name}: systemctl status lockstep; journalctl -u lockstep`,
-      ),
-    ];
+  if (health === undefined) return [diagnoseFailedProbe(node)];
   if (health['initialized'] === false)
     return [
       createProblemFinding(
@@ -73,11 +69,24 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorF
   if (expiry !== undefined && expiry.getTime() - now.getTime() < expiryWarningMs)
     found.push(
       createWarningFinding(
-        `${name}: its TLS certificate expires ${expiry.toISOString()}`,
+        `${name}: its TLS certificate ${expiry < now ? 'expired' : 'expires'} ${expiry.toISOString()}`,
         `on ${name}: replace tls_cert_file and tls_key_file, then systemctl restart lockstep`,
       ),
     );
   return found.length > 0 ? found : [createOkFinding(`${name} serves requests (build ${node.version})`)];
+}
+
+function diagnoseFailedProbe({ name, address, failure }: NodeProbeResult): DoctorFinding {
+  const reason = failure === undefined ? '' : `: ${failure.message.replaceAll(/\s+/g, ' ')}`;
+  const inspect = `on ${name}: systemctl status lockstep; journalctl -u lockstep`;
+  if (failure instanceof CliTlsError)
+    return createProblemFinding(`${name} is reachable, but the TLS handshake failed${reason}`, failure.hint ?? inspect);
+  if (failure?.status !== undefined)
+    return createProblemFinding(
+      `${name} rejected the health check${reason}`,
+      `check that ${address} is a node's HTTP API`,
+    );
+  return createProblemFinding(`${name} does not answer at ${address}${reason}`, inspect);
 }
 
 /** Fetches a node's health, clock skew and certificate expiry. Does not throw if the node is unreachable. */
@@ -86,24 +95,28 @@ export async function probeNode(
   { name, address }: Pick<NodeProbeResult, 'name' | 'address'>,
 ): Promise<NodeProbeResult> {
   const from = Date.now();
-  const [health, certificateEnds] = await Promise.all([fetchHealth(api.at(address)), fetchCertificateExpiry(address)]);
+  const [{ health, failure }, certificateEnds] = await Promise.all([
+    fetchHealth(api.at(address)),
+    fetchCertificateExpiry(address),
+  ]);
   const middle = (from + Date.now()) / 2_000;
   const at = Number(health?.['server_time_utc'] ?? middle);
   return {
     name,
     address,
     health,
+    failure,
     clockOffSeconds: at - middle,
     certificateEnds,
     version: formatValue(health?.['build_version']),
   };
 }
 
-async function fetchHealth(api: ApiClient): Promise<JsonObject | undefined> {
+async function fetchHealth(api: ApiClient): Promise<Pick<NodeProbeResult, 'health' | 'failure'>> {
   try {
-    return (await api.call('read', 'sys/health')).body;
+    return { health: (await api.call('read', 'sys/health')).body };
   } catch (error) {
-    if (error instanceof CliError) return undefined;
+    if (error instanceof CliError) return { health: undefined, failure: error };
     throw error;
   }
 }

@@ -1,0 +1,122 @@
+import type { JsonObject } from '@lockstep/client/client';
+import { type Acl, buildAcl } from '@lockstep/policy/acl';
+import { compilePolicy } from '@lockstep/policy/compile';
+import { getObjectField } from '../../api.ts';
+import { formatValue } from '../../output.ts';
+import type { PlanStep } from '../plan.ts';
+import { type CallerLogin, detachesAlias } from './caller-login.ts';
+import { isSameResource, parseNames, type PlannedStateReader } from './planned-state.ts';
+
+/** The client that applies a plan. */
+export interface PlanCaller {
+  /** Response of `auth/token/lookup-self`. */
+  readonly token: JsonObject;
+  /** API path of the token's entity, if it has one. */
+  readonly entityPath: string | undefined;
+  readonly logins: readonly CallerLogin[];
+  readonly read: PlannedStateReader;
+}
+
+/** Predicts the ACL of the caller's token after the given steps, or the ACL of a token from a new login. */
+export async function predictAcl(
+  caller: PlanCaller,
+  applied: readonly PlanStep[],
+  subject: 'token' | 'next login',
+): Promise<Acl> {
+  const { token, read } = caller;
+  const identity = await predictIdentity(caller, applied);
+  const [entity, ...groups] = identity;
+  if (/^(true|t|1)$/i.test(formatValue(entity?.['disabled']))) return buildAcl([]);
+  const names = new Set([
+    ...(subject === 'token' ? parseNames(token['policies']) : await predictLoginPolicies(caller, applied)),
+    ...replacePolicies(parseNames(token['identity_policies']), await predictIdentity(caller, [], applied), identity),
+  ]);
+  const policies = [];
+  for (const name of names) {
+    const text = (await read(`sys/policies/acl/${name}`, applied))?.['policy'];
+    if (typeof text === 'string') policies.push(compilePolicy(text));
+  }
+  return buildAcl(policies).forIdentity({
+    entity: entity && { ...toTemplateValues(entity), aliases: [] },
+    groups: groups.map(toTemplateValues),
+  });
+}
+
+/**
+ * Returns the caller's entity, followed by its direct and inherited groups.
+ *
+ * @param named - Steps whose groups are considered even if the caller may not read groups by id.
+ */
+async function predictIdentity(
+  { entityPath, token, read }: PlanCaller,
+  applied: readonly PlanStep[],
+  named: readonly PlanStep[] = applied,
+): Promise<readonly JsonObject[]> {
+  if (entityPath === undefined) return [];
+  const current = (await read(entityPath, [])) ?? {};
+  if (applied.some((step) => detachesAlias(step, 'entity', current))) return [];
+  const entity = (await read(entityPath, applied)) ?? { id: token['entity_id'] };
+  const candidates: JsonObject[] = [];
+  for (const path of [
+    ...parseNames(current['group_ids']).map((id) => `identity/group/id/${id}`),
+    ...named.map((step) => step.path).filter((item) => item.startsWith('identity/group/')),
+  ]) {
+    const group = await read(path, applied);
+    if (group !== undefined && !applied.some((step) => detachesAlias(step, 'group', group))) candidates.push(group);
+  }
+  const groups = new Set(
+    candidates.filter(({ members, member_entity_ids: ids }) =>
+      members === undefined ? includesName(ids, entity['id']) : includesName(members, entity['name']),
+    ),
+  );
+  // A set's iterator also visits the elements that are added during the loop.
+  for (const { id } of groups)
+    for (const parent of candidates) if (includesName(parent['member_group_ids'], id)) groups.add(parent);
+  return [entity, ...groups];
+}
+
+function includesName(list: JsonObject[string], name: JsonObject[string]): boolean {
+  return typeof name === 'string' && parseNames(list).includes(name.toLowerCase());
+}
+
+async function predictLoginPolicies(
+  { token, logins, read }: PlanCaller,
+  applied: readonly PlanStep[],
+): Promise<readonly string[]> {
+  const held = parseNames(token['policies']);
+  const before: JsonObject[] = [];
+  const after: JsonObject[] = [];
+  for (const { path } of applied) {
+    const isOwn = logins.some(({ resources }) => resources.some((own) => isSameResource(own, path)));
+    if (!isOwn && !logins.some(({ mount }) => path.startsWith(`${mount}/groups/`))) continue;
+    const current = (await read(path, [])) ?? {};
+    // Only the directory knows an LDAP group's members. Assume that the caller is one if it has a policy of the group.
+    if (!isOwn && !listPolicies(current).some((name) => held.includes(name))) continue;
+    before.push(current);
+    after.push((await read(path, applied)) ?? {});
+  }
+  return replacePolicies(held, before, after);
+}
+
+/** Replaces the policies that the resources in `before` grant with those that the resources in `after` grant. */
+function replacePolicies(
+  held: readonly string[],
+  before: readonly JsonObject[],
+  after: readonly JsonObject[],
+): readonly string[] {
+  const removed = new Set(before.flatMap(listPolicies));
+  return [...held.filter((name) => !removed.has(name)), ...after.flatMap(listPolicies)];
+}
+
+function listPolicies(resource: JsonObject): readonly string[] {
+  return parseNames(resource['token_policies'] ?? resource['policies']);
+}
+
+function toTemplateValues(resource: JsonObject): { id: string; name: string; metadata: Map<string, string> } {
+  const metadata = Object.entries(getObjectField(resource, 'metadata') ?? {});
+  return {
+    id: formatValue(resource['id']),
+    name: formatValue(resource['name']),
+    metadata: new Map(metadata.map(([key, value]) => [key, formatValue(value)])),
+  };
+}

@@ -1,0 +1,67 @@
+import type { JsonObject } from '@lockstep/client/client';
+import { getObjectField, isObject } from '../../api.ts';
+import { formatValue } from '../../output.ts';
+import type { PlanStep } from '../plan.ts';
+import { isSameResource } from './planned-state.ts';
+
+/** A way in which the caller obtains tokens. */
+export interface CallerLogin {
+  /** Path of the auth mount, such as `auth/userpass`. */
+  readonly mount: string;
+  /** Paths of the user, role and configuration that may govern the login. Not all of them exist. */
+  readonly resources: readonly string[];
+}
+
+/** Returns the login that issued a token. For a child token, returns its token role and the logins of its entity. */
+export function listCallerLogins(token: JsonObject, entity: JsonObject | undefined): readonly CallerLogin[] {
+  const path = formatValue(token['path']);
+  const [, role] = /^auth\/token\/create\/([^/]+)/.exec(path) ?? [];
+  const [, mount] = /^(auth\/.+?)\/(?:login|oidc\/(?:callback|poll))(?:\/|$)/.exec(path) ?? [];
+  if (mount !== undefined && role === undefined) return [describeLogin(mount, getObjectField(token, 'meta'))];
+  const logins = listAliases(entity).map((alias) =>
+    describeLogin(getAliasMount(alias), getObjectField(alias, 'metadata')),
+  );
+  return role === undefined ? logins : [...logins, { mount: 'auth/token', resources: [`auth/token/roles/${role}`] }];
+}
+
+/** The collection that each key of a login's metadata refers to. */
+const collections = { username: 'users', role: 'role', role_name: 'role', cert_name: 'certs' } as const;
+
+function describeLogin(mount: string, metadata: JsonObject = {}): CallerLogin {
+  const named = Object.entries(collections).flatMap(([key, collection]) =>
+    metadata[key] === undefined ? [] : [`${mount}/${collection}/${formatValue(metadata[key])}`],
+  );
+  return { mount, resources: [...named, `${mount}/config`] };
+}
+
+/** Fields that cannot make a login fail. The effect of the others depends on credentials that the CLI does not have. */
+const harmlessField = /^((token_)?(policies|ttl|max_ttl|explicit_max_ttl|period)|secret_id_ttl|display_name)$/;
+
+/** Describes how a step may prevent a login, or returns undefined if it cannot. */
+export function findLoginRisk(step: PlanStep, { mount, resources }: CallerLogin): string | undefined {
+  if (step.kind === 'delete' && step.path === `sys/${mount}`) return 'removes the auth method that you log in with';
+  // AppRole also exposes single fields below a role's path.
+  const isSubpath = resources.some((path) => step.path.startsWith(`${path}/`));
+  if (!isSubpath && !resources.some((path) => isSameResource(step.path, path))) return undefined;
+  if (step.kind === 'delete') return 'removes the user or role that you log in with';
+  const fields = step.differences.map(({ field }) => field).filter((field) => isSubpath || !harmlessField.test(field));
+  return fields.length === 0 ? undefined : `may prevent your next login (${fields.join(', ')})`;
+}
+
+/** Returns true if the step renames one of the owner's aliases, or assigns it to another entity or group. */
+export function detachesAlias({ path, declared }: PlanStep, kind: 'entity' | 'group', owner: JsonObject): boolean {
+  if (!path.startsWith(`identity/${kind}/`)) return false;
+  const isOwner = isSameResource(path, `identity/${kind}/name/${formatValue(owner['name'])}`);
+  return Object.entries(getObjectField(declared?.data ?? {}, 'aliases') ?? {}).some(([mount, name]) => {
+    const current = listAliases(owner).find((alias) => getAliasMount(alias) === getAliasMount({ mount_path: mount }));
+    return current !== undefined && isOwner !== isSameResource(formatValue(current['name']), formatValue(name));
+  });
+}
+
+function listAliases({ aliases, alias }: JsonObject = {}): readonly JsonObject[] {
+  return (Array.isArray(aliases) ? aliases : [alias]).filter(isObject);
+}
+
+function getAliasMount(alias: JsonObject): string {
+  return `auth/${formatValue(alias['mount_path']).replaceAll(/^auth\/|\/$/g, '')}`;
+}

@@ -1,0 +1,72 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import type { Acl } from '@lockstep/policy/acl';
+import type { ApiClient } from '../../api.ts';
+import { CliError } from '../../failure.ts';
+import type { PlanStep } from '../plan.ts';
+import { type PlanCaller, predictAcl } from './caller-acl.ts';
+import { findLoginRisk, listCallerLogins } from './caller-login.ts';
+import { createPlannedStateReader, parseNames } from './planned-state.ts';
+
+const accessControlPath = /^(auth|identity|sys\/(auth|policy|policies\/acl))\//;
+
+/**
+ * Checks whether the caller could still undo a plan's changes to policies, auth methods and identities, both with its
+ * token and after its next login. Changes nothing.
+ *
+ * @returns A description of the lost access, or of the reason why the check failed. Undefined if the plan is safe.
+ */
+export async function findLockout(api: ApiClient, plan: readonly PlanStep[]): Promise<string | undefined> {
+  const steps = plan.filter(({ path }) => accessControlPath.test(path));
+  if (steps.length === 0) return undefined;
+  try {
+    const { data: token = {} } = await api.call('read', 'auth/token/lookup-self');
+    if (parseNames(token['policies']).includes('root')) return undefined;
+    const read = createPlannedStateReader(api, steps);
+    const entityPath = await findEntityPath({ token, read }, steps);
+    const logins = listCallerLogins(token, entityPath === undefined ? undefined : await read(entityPath, []));
+    return await findLostAccess({ token, entityPath, logins, read }, steps);
+  } catch (error) {
+    if (!(error instanceof LockstepError || (error instanceof CliError && error.status === 403))) throw error;
+    return `cannot check that you keep your access: ${error.message.replaceAll(/\s+/g, ' ')}`;
+  }
+}
+
+/** Prefers a path from the plan, because the caller may lack permission to read entities by id. */
+async function findEntityPath(
+  { token: { entity_id: id }, read }: Pick<PlanCaller, 'token' | 'read'>,
+  steps: readonly PlanStep[],
+): Promise<string | undefined> {
+  if (typeof id !== 'string' || id === '') return undefined;
+  for (const { path, kind } of steps)
+    if (kind === 'change' && path.startsWith('identity/entity/') && (await read(path, []))?.['id'] === id) return path;
+  return `identity/entity/id/${id}`;
+}
+
+const verbs = { create: 'creating', change: 'changing', delete: 'deleting' } as const;
+
+async function findLostAccess(caller: PlanCaller, steps: readonly PlanStep[]): Promise<string | undefined> {
+  const current = await predictAcl(caller, [], 'token');
+  const needed = steps.flatMap(({ path }) => listCapabilities(current, path).map((name) => ({ path, name })));
+  const findLoss = (acl: Acl): string | undefined => {
+    const lost = needed.find(({ path, name }) => !listCapabilities(acl, path).includes(name));
+    return lost && `"${lost.name}" on ${lost.path}`;
+  };
+  // Check after every step: a token that loses access midway cannot apply the step that would restore it.
+  for (const [at, step] of steps.entries()) {
+    const action = `${verbs[step.kind]} ${step.path}`;
+    const risk = caller.logins.map((login) => findLoginRisk(step, login)).find((found) => found !== undefined);
+    if (risk !== undefined) return `${action} ${risk}`;
+    // Users and roles affect only later logins.
+    if (step.path.startsWith('auth/')) continue;
+    const loss = findLoss(await predictAcl(caller, steps.slice(0, at + 1), 'token'));
+    if (loss !== undefined) return `${action} removes your access: you would lose ${loss}`;
+  }
+  const loss = findLoss(await predictAcl(caller, steps, 'next login'));
+  return loss && `the new policies of your user, role or group remove your access: your next login would lack ${loss}`;
+}
+
+/** Returns the capabilities on a path that `apply` needs to restore it. */
+function listCapabilities(acl: Acl, path: string): readonly string[] {
+  const needed = new Set(['read', 'create', 'update', ...(path.startsWith('sys/auth/') ? ['sudo'] : [])]);
+  return acl.capabilities(path).filter((name) => needed.has(name));
+}

@@ -1,0 +1,60 @@
+import type { Json, JsonObject } from '@lockstep/client/client';
+import type { ApiClient } from '../../api.ts';
+import { CliError } from '../../failure.ts';
+import { formatValue } from '../../output.ts';
+import { readIfExists } from '../kinds/resource-handler.ts';
+import type { PlanStep } from '../plan.ts';
+
+/** Reads a resource as it will be after the given steps. Returns undefined if it is absent or hidden from the caller. */
+export type PlannedStateReader = (path: string, applied: readonly PlanStep[]) => Promise<JsonObject | undefined>;
+
+/** Creates a reader that requests each path once. It throws if the caller cannot read a resource that `plan` changes. */
+export function createPlannedStateReader(api: ApiClient, plan: readonly PlanStep[]): PlannedStateReader {
+  const cache = new Map<string, JsonObject | undefined>();
+  const readCurrent = (path: string): Promise<JsonObject | undefined> =>
+    readIfExists(api, path).catch((error: unknown) => {
+      const isDenied = error instanceof CliError && error.status === 403;
+      if (isDenied && !plan.some((step) => isSameResource(step.path, path))) return undefined;
+      throw error;
+    });
+  return async (path, applied) => {
+    if (!cache.has(path)) cache.set(path, await readCurrent(path));
+    let resource = cache.get(path);
+    const paths = [path, ...listIdentityPaths(path, resource)];
+    for (const step of applied)
+      if (paths.some((known) => isSameResource(step.path, known)))
+        resource = step.kind === 'delete' ? undefined : { ...resource, ...getWrittenFields(step) };
+    return resource;
+  };
+}
+
+/** Entities and groups can be addressed by name and by id. */
+function listIdentityPaths(path: string, resource: JsonObject = {}): readonly string[] {
+  const [prefix] = /^identity\/(?:entity|group)\//.exec(path) ?? [];
+  return prefix === undefined ? [] : ['name', 'id'].map((key) => `${prefix}${key}/${formatValue(resource[key])}`);
+}
+
+function getWrittenFields({ differences, declared }: PlanStep): JsonObject {
+  const fields = { ...Object.fromEntries(differences.map(({ field, wanted }) => [field, wanted])), ...declared?.data };
+  const policies = declared?.data['token_policies'] ?? fields['policies'];
+  return {
+    ...fields,
+    ...(policies === undefined ? {} : { token_policies: policies }),
+    ...(fields['rules'] === undefined ? {} : { policy: fields['rules'] }),
+  };
+}
+
+/** Compares API paths, ignoring letter case and the legacy prefix of policies. */
+export function isSameResource(a: string, b: string): boolean {
+  return normalizePath(a) === normalizePath(b);
+}
+
+function normalizePath(path: string): string {
+  return path.toLowerCase().replace(/^sys\/policy\//, 'sys/policies/acl/');
+}
+
+/** Parses a list or a comma-separated string into lower-case names. */
+export function parseNames(value: Json | undefined): readonly string[] {
+  const items = Array.isArray(value) ? value.map((item) => formatValue(item)) : formatValue(value ?? '').split(',');
+  return items.map((item) => item.trim().toLowerCase()).filter((item) => item !== '');
+}
