@@ -122,7 +122,13 @@ test('a new cluster restores the snapshot, grows and stops without false errors'
   const blocks = [...readPage('snapshots.md').matchAll(/```bash\n(.*?)```/gs)].map(([, block]) => block);
   // Each request reads the state, which must not look corrupt while the nodes switch to the snapshot's keys.
   const stopProbing = cluster.startProbing();
-  const output = await cluster.run(blocks.join('')).finally(stopProbing);
+  // A restore is refused, without effect, if it coincides with the promotion of a node.
+  const restore = (): Promise<string> =>
+    cluster.run(blocks.join('')).catch((error: unknown) => {
+      if (String(error).includes('membership is being changed')) return restore();
+      throw error;
+    });
+  const output = await restore().finally(stopProbing);
   expect.soft(output).not.toContain('lockstep unseal');
   expect(output).toMatch(/was_waiting +true/);
   cluster.growTo(4);

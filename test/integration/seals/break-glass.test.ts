@@ -30,7 +30,7 @@ test('generate-root and rekey require a permitted token by default', async () =>
 });
 
 function breakGlass(at: RealNode, config = at.config, requests: { readonly key: string }[] = []) {
-  return requestBreakGlassToken(config, async (body) => {
+  return requestBreakGlassToken(config, Date.now, async (body) => {
     requests.push(body);
     const response = await at.call('PUT', 'sys/break-glass', { token: '', body });
     if (response.status !== 200) throw new Error(response.text);

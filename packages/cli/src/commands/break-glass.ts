@@ -47,7 +47,7 @@ async function requestToken(options: BreakGlassOptions, terminal: Terminal): Pro
     { ...terminal, environment: {} },
   );
   const api = createApiClient(settings).withToken(undefined);
-  const token = await requestBreakGlassToken(config, async (fields) =>
+  const token = await requestBreakGlassToken(config, Date.now, async (fields) =>
     formatValue((await api.call('write', 'sys/break-glass', fields)).data?.['encrypted_token']),
   );
   return token.revealText();

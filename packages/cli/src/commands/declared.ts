@@ -34,7 +34,10 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
   return [
     make('plan', 'show what apply would change').action(async (options: FileOptions, self: Command) => {
       const session = connect(self);
-      printPlan(session, await planFile(session, options, readClusterFileForPlan));
+      const steps = await planFile(session, options, readClusterFileForPlan);
+      printPlan(session, steps);
+      const lockout = await findLockout(session.api, steps);
+      if (lockout !== undefined) session.terminal.printError(`Warning: ${lockout}\n`);
     }),
     make('drift', 'like plan, but exits with 2 if anything differs').action(
       async (options: FileOptions, self: Command) => {

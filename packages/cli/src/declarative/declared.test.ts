@@ -210,7 +210,7 @@ mounts: { other: { type: kv } }
 policies: { Mixed: 'path "a" { capabilities = ["read"] }' }
 objects: { transit/keys/a: {}, /database/roles/web: { db_name: shop } }`;
   const { out } = await lockstep('plan', text, ['--prune']);
-  expect(out.match(/^- .*/gm)).toEqual(['- sys/policies/acl/web']);
+  expect(out.match(/^- .*/gm)).toEqual(['- sys/policies/acl/admin', '- sys/policies/acl/web']);
 });
 
 test.each([

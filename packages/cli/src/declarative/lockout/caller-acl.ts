@@ -48,13 +48,13 @@ export async function predictAcl(
  * @param named - Steps whose groups are considered even if the caller may not read groups by id.
  */
 async function predictIdentity(
-  { entityPath, token, read }: PlanCaller,
+  { entityPath, token, logins, read }: PlanCaller,
   applied: readonly PlanStep[],
   named: readonly PlanStep[] = applied,
 ): Promise<readonly JsonObject[]> {
   if (entityPath === undefined) return [];
   const current = (await read(entityPath, [])) ?? {};
-  if (applied.some((step) => detachesAlias(step, 'entity', current))) return [];
+  if (applied.some((step) => detachesAlias(step, current, logins))) return [];
   const entity = (await read(entityPath, applied)) ?? { id: token['entity_id'] };
   const candidates: JsonObject[] = [];
   for (const path of [
@@ -62,7 +62,7 @@ async function predictIdentity(
     ...named.map((step) => step.path).filter((item) => item.startsWith('identity/group/')),
   ]) {
     const group = await read(path, applied);
-    if (group !== undefined && !applied.some((step) => detachesAlias(step, 'group', group))) candidates.push(group);
+    if (group !== undefined && !applied.some((step) => detachesAlias(step, group, logins))) candidates.push(group);
   }
   const groups = new Set(
     candidates.filter(({ members, member_entity_ids: ids }) =>

@@ -2,7 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField, isObject } from '../../api.ts';
 import { formatValue } from '../../output.ts';
 import type { PlanStep } from '../plan.ts';
-import { isSameResource } from './planned-state.ts';
+import { getWrittenFields, isSameResource } from './planned-state.ts';
 
 /** A way in which the caller obtains tokens. */
 export interface CallerLogin {
@@ -48,14 +48,21 @@ export function findLoginRisk(step: PlanStep, { mount, resources }: CallerLogin)
   return fields.length === 0 ? undefined : `may prevent your next login (${fields.join(', ')})`;
 }
 
-/** Returns true if the step renames one of the owner's aliases, or assigns it to another entity or group. */
-export function detachesAlias({ path, declared }: PlanStep, kind: 'entity' | 'group', owner: JsonObject): boolean {
-  if (!path.startsWith(`identity/${kind}/`)) return false;
-  const isOwner = isSameResource(path, `identity/${kind}/name/${formatValue(owner['name'])}`);
-  return Object.entries(getObjectField(declared?.data ?? {}, 'aliases') ?? {}).some(([mount, name]) => {
-    const current = listAliases(owner).find((alias) => getAliasMount(alias) === getAliasMount({ mount_path: mount }));
-    return current !== undefined && isOwner !== isSameResource(formatValue(current['name']), formatValue(name));
-  });
+/** Returns true if the step deletes, renames or reassigns an alias that links one of the logins to an entity or group. */
+export function detachesAlias(step: PlanStep, owner: JsonObject, logins: readonly CallerLogin[]): boolean {
+  const prefix = `identity/${'type' in owner ? 'group' : 'entity'}/name/`;
+  const desired = getObjectField(getWrittenFields(step), 'aliases');
+  if (!step.path.startsWith(prefix) || desired === undefined) return false;
+  const isOwner = isSameResource(step.path, `${prefix}${formatValue(owner['name'])}`);
+  const isDesired = (alias: JsonObject): boolean =>
+    Object.entries(desired).some(
+      ([mount, name]) =>
+        getAliasMount({ mount_path: mount }) === getAliasMount(alias) &&
+        isSameResource(formatValue(name), formatValue(alias['name'])),
+    );
+  return listAliases(owner)
+    .filter((alias) => logins.some(({ mount }) => mount === getAliasMount(alias)))
+    .some((alias) => isOwner !== isDesired(alias));
 }
 
 function listAliases({ aliases, alias }: JsonObject = {}): readonly JsonObject[] {

@@ -82,8 +82,15 @@ test.each([
     'changing identity/group/name/ops',
     { identity: { 'groups/ops': group(['admin'], []), 'groups/sre': group(['admin'], ['bob']) } },
   ],
-  ['bob', 'changing identity/entity/name/bob', { identity: { 'entities/bob': { disabled: true } } }],
+  [
+    'bob',
+    'changing identity/entity/name/bob',
+    { identity: { 'entities/bob': { aliases: { people: 'bob' }, disabled: true } } },
+  ],
   ['bob', 'changing identity/entity/name/bob', { identity: { 'entities/bob': { aliases: { people: 'rob' } } } }],
+  ['bob', 'changing identity/entity/name/bob', { identity: { 'entities/bob': {} } }],
+  ['bob', 'changing identity/group/name/ops', { identity: { 'groups/ops': { policies: ['admin'] } } }],
+  ['ann', 'next login would lack', { objects: { [ann]: {} } }],
   ['bob', 'creating identity/entity/name/rob', { identity: { 'entities/rob': { aliases: { people: 'bob' } } } }],
 ])('refuses to lock out %s: %s', async (caller, reason, content) => {
   const result = await lockstep(caller, ['apply', '--prune', '--yes'], content);
@@ -97,6 +104,7 @@ test.each([
   ['ann', { identity: { 'groups/ops': group([], []) } }],
   ['bob', { identity: { 'groups/sre': group(['admin'], ['bob']) } }],
   ['ci', { auth: { approle: base.auth.approle } }],
+  ['ann', { objects: { [ann]: { policies: 'admin,web' } } }],
   ['root', { policies: { web: deny } }],
 ])('plan finds no lockout for %s: %j', async (caller, content) => {
   expect(await lockstep(caller, ['plan', '--prune'], content)).toEqual({ code: 0, err: '' });

@@ -34,9 +34,10 @@ function listIdentityPaths(path: string, resource: JsonObject = {}): readonly st
   return prefix === undefined ? [] : ['name', 'id'].map((key) => `${prefix}${key}/${formatValue(resource[key])}`);
 }
 
-function getWrittenFields({ differences, declared }: PlanStep): JsonObject {
-  const fields = { ...Object.fromEntries(differences.map(({ field, wanted }) => [field, wanted])), ...declared?.data };
-  const policies = declared?.data['token_policies'] ?? fields['policies'];
+/** Returns the fields that a step changes, including those that it resets to their defaults. */
+export function getWrittenFields({ differences }: PlanStep): JsonObject {
+  const fields = Object.fromEntries(differences.map(({ field, wanted }) => [field, wanted]));
+  const policies = fields['token_policies'] ?? fields['policies'];
   return {
     ...fields,
     ...(policies === undefined ? {} : { token_policies: policies }),

@@ -64,10 +64,11 @@ export async function handleBreakGlass(
  */
 export async function requestBreakGlassToken(
   config: { readonly dataDirectory: string; readonly seals: readonly ConfiguredSeal[] },
+  wallMs: () => number,
   send: (fields: { readonly key: string; readonly seal: string }) => Promise<string>,
 ): Promise<Secret> {
   const failures = new Set<string>();
-  for (const seal of await createAutoSeals(config.seals, { wallMs: () => Date.now(), onCall: () => undefined })) {
+  for (const seal of await createAutoSeals(config.seals, { wallMs, onCall: () => undefined })) {
     const key = randomBytes(32).toString('hex');
     const proofPath = getProofPath(config.dataDirectory, key);
     await writeFile(proofPath, '', { flag: 'wx', mode: 0o600 }).catch((cause: unknown) => {
