@@ -1,0 +1,40 @@
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
+import { request } from 'node:https';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { decodeJoinToken } from '@lockstep/server/features/cluster/join-token';
+import { expect, test } from 'vitest';
+import { openRealNode, waitUntil } from '../../support/real-node.fixture.ts';
+
+test('the cluster CA survives a forced restore and a restart before the unseal', async ({ onTestFinished }) => {
+  const source = await openRealNode({ init: { recovery_shares: 1, recovery_threshold: 1 } });
+  onTestFinished(() => source.close());
+  const target = await openRealNode({ hasTls: true });
+  onTestFinished(() => target.close());
+  const readCaPin = async (): Promise<string> => {
+    const { body } = await target.call('POST', 'sys/cluster/invite');
+    return decodeJoinToken(Object(body['data'])['token']).pin;
+  };
+  const pin = await readCaPin();
+  const saved = await fetch(`${source.files.http}/v1/sys/storage/raft/snapshot`, {
+    headers: { 'X-Vault-Token': source.rootToken },
+  });
+  const upload = request(`${target.files.http}/v1/sys/storage/raft/snapshot-force`, {
+    method: 'POST',
+    ca: readFileSync(target.caFile),
+    headers: { 'X-Vault-Token': target.rootToken },
+  });
+  const [response] = await once(upload.end(await saved.bytes()), 'response');
+  expect(await json(response)).toMatchObject({ data: { sealed: true } });
+
+  await target.stop();
+  Object.assign(target.config, { seals: [] });
+  await target.open();
+  await waitUntil(async () => (await target.call('GET', 'sys/seal-status')).body['n'] === 1);
+  await target.call('PUT', 'sys/unseal', { body: { key: Object(source.initResponse['recovery_keys'])[0] } });
+  target.rootToken = source.rootToken;
+  await waitUntil(async () => !existsSync(join(target.config.dataDirectory, 'membership-carryover')));
+  expect(await readCaPin()).toBe(pin);
+  expect(target.logged).not.toContain('state-corrupt');
+}, 90_000);
