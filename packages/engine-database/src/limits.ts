@@ -11,12 +11,16 @@ export const roleStatementsMax = 100;
 export const statementLengthMax: number = 64 * 1024;
 /** Maximum length of `connection_url`, enough for a URL with several hosts. */
 export const connectionUrlLengthMax = 4096;
+/** Maximum hosts in `connection_url`. They are tried in turn, and share the connect timeout by default. */
+export const connectionHostsMax = 16;
 /** Maximum characters in a connection's settings as JSON, including certificates. */
 export const connectionDetailsLengthMax: number = 128 * 1024;
 /** Maximum length of a username template. */
 export const usernameTemplateLengthMax = 1024;
 /** Maximum output length of each template function, because chained functions can grow a string exponentially. */
 export const templateOutputLengthMax = 1024;
+/** Maximum values evaluated and blocks entered while rendering a template. Bounds loops and recursion. */
+export const templateStepsMax = 500;
 /** Maximum length argument of the `random` template function. */
 export const templateRandomLengthMax = 256;
 /** Extra time that a database account stays valid after its lease ends, in case the database's clock runs fast. */
@@ -51,7 +55,7 @@ export const sessionExitPollsMax = 500;
 export const deletedConnectionGraceMs: number = 7 * 24 * 3_600_000;
 /** Minimum rotation period, as in Vault. With less, passwords would change faster than clients can fetch them. */
 export const rotationPeriodSecondsMin = 5;
-/** Maximum nesting depth of parentheses in a template. */
+/** Maximum nesting depth of parentheses, and of `template` calls, in a template. */
 export const templateDepthMax = 16;
 /** Minimum rotation window, as in Vault, so that a brief outage does not skip a scheduled rotation. */
 export const rotationWindowSecondsMin = 3_600;

@@ -1,0 +1,35 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import { templateOutputLengthMax } from '../limits.ts';
+
+/** A template value. As in Go, a string holds bytes: each character is one byte. The map is the template's fields. */
+export type Value = string | number | boolean | ReadonlyMap<string, string>;
+
+/** Encodes text as UTF-8, with one character for each byte. */
+export function toByteString(text: string): string {
+  return Buffer.from(text).toString('latin1');
+}
+
+export function fromByteString(bytes: string): string {
+  return Buffer.from(bytes, 'latin1').toString();
+}
+
+/** Formats a value like Go's `%v`. */
+export function formatValue(value: Value): string {
+  return typeof value === 'object' ? `{${[...value.values()].join(' ')}}` : String(value);
+}
+
+export function requireString(value: Value | undefined): string {
+  return typeof value === 'string'
+    ? value
+    : throwTemplateError(`expected a string, and got ${formatValue(value ?? 'nothing')}`);
+}
+
+/** Throws if `producer`, such as a function, exceeds the output limit. */
+export function checkOutputLength(producer: string, length: number): void {
+  if (length > templateOutputLengthMax)
+    throwTemplateError(`${producer} produced more than ${templateOutputLengthMax} characters`);
+}
+
+export function throwTemplateError(reason: string): never {
+  throw new LockstepError('invalid-input', `unable to parse template: ${reason}`);
+}
