@@ -11,7 +11,7 @@ test.each([
   { dialect: 'postgresql', written: `PASSWORD '{{ password }}'`, bound: `PASSWORD 'a''b"c\\d\`e'` },
   { dialect: 'postgresql', written: `PASSWORD {{password}}`, bound: `PASSWORD 'a''b"c\\d\`e'` },
   { dialect: 'postgresql', written: `PASSWORD E'{{password}}'`, bound: `PASSWORD E'a''b"c\\\\d\`e'` },
-  { dialect: 'postgresql', written: `-- it's {{name}}\nX '{{other}}'`, bound: `-- it's \nX '{{other}}'` },
+  { dialect: 'postgresql', written: `-- it's {{name}}\nX '{{other}}'`, bound: `-- it's  \nX '{{other}}'` },
   { dialect: 'mysql', written: `CREATE USER '{{name}}'@'%'`, bound: `CREATE USER 'a''b"c\\\\d\`e'@'%'` },
   { dialect: 'mysql', written: `CREATE USER "{{name}}"@"%"`, bound: `CREATE USER "a'b""c\\\\d\`e"@"%"` },
   { dialect: 'mysql', written: `CREATE USER {{name}}`, bound: `CREATE USER \`a'b"c\\d\`\`e\`` },
@@ -26,6 +26,27 @@ test('allows only safe characters in a dollar-quoted block', () => {
   expect(() => bindStatement(block, { name: hostileValue }, 'postgresql')).toThrow(
     /characters that are not allowed in a dollar-quoted block/,
   );
+});
+
+test.each([
+  ['postgresql', `EXECUTE 'GRANT x TO {{name}}'`, 'a WITH ADMIN OPTION'],
+  ['postgresql', `EXECUTE 'GRANT x TO {{name}}_reader'`, 'admin--'],
+  ['postgresql', `EXECUTE $q$ DROP ROLE "{{name}}" $q$`, 'a$q$'],
+  ['postgresql', `EXECUTE format('DROP ROLE "{{name}}", %I', x)`, '%1$I'],
+  ['mysql', `PREPARE s FROM "DROP USER '{{name}}'"`, `a', 'root`],
+  ['mysql', `SELECT '\\{{name}}'`, `' OR 1 #`],
+  ['mysql', `/*!99999 DROP USER '{{name}}' */`, '*/ DROP USER root #'],
+] as const)('%s: rejects an injection into %s', (dialect, sql, name) => {
+  const statement = dialect === 'mysql' ? sql : `DO $$ BEGIN ${sql}; END $$`;
+  expect(() => bindStatement(statement, { name }, dialect)).toThrow('characters that are not allowed');
+});
+
+test('does not decode a keyword that is also valid base64', () => {
+  expect(splitStatements('ROLLBACK', 'mysql')).toEqual(['ROLLBACK']);
+});
+
+test.each(['["a"', '[1]'])('rejects the statement list %s', (entry) => {
+  expect(() => splitStatements(entry, 'postgresql')).toThrow('must be a JSON array of strings');
 });
 
 test('splits only at semicolons outside quotes, blocks and comments', () => {

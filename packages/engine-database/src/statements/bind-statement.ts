@@ -1,4 +1,6 @@
+import { randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
+import { decodeStatements } from './decode-statements.ts';
 import { type SqlDialect, type SqlSegment, splitSqlSegments } from './sql-segments.ts';
 
 /** Values for statement placeholders, keyed by placeholder name. */
@@ -9,49 +11,133 @@ export interface StatementValues {
 /**
  * Substitutes placeholders such as `{{name}}`. To prevent SQL injection, each value is escaped for the enclosing string
  * or identifier, or quoted if the placeholder is unquoted. Unknown placeholders are left unchanged.
+ *
+ * @throws {LockstepError} `failed-precondition` if a value needs escaping in a position that does not allow it.
  */
 export function bindStatement(statement: string, values: StatementValues, dialect: SqlDialect): string {
-  return splitSqlSegments(statement, dialect)
-    .map((segment) =>
-      segment.text.replace(placeholder, (match: string, name: string) => {
-        const value = Object.hasOwn(values, name) ? values[name] : undefined;
-        return value === undefined ? match : escapeForSegment(segment, { name, value, dialect });
-      }),
-    )
-    .join('');
+  const segments = splitSqlSegments(statement, dialect);
+  const keywords = segments
+    .filter(({ kind }) => kind === 'bare')
+    .map(({ text }) => text)
+    .join(' ');
+  const isStaticBlock =
+    /^do(\s+language\s+plpgsql)?$/i.test(keywords.trim()) && !/\bexecute\b|dblink|\blanguage\s*['"]/i.test(statement);
+  return segments.map((segment) => bindSegment(segment, { values, dialect, isStaticBlock })).join('');
 }
-
-const placeholder = /\{\{\s*(\w+)\s*\}\}/g;
-/** Placeholders that are quoted as identifiers, not strings, if they appear unquoted. */
-const identifierPlaceholders: ReadonlySet<string> = new Set(['name', 'username']);
 
 interface Binding {
-  readonly name: string;
-  readonly value: string;
+  readonly values: StatementValues;
   readonly dialect: SqlDialect;
+  /** Whether the statement is a PL/pgSQL `DO` block without dynamic SQL, so that its body is parsed only once. */
+  readonly isStaticBlock: boolean;
 }
 
-function escapeForSegment(segment: SqlSegment, { name, value, dialect }: Binding): string {
+function bindSegment(segment: SqlSegment, binding: Binding): string {
+  const { text } = segment;
+  const { values } = binding;
   switch (segment.kind) {
     case 'text':
-      return escapeByDoubling(segment.hasEscapes ? escapeByDoubling(value, '\\') : value, segment.quote);
-    case 'name':
-      return escapeByDoubling(value, segment.quote);
-    case 'bare':
-      return identifierPlaceholders.has(name) ? quoteIdentifier(value, dialect) : quoteLiteral(value, dialect);
-    case 'comment':
-      return '';
-    case 'body':
-      // Values cannot be escaped reliably inside a dollar-quoted block. Accept only characters that need no escaping.
-      if (/^[\w.@:+ -]*$/.test(value)) return value;
-      throw new LockstepError(
-        'failed-precondition',
-        `the value of {{${name}}} has characters that are not allowed in a dollar-quoted block`,
+      // A string with a quoted placeholder may be SQL itself. A backslash could cancel the escaping of the value.
+      if (/['"`\\]\{\{|\}\}\\?['"`]/.test(text.slice(1, -1))) return bindNested(text, values);
+      return substitute(text, values, (value) =>
+        escapeByDoubling(segment.hasEscapes ? escapeByDoubling(value, '\\') : value, segment.quote),
       );
+    case 'name':
+      return substitute(text, values, (value) => escapeByDoubling(value, segment.quote));
+    case 'bare':
+      return text.replace(/(?:[\w$\P{ASCII}]|\{\{\s*\w+\s*\}\})+/gu, (word) => bindWord(word, binding));
+    case 'comment':
+      return substitute(text, values, () => ' ');
+    case 'executable-comment':
+      return bindNested(text, values);
+    case 'body':
+      return bindDollarQuoted(text, segment.tag, binding);
     default:
       return segment satisfies never;
   }
 }
+
+interface Placeholder {
+  readonly name: string;
+  readonly start: number;
+  readonly end: number;
+}
+
+function substitute(
+  text: string,
+  values: StatementValues,
+  escape: (value: string, placeholder: Placeholder) => string,
+): string {
+  return text.replace(/\{\{\s*(\w+)\s*\}\}/g, (match: string, name: string, start: number) => {
+    const value = Object.hasOwn(values, name) ? values[name] : undefined;
+    return value === undefined ? match : escape(value, { name, start, end: start + match.length });
+  });
+}
+
+const onlyPlaceholder = /^\{\{\s*(\w+)\s*\}\}$/;
+
+/** Binds an unquoted word, such as `{{password}}` or `work_{{name}}`, and quotes it as a whole. */
+function bindWord(word: string, { values, dialect }: Binding): string {
+  const bound = substitute(word, values, (value) => value);
+  if (bound === word) return word;
+  const name = onlyPlaceholder.exec(word)?.[1];
+  if (name === 'name' || name === 'username') return quoteIdentifier(bound, dialect);
+  if (name !== undefined) return quoteLiteral(bound, dialect);
+  // Vault leaves the word unquoted, so PostgreSQL folds it to lower case.
+  const isFolded = dialect === 'postgresql' && /^[\w$]+$/.test(bound);
+  return quoteIdentifier(isFolded ? bound.toLowerCase() : bound, dialect);
+}
+
+/** Binds a dollar-quoted string. Changes its tag if a value would end the string early. */
+function bindDollarQuoted(text: string, tag: string, binding: Binding): string {
+  if (!text.slice(tag.length).endsWith(tag))
+    throw new LockstepError('failed-precondition', `a statement has an unterminated ${tag} block`);
+  const body = bindBody(text.slice(tag.length, -tag.length), binding);
+  if ((body + tag).indexOf(tag) === body.length) return tag + body + tag;
+  const uniqueTag = `$q${randomBytes(16).toString('hex')}$`;
+  return uniqueTag + body + uniqueTag;
+}
+
+function bindBody(body: string, binding: Binding): string {
+  if (binding.isStaticBlock)
+    return splitSqlSegments(body, binding.dialect)
+      .map((segment) => bindSegment(segment, { ...binding, isStaticBlock: false }))
+      .join('');
+  return onlyPlaceholder.test(body)
+    ? substitute(body, binding.values, (value) => value)
+    : bindNested(body, binding.values);
+}
+
+/**
+ * Binds text that the server may parse several times, such as the argument of EXECUTE. No escaping is correct at every
+ * depth, so a value must need none: between quotes it must not end any kind of quote, and elsewhere it must be a word.
+ */
+function bindNested(text: string, values: StatementValues): string {
+  const callsFormat = /\bformat\s*\(/i.test(text);
+  const hasDollarQuotes = /\$[\w\P{ASCII}]*\$/u.test(text);
+  const isComment = text.startsWith('/*');
+  return substitute(text, values, (value, { name, start, end }) => {
+    const before = text.slice(Math.max(0, start - contextLength), start);
+    const quote = /(['"`])[\w./=-]*$/.exec(before)?.[1];
+    const isQuoted =
+      quote !== undefined && quote === /^[\w.-]*\\*(['"`])/.exec(text.slice(end, end + contextLength))?.[1];
+    const isSafe = isQuoted
+      ? !/['"`\\]/.test(value) &&
+        !(hasDollarQuotes && value.includes('$')) &&
+        !(isComment && /\*\/|\/\*/.test(`${before.slice(-1)}${value}`)) &&
+        !(callsFormat && value.includes('%') && !/,\s*'$/.test(before))
+      : name === 'expiration' || (/^[\w.@:+=-]+$/.test(value) && !value.includes('--'));
+    if (isSafe) return value;
+    throw new LockstepError(
+      'failed-precondition',
+      `the value of {{${name}}} has characters that are not allowed in a dollar-quoted block or string with nested SQL; ` +
+        'move the placeholder to a plain statement, or change the password policy or username',
+    );
+  });
+}
+
+/** Characters searched for a quote on each side of a placeholder, enough for the longest identifier. */
+const contextLength = 64;
 
 /** Escapes a quote or backslash character by doubling it. */
 function escapeByDoubling(value: string, character: string): string {
@@ -68,8 +154,17 @@ export function quoteIdentifier(value: string, dialect: SqlDialect): string {
   return quote + escapeByDoubling(value, quote) + quote;
 }
 
+/** Returns the SQL statements in one entry of a statement field, in any encoding that `decodeStatements` accepts. */
+export function splitStatements(entry: string, dialect: SqlDialect): readonly string[] {
+  const decoded = decodeStatements(entry);
+  if (typeof decoded === 'string') return splitAtSemicolons(decoded, dialect);
+  // As in Vault, an array item can hold a compound statement of MySQL, whose semicolons are not quoted.
+  const isCompound = (item: string): boolean => dialect === 'mysql' && /;\s*end\b/i.test(item);
+  return decoded.flatMap((item) => (isCompound(item) ? [item] : splitAtSemicolons(item, dialect)));
+}
+
 /** Splits SQL at semicolons outside quotes, dollar-quoted blocks and comments. */
-export function splitStatements(text: string, dialect: SqlDialect): readonly string[] {
+function splitAtSemicolons(text: string, dialect: SqlDialect): readonly string[] {
   const statements = [''];
   for (const segment of splitSqlSegments(text, dialect)) {
     const [first = '', ...others] = segment.kind === 'bare' ? segment.text.split(';') : [segment.text];

@@ -2,7 +2,8 @@ export type SqlDialect = 'postgresql' | 'mysql';
 
 /** A span of SQL with one quoting context: unquoted, comment, dollar-quoted body, string literal or identifier. */
 export type SqlSegment =
-  | { readonly kind: 'bare' | 'comment' | 'body'; readonly text: string }
+  | { readonly kind: 'bare' | 'comment' | 'executable-comment'; readonly text: string }
+  | { readonly kind: 'body'; readonly text: string; readonly tag: string }
   | { readonly kind: 'text'; readonly text: string; readonly quote: string; readonly hasEscapes: boolean }
   | { readonly kind: 'name'; readonly text: string; readonly quote: string };
 
@@ -51,19 +52,44 @@ function readDelimitedSegment(sql: string, offset: number, dialect: SqlDialect):
     case '-': {
       // In MySQL, `--` starts a comment only before whitespace: 1--1 is a subtraction.
       const isComment = sql[offset + 1] === '-' && (!isMysql || /^\s?$/.test(sql.slice(offset + 2, offset + 3)));
-      return isComment ? { kind: 'comment', text: readUntil('\n', offset) } : undefined;
+      return isComment
+        ? { kind: 'comment', text: isMysql ? readUntil('\n', offset) : matchAt(/[^\r\n]*/y, sql, offset) }
+        : undefined;
     }
     case '#':
       return isMysql ? { kind: 'comment', text: readUntil('\n', offset) } : undefined;
     case '/':
-      return sql[offset + 1] === '*' ? { kind: 'comment', text: readUntil('*/', offset + 2) } : undefined;
+      // MySQL and MariaDB execute the contents of /*! … */ and /*M! … */.
+      if (sql[offset + 1] !== '*') return undefined;
+      if (!isMysql) return { kind: 'comment', text: readNestedComment(sql, offset) };
+      return {
+        kind: matchAt(/M?!/y, sql, offset + 2) === '' ? 'comment' : 'executable-comment',
+        text: readUntil('*/', offset + 2),
+      };
     case '$': {
-      const tag = isMysql ? undefined : /^\$(?:[A-Za-z_]\w{0,62})?\$/.exec(sql.slice(offset, offset + 65))?.[0];
-      return tag === undefined ? undefined : { kind: 'body', text: readUntil(tag, offset + tag.length) };
+      // A dollar sign within an identifier does not start a quote.
+      const tag = isMysql ? '' : matchAt(/(?<![\w$\P{ASCII}])\$(?!\d)[\w\P{ASCII}]*\$/uy, sql, offset);
+      return tag === '' ? undefined : { kind: 'body', tag, text: readUntil(tag, offset + tag.length) };
     }
     default:
       return undefined;
   }
+}
+
+/** Returns the text that a sticky pattern matches at `offset`, or an empty string. */
+function matchAt(pattern: RegExp, sql: string, offset: number): string {
+  pattern.lastIndex = offset;
+  return pattern.exec(sql)?.[0] ?? '';
+}
+
+function readNestedComment(sql: string, offset: number): string {
+  const rest = sql.slice(offset);
+  let depth = 0;
+  for (const match of rest.matchAll(/\/\*|\*\//g)) {
+    depth += match[0] === '/*' ? 1 : -1;
+    if (depth === 0) return rest.slice(0, match.index + 2);
+  }
+  return rest;
 }
 
 interface Quoting {
