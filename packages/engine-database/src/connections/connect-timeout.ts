@@ -1,8 +1,8 @@
 import { connectTimeoutMs } from '../limits.ts';
 
 /** Returns a signal that aborts when `signal` does or when the connect timeout expires. */
-export function withConnectTimeout(signal: AbortSignal): AbortSignal {
-  return AbortSignal.any([signal, AbortSignal.timeout(connectTimeoutMs)]);
+export function withConnectTimeout(signal: AbortSignal, timeoutMs: number = connectTimeoutMs): AbortSignal {
+  return AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
 }
 
 export function isTimeout(error: unknown): boolean {

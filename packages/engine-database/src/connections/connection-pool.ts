@@ -21,6 +21,9 @@ export interface ConnectionPoolLimits {
   readonly lifetimeSeconds: number;
 }
 
+/** Checks an idle connection before reuse. Rejects if its server has failed or is no longer the primary. */
+type ConnectionValidator<L> = (connection: L, signal: AbortSignal) => Promise<void>;
+
 interface PoolEntry<L> {
   readonly connection: L;
   readonly sinceMs: number;
@@ -37,13 +40,19 @@ interface PoolEntry<L> {
 export class ConnectionPool<L extends PooledConnection> {
   readonly #connect: (signal: AbortSignal) => Promise<L>;
   readonly #size: ConnectionPoolLimits;
+  readonly #validate: ConnectionValidator<L> | undefined;
   readonly #idle: PoolEntry<L>[] = [];
   /** Callers waiting for a connection, in FIFO order. A caller that receives undefined may open a new connection. */
   readonly #waiting = new Set<(handedOver: PoolEntry<L> | undefined) => void>();
   #usedSlots = 0;
   #isClosed = false;
 
-  constructor(connect: (signal: AbortSignal) => Promise<L>, size: ConnectionPoolLimits) {
+  constructor(
+    connect: (signal: AbortSignal) => Promise<L>,
+    size: ConnectionPoolLimits,
+    validate?: ConnectionValidator<L>,
+  ) {
+    this.#validate = validate;
     this.#connect = connect;
     this.#size = size;
   }
@@ -70,7 +79,8 @@ export class ConnectionPool<L extends PooledConnection> {
   async #acquire(signal: AbortSignal): Promise<PoolEntry<L>> {
     signal.throwIfAborted();
     const idle = this.#takeHealthyIdle();
-    if (idle !== undefined) return idle;
+    if (idle !== undefined && (this.#validate === undefined || (await this.#revalidate(idle, signal)))) return idle;
+    signal.throwIfAborted();
     if (this.#usedSlots < this.#size.openMax) this.#usedSlots++;
     else {
       const handedOver = await this.#waitForSlot(signal);
@@ -81,6 +91,17 @@ export class ConnectionPool<L extends PooledConnection> {
     } catch (error) {
       this.#freeSlot();
       throw error;
+    }
+  }
+
+  /** Returns whether the connection is usable. If not, also discards the idle ones, which share its server. */
+  async #revalidate(entry: PoolEntry<L>, signal: AbortSignal): Promise<boolean> {
+    try {
+      await this.#validate?.(entry.connection, signal);
+      return true;
+    } catch {
+      for (const stale of [entry, ...this.#idle.splice(0)]) this.#destroy(stale);
+      return false;
     }
   }
 
@@ -145,6 +166,7 @@ export class ConnectionPool<L extends PooledConnection> {
   }
 
   #destroy(entry: PoolEntry<L>): void {
+    clearTimeout(entry.idleTimer);
     entry.connection.destroy();
     this.#freeSlot();
   }

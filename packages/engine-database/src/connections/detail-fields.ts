@@ -1,4 +1,4 @@
-import { parseDuration } from '@lockstep/contract/duration';
+import { parseDuration, tryParseDuration } from '@lockstep/contract/duration';
 import { fieldError } from '@lockstep/contract/errors';
 import { parseBoolean } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -25,19 +25,20 @@ export function readBooleanSetting(fields: JsonObject, name: string): boolean {
   return value === undefined || value === null || value === '' ? false : parseBoolean(name, value);
 }
 
-export function readDurationSetting(fields: JsonObject, name: string): number {
-  const value = fields[name];
-  return value === undefined || value === null ? 0 : parseDuration(name, value);
+/** Returns a duration in seconds. As in Vault, a negative duration is the same as none, which is 0. */
+function readDurationSetting(fields: JsonObject, name: string): number {
+  const value = fields[name] ?? 0;
+  return (tryParseDuration(value) ?? 0) < 0 ? 0 : parseDuration(name, value);
 }
 
 /**
  * Parses the pool limits. As in Vault, a `max_idle_connections` of 0 means `max_open_connections`, and a negative value
- * means none.
+ * means none. A negative `max_open_connections`, which is unlimited in Vault, selects `openConnectionsMax`.
  */
 export function parsePoolLimits(fields: JsonObject): ConnectionPoolLimits {
-  const openMax = readIntegerSetting(fields, 'max_open_connections', openConnectionsDefault) || openConnectionsDefault;
-  if (openMax < 1 || openMax > openConnectionsMax)
-    throw fieldError('max_open_connections', `must be from 1 to ${openConnectionsMax}`);
+  const requested =
+    readIntegerSetting(fields, 'max_open_connections', openConnectionsDefault) || openConnectionsDefault;
+  const openMax = requested < 0 ? openConnectionsMax : Math.min(requested, openConnectionsMax);
   const idleMax = readIntegerSetting(fields, 'max_idle_connections', 0) || openMax;
   return {
     openMax,

@@ -12,6 +12,7 @@ import { type connectionFields, commonConnectionFieldNames } from './connection-
 import { readStringSetting } from './detail-fields.ts';
 import { findConnection, findDeletedConnection } from './find-connection.ts';
 import { findPasswordInUrl } from './password-in-url.ts';
+import { rejectUnsupportedSettings } from './unsupported-settings.ts';
 import { requireRotatableRootPassword } from './rotate-root.ts';
 import {
   updateRotationPlan,
@@ -35,7 +36,7 @@ export async function writeConnection(
   if (pluginName === '') throw new LockstepError('invalid-input', 'empty plugin name');
   const versionBefore = before?.pluginName === pluginName ? before.pluginVersion : undefined;
   const pluginVersion = (fields.plugin_version ?? versionBefore) || getDefaultPluginVersion(call, pluginName);
-  requireDatabaseKind(call, { pluginName, pluginVersion });
+  rejectUnsupportedSettings(requireDatabaseKind(call, { pluginName, pluginVersion }), fields.details);
 
   const provided = readStringSetting(fields.details, 'password');
   const plan = updateRotationPlan(before ?? emptyRotationPlan, fields);

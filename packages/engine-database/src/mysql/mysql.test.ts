@@ -72,10 +72,13 @@ const login = { username: 'admin', password: 'p@ss:w/ord?' };
 const noTls = { ca: '', certificateKey: '', serverName: '', isUnverified: false };
 
 test.each([
-  ['{{username}}:{{password}}@tcp(db1:3307)/app?parseTime=true', { host: 'db1', port: 3307, database: 'app' }],
-  ['{{username}}:{{password}}@tcp([::1]:3306)/', { host: '::1', port: 3306 }],
-  ['{{username}}:{{password}}@unix(/run/mysqld.sock)/', { socketPath: '/run/mysqld.sock' }],
-  ['{{username}}:{{password}}@/', { host: '127.0.0.1', port: 3306 }],
+  [
+    '{{username}}:{{password}}@tcp(db1:3307)/app?parseTime=true',
+    { hosts: [{ host: 'db1', port: 3307 }], database: 'app' },
+  ],
+  ['{{username}}:{{password}}@tcp([::1]:3306)/', { hosts: [{ host: '::1', port: 3306 }] }],
+  ['{{username}}:{{password}}@unix(/run/mysqld.sock)/', { hosts: [{ socketPath: '/run/mysqld.sock' }] }],
+  ['{{username}}:{{password}}@/', { hosts: [{ host: '127.0.0.1', port: 3306 }] }],
   ['root:p@ss@tcp(db1)/?tls=true', { user: 'root', password: 'p@ss', ssl: { rejectUnauthorized: true } }],
 ])('parses %s', (url, expected) => {
   expect(parseConnectionUrl(url, login, noTls)).toMatchObject({ user: 'admin', password: login.password, ...expected });
@@ -85,7 +88,11 @@ test.each([
   ['', /cannot be empty/],
   ['mysql://u:secret@h/x', /must be of the form/],
   ['u:secret@tcp(h:x)/', /no address of the form/],
-  ['u:secret@tcp(h)/?tls=maybe', /tls=true, false or skip-verify/],
+  ['u:secret@tcp(h)/?tls=maybe', /tls=true, false, skip-verify or preferred/],
+  ['u:secret@tcp(h)/?useSSL=true', /"useSSL", which is not supported/],
+  ['u:secret@tcp(h)/?allowAllFiles=1', /cannot read the node's files/],
+  ['u:secret@tcp(h)/?wait_timeout=1,NAMES+gbk', /a number, a word or a quoted string/],
+  ['u:secret@tcp(h:99999)/', /invalid port/],
   ['u:secret@tcp(h)/?serverPubKey=x', /"serverPubKey", which is not supported/],
 ])('rejects %s without revealing the password', (url, expectedError) => {
   const parse = (): unknown => parseConnectionUrl(url, login, noTls);

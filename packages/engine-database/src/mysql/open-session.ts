@@ -4,15 +4,37 @@ import type { PooledConnection } from '../connections/connection-pool.ts';
 import { openSocket } from '../connections/open-socket.ts';
 import { connectTimeoutMs, statementTimeoutMs } from '../limits.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
-import type { ServerAddress } from './server-address.ts';
+import type { ServerAddress, ServerHost } from './server-address.ts';
 
 export interface MysqlSession extends PooledConnection, SqlSession {}
 
-/**
- * Connects and logs in. Uses its own socket, because the driver's `destroy` leaves the socket open and queries pending.
- */
-export async function openSession(address: ServerAddress, signal: AbortSignal): Promise<MysqlSession> {
-  const { host, port, socketPath, serverName, ...login } = address;
+/** Connects and logs in. If TLS is optional and the server lacks it, reconnects in plaintext. */
+export async function openSession(
+  host: ServerHost,
+  address: ServerAddress,
+  signal: AbortSignal,
+): Promise<MysqlSession> {
+  try {
+    return await logIn(host, address, signal);
+  } catch (error) {
+    const lacksTls = error instanceof Error && 'code' in error && error.code === 'HANDSHAKE_NO_SSL_SUPPORT';
+    if (!lacksTls || !address.isTlsOptional) throw error;
+    const { ssl: _, ...plaintext } = address;
+    return await logIn(host, plaintext, signal);
+  }
+}
+
+/** Throws if the server is read-only. An administrator could still write to such a replica, and make it diverge. */
+export async function requireWritable(session: SqlSession, signal: AbortSignal): Promise<void> {
+  const sql = `SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only', 'innodb_read_only') AND Value <> 'OFF'`;
+  if ((await untilAborted(session.query(sql), signal)).length > 0) throw new Error('the server is read-only');
+}
+
+/** Uses its own socket, because the driver's `destroy` leaves the socket open and queries pending. */
+async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSignal): Promise<MysqlSession> {
+  const { host, port, socketPath, serverName } = server;
+  const { user, password, database = '', ssl, enableCleartextPlugin } = address;
+  const login = { user, password, database, enableCleartextPlugin, ...(ssl === undefined ? {} : { ssl }) };
   const socket = await openSocket(socketPath === undefined ? { host, port } : { path: socketPath }, signal);
   // Set `_host` so that Node.js verifies the server certificate against `serverName`. The MySQL driver does not pass
   // that name to TLS if it is an IP address.
@@ -26,12 +48,14 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
       isReusable = false;
     };
     connection.on('error', markBroken).on('end', markBroken);
+    for (const assignment of address.variables)
+      await untilAborted(connection.query(`SET SESSION ${assignment}`), signal);
     // Set a lock timeout so that abandoned statements do not wait forever. Also enable backslash escapes, because our
     // SQL escaping depends on them.
     const settings = `SET SESSION lock_wait_timeout = ${Math.ceil(statementTimeoutMs / 1_000)},
       sql_mode = REPLACE(@@sql_mode, 'NO_BACKSLASH_ESCAPES', '')`;
     await untilAborted(connection.query(settings), signal);
-    return {
+    const session: MysqlSession = {
       query: async (text, values = []) => {
         if (changesSession.test(text)) isReusable = false;
         const [rows] = await connection.query(text, [...values]);
@@ -44,6 +68,8 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
       },
       destroy: () => void stream.destroy(),
     };
+    if (address.requiresWritable) await requireWritable(session, signal);
+    return session;
   } catch (error) {
     stream.destroy();
     throw error;
@@ -51,7 +77,7 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
 }
 
 /** Matches statements that may change session state. A connection that ran one is not reused. */
-const changesSession = /^\s*(?!(create|alter|drop|grant|revoke|select|kill|insert|update|delete)\b)/i;
+const changesSession = /^\s*(?!(create|alter|drop|grant|revoke|select|show|kill|insert|update|delete)\b)/i;
 
 function isRow(row: unknown): row is { readonly [column: string]: unknown } {
   return typeof row === 'object' && row !== null && !Array.isArray(row);

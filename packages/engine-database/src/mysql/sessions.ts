@@ -3,22 +3,31 @@ import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
-import { isTimeout, withConnectTimeout } from '../connections/connect-timeout.ts';
+import { isTimeout } from '../connections/connect-timeout.ts';
+import { HostList } from '../connections/host-list.ts';
 import { hideSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
-import { type MysqlSession, openSession } from './open-session.ts';
-import type { ServerAddress } from './server-address.ts';
+import { type MysqlSession, openSession, requireWritable } from './open-session.ts';
+import type { ServerAddress, ServerHost } from './server-address.ts';
 
 /** A pool of sessions for one MySQL server and login. A slow server blocks only its own callers. */
 export class MysqlSessionPool {
   readonly #address: ServerAddress;
+  readonly #hosts: HostList<ServerHost>;
   readonly #pool: ConnectionPool<MysqlSession>;
   readonly #logStatement: StatementLogger | undefined;
 
   constructor(address: ServerAddress, size: ConnectionPoolLimits, logStatement?: StatementLogger) {
     this.#logStatement = logStatement;
     this.#address = address;
-    this.#pool = new ConnectionPool((signal) => openSession(address, withConnectTimeout(signal)), size);
+    this.#hosts = new HostList(address.hosts, address.timeoutMs);
+    this.#pool = new ConnectionPool<MysqlSession>(
+      (signal) => this.#connect(address, signal),
+      size,
+      address.requiresWritable
+        ? (session, signal) => requireWritable(session, this.#hosts.withTimeout(signal))
+        : undefined,
+    );
   }
 
   /**
@@ -44,9 +53,9 @@ export class MysqlSessionPool {
   /** Tests the given credentials on a temporary connection. */
   async canLogIn(login: { readonly user: string; readonly password: string }, signal: AbortSignal): Promise<boolean> {
     try {
-      // Select no database, because only authentication is being tested.
+      // Select no database and set no variables, because only authentication is being tested.
       const { database: _, ...server } = this.#address;
-      const session = await openSession({ ...server, ...login }, withConnectTimeout(signal));
+      const session = await this.#connect({ ...server, ...login, variables: [] }, signal);
       session.close();
       return true;
     } catch (error) {
@@ -61,14 +70,19 @@ export class MysqlSessionPool {
     this.#pool.close();
   }
 
+  #connect(address: ServerAddress, signal: AbortSignal): Promise<MysqlSession> {
+    const isRefusal = (error: unknown): boolean => getErrorNumber(error) !== undefined;
+    return this.#hosts.connect((host, attempt) => openSession(host, address, attempt), isRefusal, signal);
+  }
+
   /** Converts a driver error to a `LockstepError`. Omits the cause, which contains full statements. */
   #toLockstepError(
     error: unknown,
     context: { readonly signal: AbortSignal; readonly secrets: readonly string[] },
   ): Error {
     if (error instanceof LockstepError) return error;
-    const { host, port, socketPath } = this.#address;
-    const name = `MySQL at ${socketPath ?? `${host}:${port}`}`;
+    const hosts = this.#address.hosts.map(({ host, port, socketPath }) => socketPath ?? `${host}:${port}`);
+    const name = `MySQL at ${hosts.join(',')}`;
     if (context.signal.aborted || isTimeout(error))
       return new LockstepError('unavailable', `${name} did not answer in time`);
     const number = getErrorNumber(error);

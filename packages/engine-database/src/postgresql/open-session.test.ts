@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { openSession } from './open-session.ts';
+import { parseConnectionUrl } from './server-address.ts';
 
 it("does not send the node's PGPASSWORD when a connection has no password", async () => {
   vi.stubEnv('PGPASSWORD', 'ambient');
@@ -23,8 +24,9 @@ it("does not send the node's PGPASSWORD when a connection has no password", asyn
   await once(server, 'listening');
   const bound = server.address();
   const port = typeof bound === 'object' ? (bound?.port ?? 0) : 0;
-  const login = { username: 'admin', password: '', database: 'shop', applicationName: undefined };
-  const session = openSession({ host: '127.0.0.1', port, ...login, tls: { kind: 'off' } }, AbortSignal.timeout(10_000));
+  const login = { username: 'admin', password: '', isEscaped: false };
+  const address = parseConnectionUrl('sslmode=disable', login, { ca: '', certificate: '', privateKey: '' });
+  const session = openSession({ host: '127.0.0.1', port, serverName: '' }, address, AbortSignal.timeout(10_000));
   await expect(session).rejects.toThrow(/terminated/);
   expect(received).toBe('p\0\0\0\u0005\0');
 });

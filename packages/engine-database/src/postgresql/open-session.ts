@@ -1,11 +1,14 @@
 import { isIP, type Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import { Client, type QueryResult } from 'pg';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { type PooledConnection } from '../connections/connection-pool.ts';
 import { openSocket, upgradeToTls } from '../connections/open-socket.ts';
+import { watchAuthentication } from './authentication.ts';
 import { patchPgBufferReader } from './patch-reader.ts';
 import { enableStandardStringsSql } from './run-transaction.ts';
-import type { ServerAddress } from './server-address.ts';
+import type { ServerAddress, ServerHost } from './server-address.ts';
+import type { TlsMode } from './tls-mode.ts';
 
 patchPgBufferReader();
 
@@ -18,9 +21,37 @@ export interface PostgresqlSession extends PooledConnection {
  * Connects and logs in. Passes `pg` an open socket, because `pg` cannot abort a connection attempt or reliably detect a
  * broken socket.
  */
-export async function openSession(address: ServerAddress, signal: AbortSignal): Promise<PostgresqlSession> {
-  const socket = await openStream(address, signal);
-  const { username: user, password, database, applicationName } = address;
+export async function openSession(
+  host: ServerHost,
+  address: ServerAddress,
+  signal: AbortSignal,
+): Promise<PostgresqlSession> {
+  const socket = await openStream(host, address.tls, signal);
+  try {
+    const session = await logIn(socket, address, signal);
+    await requireTarget(session, address.target, signal);
+    return session;
+  } catch (error) {
+    socket.destroy();
+    throw error;
+  }
+}
+
+/** Throws if the session is on a standby, or is read-only, and `target` excludes such sessions. */
+export async function requireTarget(
+  session: PostgresqlSession,
+  target: ServerAddress['target'],
+  signal: AbortSignal,
+): Promise<void> {
+  if (target === 'any') return;
+  const condition = target === 'primary' ? 'pg_is_in_recovery()' : `current_setting('transaction_read_only') = 'on'`;
+  const { rows } = await untilAborted(session.query(`SELECT 1 WHERE pg_catalog.${condition}`, []), signal);
+  if (rows.length > 0) throw new Error('the server is read-only');
+}
+
+async function logIn(socket: Socket, address: ServerAddress, signal: AbortSignal): Promise<PostgresqlSession> {
+  const { username: user, password, database, settings } = address;
+  const isEncrypted = socket instanceof TLSSocket;
   const stream = Object.assign(socket, {
     // `pg` waits for a `connect` event, so emit one for the already open socket.
     connect: () => {
@@ -35,24 +66,26 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
     user,
     // Pass the password as a function. Given an empty string, `pg` would send the node's own PGPASSWORD or ~/.pgpass
     // entry.
-    password: () => password,
-    database,
-    application_name: applicationName ?? 'lockstep',
+    password: () => {
+      authentication.checkRequest();
+      return password;
+    },
     ssl: false,
+    sslnegotiation: 'postgres',
+    enableChannelBinding: isEncrypted && address.authentication.channelBinding !== 'disable',
     stream: () => stream,
   });
+  // Replace the startup parameters. `pg` supports only a few, and takes defaults from PGOPTIONS and similar variables.
+  Object.assign(client, { getStartupConf: () => ({ ...settings, user, database }) });
+  const authentication = watchAuthentication(client.connection, address.authentication, isEncrypted);
   let isReusable = true;
   const markBroken = (): void => {
     isReusable = false;
   };
   client.on('error', markBroken).on('end', markBroken);
-  try {
-    await untilAborted(client.connect(), signal);
-    await untilAborted(client.query(enableStandardStringsSql), signal);
-  } catch (error) {
-    stream.destroy();
-    throw error;
-  }
+  await untilAborted(client.connect(), signal);
+  authentication.checkCompletion();
+  await untilAborted(client.query(enableStandardStringsSql), signal);
   return {
     query: (text, values) => (values.length === 0 ? client.query(text) : client.query(text, [...values])),
     isHealthy: () => isReusable,
@@ -64,18 +97,18 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
   };
 }
 
-async function openStream({ host, port, tls }: ServerAddress, signal: AbortSignal): Promise<Socket> {
+async function openStream({ host, port, serverName }: ServerHost, tls: TlsMode, signal: AbortSignal): Promise<Socket> {
   const isLocal = host.startsWith('/');
   const socket = await openSocket(isLocal ? { path: `${host}/.s.PGSQL.${port}` } : { host, port }, signal);
   if (isLocal || tls.kind === 'off') return socket;
   try {
-    if (!(await requestTls(socket, signal))) {
+    if (tls.kind !== 'direct' && !(await requestTls(socket, signal))) {
       if (tls.kind === 'preferred') return socket;
       throw new Error('the server does not support TLS, which sslmode requires');
     }
     return await upgradeToTls(
       socket,
-      { host, ...(isIP(host) === 0 ? { servername: host } : {}), ...tls.options },
+      { host: serverName, ...(isIP(serverName) === 0 ? { servername: serverName } : {}), ...tls.options },
       signal,
     );
   } catch (error) {

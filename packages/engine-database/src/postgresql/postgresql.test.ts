@@ -59,10 +59,27 @@ const login = { username: 'ad/min', password: "p@ss:w'ord?%", isEscaped: false }
 const noTls = { ca: '', certificate: '', privateKey: '' };
 
 test.each([
-  ['postgresql://{{username}}:{{password}}@db1:5433/app?sslmode=disable', { host: 'db1', port: 5433, database: 'app' }],
-  ['postgres://{{username}}:{{password}}@[::1]/app', { host: '::1', port: 5432, database: 'app' }],
-  [`host=db1 port=5433 dbname='my app' user={{username}} password={{password}}`, { host: 'db1', database: 'my app' }],
-  ['host=db1', { host: 'db1', database: 'ad/min' }],
+  [
+    'postgresql://{{username}}:{{password}}@db1:5433/app?sslmode=disable',
+    { hosts: [{ host: 'db1', port: 5433 }], database: 'app' },
+  ],
+  ['postgres://{{username}}:{{password}}@[::1]/app', { hosts: [{ host: '::1', port: 5432 }], database: 'app' }],
+  [
+    `host=db1 port=5433 dbname='my app' user={{username}} password={{password}}`,
+    { hosts: [{ host: 'db1' }], database: 'my app' },
+  ],
+  ['host=db1', { hosts: [{ host: 'db1' }], database: 'ad/min' }],
+  [
+    'postgresql://[::1]:1,db2/x',
+    {
+      hosts: [
+        { host: '::1', port: 1 },
+        { host: 'db2', port: 5432 },
+      ],
+    },
+  ],
+  ['postgresql://%2Frun%2Fpg/x', { hosts: [{ host: '/run/pg' }] }],
+  ['postgresql://h/x?sslrootcert=system', { tls: { kind: 'required', options: { rejectUnauthorized: true } } }],
 ])('parses %s and preserves the credentials', (url, expected) => {
   const { username, password } = login;
   expect(parseConnectionUrl(url, login, noTls)).toMatchObject({ ...expected, username, password });
@@ -72,7 +89,17 @@ test.each([
   ['', /cannot be empty/],
   ['mysql://x', /must be a URL, or pairs/],
   ['postgresql://u:secret@h:port/x', /must be a URL such as/],
-  ['postgresql://u:secret@h1:1,h2:2/x', /must be a URL such as/],
+  ['host=a,b,c port=1,2', /as many ports/],
+  ['host=h passfile=/etc/passwd', /cannot read the node's files/],
+  ['host=h service=x', /cannot read the node's files/],
+  ['host=h ssl_mode=verify-full', /"ssl_mode", which is not supported/],
+  ['host=h sslrootcert=system sslmode=require', /use one of: verify-full/],
+  ['host=h requiressl=1 sslmode=disable', /unsupported sslmode/],
+  ['host=h gssencmode=require', /unsupported gssencmode/],
+  ['host=h target_session_attrs=standby', /unsupported target_session_attrs/],
+  ['host=h options={{password}}', /only as the password/],
+  ['postgresql://h/x?timezone=UTC%00replication%00true', /NUL/],
+  ['postgresql://h/x#?sslmode=require', /must be a URL such as/],
   ['postgresql://u:%zz@h/x', /invalid percent-encoding/],
   ['postgresql://h/x?sslmode=maybe', /sslmode "maybe"/],
   ['postgresql://h/x?sslrootcert=/etc/passwd', /"sslrootcert", which is not supported/],

@@ -1,28 +1,33 @@
 import { unescape } from 'node:querystring';
-import type { ConnectionOptions } from 'node:tls';
 import { fieldError } from '@lockstep/contract/errors';
 import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
+import { parsePort, readChoice, rejectParameter } from '../connections/url-parts.ts';
+import { type AuthenticationPolicy, parseAuthenticationPolicy } from './authentication.ts';
+import { isConnectionUri, parseConnectionString } from './connection-string.ts';
+import { parseTlsMode, type TlsFields, type TlsMode } from './tls-mode.ts';
 
-/** Address, TLS settings and credentials for a PostgreSQL server. */
+/** Addresses, TLS settings and credentials for a PostgreSQL server and its replicas. */
 export interface ServerAddress {
-  readonly host: string;
-  readonly port: number;
+  readonly hosts: readonly ServerHost[];
+  /** Sessions to accept, as in libpq's `target_session_attrs`. */
+  readonly target: 'any' | 'primary' | 'read-write';
+  /** Connect timeout for each host. 0 selects the default. */
+  readonly timeoutMs: number;
   readonly database: string;
   readonly username: string;
   readonly password: string;
-  readonly applicationName: string | undefined;
+  /** Run-time parameters for the startup message, such as `options` and `search_path`. */
+  readonly settings: { readonly [name: string]: string };
   readonly tls: TlsMode;
+  readonly authentication: AuthenticationPolicy;
 }
 
-/** TLS policy of a connection. `preferred` falls back to plaintext if the server does not support TLS. */
-export type TlsMode =
-  | { readonly kind: 'off' }
-  | { readonly kind: 'preferred' | 'required'; readonly options: ConnectionOptions };
-
-export interface TlsFields {
-  readonly ca: string;
-  readonly certificate: string;
-  readonly privateKey: string;
+export interface ServerHost {
+  /** Host name, IP address or directory of a Unix socket. */
+  readonly host: string;
+  readonly port: number;
+  /** Name that the server's certificate must match. */
+  readonly serverName: string;
 }
 
 interface Login {
@@ -33,112 +38,102 @@ interface Login {
 }
 
 /**
- * Parses a `connection_url` in URL or `key=value` form. Throws `invalid-input` for unsupported settings, without
- * revealing the password.
+ * Parses a `connection_url` in URL or `key=value` form. Unlike libpq, it reads no files or environment variables.
+ * Throws `invalid-input` for unsupported parameters, without revealing the password.
  */
 export function parseConnectionUrl(connectionUrl: string, login: Login, tls: TlsFields): ServerAddress {
-  if (connectionUrl === '') throw fieldError('connection_url', 'cannot be empty');
-  const isUrl = /^postgres(ql)?:\/\//.test(connectionUrl);
-  const escape = (value: string): string => (isUrl && !login.isEscaped ? encodeURIComponent(value) : value);
-  const settings = isUrl
-    ? parseUrlSettings(fillPlaceholder(connectionUrl, 'username', escape(login.username)))
-    : parseKeyValueSettings(connectionUrl, login);
-  rejectPasswordPlaceholder([...settings].filter(([name]) => name !== 'password').flat());
-  for (const name of settings.keys())
-    if (!knownSettings.has(name))
-      throw fieldError('connection_url', `has the parameter "${name}", which is not supported`);
-  const port = Number(settings.get('port') ?? 5432);
-  if (!Number.isInteger(port) || port < 1 || port > 65_535) throw fieldError('connection_url', 'has an invalid port');
-  const username = settings.get('user') ?? login.username;
-  // Substitute the password after parsing, so that characters such as `@` in it are not mistaken for delimiters.
-  const template = settings.get('password');
-  const password = isUrl && login.isEscaped ? unescape(login.password) : login.password;
+  if (connectionUrl.trim() === '') throw fieldError('connection_url', 'cannot be empty');
+  const decode = (value: string): string =>
+    login.isEscaped && isConnectionUri(connectionUrl) ? unescape(value) : value;
+  // Substitute the credentials after parsing, so that characters such as `@` in them are not mistaken for delimiters.
+  const parameters = parseConnectionString(connectionUrl);
+  for (const [name, value] of parameters)
+    parameters.set(name, fillPlaceholder(value, 'username', decode(login.username)));
+  rejectPasswordPlaceholder([...parameters].filter(([name]) => name !== 'password').flat());
+  const username = parameters.get('user') || login.username;
+  // NUL separates the parameters of the startup message.
+  if ([username, ...parameters.values()].some((value) => value.includes('\0')))
+    throw fieldError('connection_url', 'must not contain NUL characters');
+  const timeoutSeconds = Number(parameters.get('connect_timeout') ?? 0);
+  if (!Number.isInteger(timeoutSeconds))
+    throw fieldError('connection_url', 'must give connect_timeout in whole seconds');
+  const template = parameters.get('password');
+  const hosts = parseHosts(parameters);
   return {
-    host: settings.get('host') ?? 'localhost',
-    port,
-    database: settings.get('dbname') ?? username,
+    hosts,
+    target: parseTarget(parameters, hosts.length),
+    timeoutMs: Math.max(0, timeoutSeconds) * 1_000,
+    database: parameters.get('dbname') || parameters.get('database') || username,
     username,
-    password: template === undefined ? login.password : fillPlaceholder(template, 'password', password),
-    applicationName: settings.get('application_name'),
-    tls: parseSslMode(settings.get('sslmode') ?? (tls.ca === '' ? 'prefer' : 'verify-full'), tls),
+    password: template === undefined ? login.password : fillPlaceholder(template, 'password', decode(login.password)),
+    settings: {
+      application_name: parameters.get('fallback_application_name') ?? 'lockstep',
+      ...selectServerSettings(parameters),
+    },
+    tls: parseTlsMode(parameters, tls),
+    authentication: parseAuthenticationPolicy(parameters),
   };
 }
 
-const knownSettings: ReadonlySet<string> = new Set([
-  'host',
-  'port',
-  'dbname',
-  'user',
-  'password',
-  'application_name',
-  'sslmode',
-  'connect_timeout',
+function parseHosts(parameters: ReadonlyMap<string, string>): readonly ServerHost[] {
+  const readList = (name: string): readonly string[] =>
+    (parameters.get(name) || undefined)?.split(',').map((item) => item.trim()) ?? [];
+  const [names, addresses, ports] = [readList('host'), readList('hostaddr'), readList('port')];
+  const length = names.length || addresses.length || 1;
+  if (![0, length].includes(addresses.length) || ![0, 1, length].includes(ports.length))
+    throw fieldError('connection_url', 'must list as many ports and hostaddr values as hosts');
+  return Array.from({ length }, (_, index) => {
+    const host = addresses[index] || names[index] || 'localhost';
+    return { host, port: parsePort(ports[index] ?? ports[0] ?? '', 5432), serverName: names[index] || host };
+  });
+}
+
+/** Only a primary can change accounts. So a list of hosts always selects it, and a standby cannot be required. */
+function parseTarget(parameters: ReadonlyMap<string, string>, hostCount: number): ServerAddress['target'] {
+  const target = readChoice(parameters, 'target_session_attrs', ['any', 'primary', 'read-write', 'prefer-standby']);
+  if (target === 'primary' || target === 'read-write') return target;
+  return hostCount > 1 ? 'primary' : 'any';
+}
+
+/** As in pgx, a parameter that the client does not know is a server setting. The server rejects unknown ones. */
+function selectServerSettings(parameters: ReadonlyMap<string, string>): ServerAddress['settings'] {
+  const settings: [string, string][] = [];
+  for (const [name, value] of parameters) {
+    if (clientParameters.has(name) || tuningParameters.has(name.toLowerCase())) continue;
+    if (name === 'sslrootcert' && value === 'system') continue;
+    if (!/^[\w.]+$/.test(name)) throw fieldError('connection_url', 'has an invalid parameter name');
+    const advice = unsupportedParameters.find(([pattern]) => pattern.test(name))?.[1];
+    if (advice === undefined) settings.push([name, value]);
+    else if (value !== '') rejectParameter(name, advice);
+  }
+  return Object.fromEntries(settings);
+}
+
+// biome-ignore format: one row for each group
+const clientParameters: ReadonlySet<string> = new Set([
+  'host', 'hostaddr', 'port', 'target_session_attrs', 'connect_timeout',
+  'dbname', 'database', 'user', 'password', 'fallback_application_name', 'require_auth', 'channel_binding',
+  'sslmode', 'ssl', 'requiressl', 'sslnegotiation', 'sslcertmode', 'sslsni', 'gssencmode',
+  'ssl_min_protocol_version', 'ssl_max_protocol_version',
 ]);
 
-function parseUrlSettings(source: string): Map<string, string> {
-  const url = URL.parse(source);
-  if (url === null)
-    throw fieldError(
-      'connection_url',
-      'must be a URL such as postgresql://{{username}}:{{password}}@host:5432/database',
-    );
-  const settings = new Map<string, string>();
-  const set = (name: string, value: string): void => {
-    if (value !== '') settings.set(name, percentDecode(value));
-  };
-  set('host', url.hostname.replace(/^\[(.*)\]$/, '$1'));
-  set('port', url.port);
-  set('dbname', url.pathname.slice(1));
-  set('user', url.username);
-  set('password', url.password);
-  for (const [name, value] of url.searchParams) settings.set(name, value);
-  return settings;
-}
+/**
+ * Parameters that tune libpq, pgx or lib/pq and have no effect here. Sessions always use UTF-8, because SQL escaping
+ * depends on it, and deadlines detect dead connections.
+ */
+// biome-ignore format: one row for each group
+const tuningParameters: ReadonlySet<string> = new Set([
+  'client_encoding', 'load_balance_hosts', 'sslcompression', 'max_protocol_version',
+  'keepalives', 'keepalives_idle', 'keepalives_interval', 'keepalives_count', 'tcp_user_timeout',
+  'krbsrvname', 'krbspn', 'gsslib', 'gssdelegation',
+  'default_query_exec_mode', 'statement_cache_capacity', 'description_cache_capacity', 'statement_cache_mode',
+  'prefer_simple_protocol', 'min_read_buffer_size', 'binary_parameters', 'disable_prepared_binary_result',
+]);
 
-function percentDecode(value: string): string {
-  try {
-    return decodeURIComponent(value);
-  } catch (cause) {
-    throw fieldError('connection_url', 'has invalid percent-encoding', { cause });
-  }
-}
-
-/** Parses settings such as `host=db1 port=5432 user={{username}}`. Values with spaces must be single-quoted. */
-function parseKeyValueSettings(source: string, login: Login): Map<string, string> {
-  const settings = new Map<string, string>();
-  const pair = /\s*([a-z_]+)\s*=\s*(?:'((?:[^'\\]|\\.)*)'|([^\s']*))(?=\s|$)/y;
-  while (pair.lastIndex < source.trimEnd().length) {
-    const [, name, quoted, plain = ''] = pair.exec(source) ?? [];
-    if (name === undefined)
-      throw fieldError('connection_url', 'must be a URL, or pairs such as host=db1 port=5432 dbname=app');
-    settings.set(name, fillPlaceholder(quoted?.replace(/\\(.)/g, '$1') ?? plain, 'username', login.username));
-  }
-  return settings;
-}
-
-function parseSslMode(mode: string, { ca, certificate, privateKey }: TlsFields): TlsMode {
-  const certificates = {
-    ...(ca === '' ? {} : { ca }),
-    ...(certificate === '' ? {} : { cert: certificate }),
-    ...(privateKey === '' ? {} : { key: privateKey }),
-  };
-  switch (mode) {
-    case 'disable':
-      return { kind: 'off' };
-    case 'allow':
-    case 'prefer':
-      return { kind: 'preferred', options: { ...certificates, rejectUnauthorized: false } };
-    case 'require':
-      // As in libpq, `require` encrypts but verifies the certificate only if a CA is configured.
-      return {
-        kind: 'required',
-        options: { ...certificates, rejectUnauthorized: ca !== '', checkServerIdentity: () => undefined },
-      };
-    case 'verify-ca':
-      return { kind: 'required', options: { ...certificates, checkServerIdentity: () => undefined } };
-    case 'verify-full':
-      return { kind: 'required', options: certificates };
-    default:
-      throw fieldError('connection_url', `has an unknown sslmode "${mode}"`);
-  }
-}
+const unsupportedParameters: readonly (readonly [name: RegExp, advice: string])[] = [
+  // This also catches a misspelled sslmode, which the server would reject only after an unverified login.
+  [/^(ssl|tls)/i, 'use sslmode, and put PEM data in the fields tls_ca, tls_certificate and private_key'],
+  [/^(passfile|service|servicefile)$/, "a connection cannot read the node's files, so give the values directly"],
+  [/^pool_/, 'use the fields max_open_connections, max_idle_connections and max_connection_lifetime'],
+  [/^(replication|requirepeer|min_protocol_version|oauth_\w+|scram_\w+_key)$/, 'remove it'],
+];

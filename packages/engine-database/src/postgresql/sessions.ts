@@ -4,22 +4,29 @@ import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { DatabaseError } from 'pg';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
-import { isTimeout, withConnectTimeout } from '../connections/connect-timeout.ts';
+import { isTimeout } from '../connections/connect-timeout.ts';
+import { HostList } from '../connections/host-list.ts';
 import { hideSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
-import { openSession, type PostgresqlSession } from './open-session.ts';
-import type { ServerAddress } from './server-address.ts';
+import { openSession, type PostgresqlSession, requireTarget } from './open-session.ts';
+import type { ServerAddress, ServerHost } from './server-address.ts';
 
 /** A pool of sessions for one PostgreSQL server and login. A slow server blocks only its own callers. */
 export class PostgresqlSessionPool {
   readonly #address: ServerAddress;
+  readonly #hosts: HostList<ServerHost>;
   readonly #pool: ConnectionPool<PostgresqlSession>;
   readonly #logStatement: StatementLogger | undefined;
 
   constructor(address: ServerAddress, size: ConnectionPoolLimits, logStatement?: StatementLogger) {
     this.#address = address;
     this.#logStatement = logStatement;
-    this.#pool = new ConnectionPool((signal) => openSession(address, withConnectTimeout(signal)), size);
+    this.#hosts = new HostList(address.hosts, address.timeoutMs);
+    this.#pool = new ConnectionPool<PostgresqlSession>(
+      (signal) => this.#connect(address, signal),
+      size,
+      (session, signal) => requireTarget(session, address.target, this.#hosts.withTimeout(signal)),
+    );
   }
 
   /**
@@ -56,7 +63,9 @@ export class PostgresqlSessionPool {
     signal: AbortSignal,
   ): Promise<boolean> {
     try {
-      const session = await openSession({ ...this.#address, ...login }, withConnectTimeout(signal));
+      // The account may be read-only by default, even on the primary.
+      const target = this.#address.target === 'any' ? 'any' : 'primary';
+      const session = await this.#connect({ ...this.#address, ...login, target }, signal);
       session.close();
       return true;
     } catch (error) {
@@ -71,13 +80,18 @@ export class PostgresqlSessionPool {
     this.#pool.close();
   }
 
+  #connect(address: ServerAddress, signal: AbortSignal): Promise<PostgresqlSession> {
+    const isRefusal = (error: unknown): boolean => getSqlState(error)?.startsWith('57') === false;
+    return this.#hosts.connect((host, attempt) => openSession(host, address, attempt), isRefusal, signal);
+  }
+
   /** Converts a driver error to a `LockstepError`. Omits the cause, which contains full statements. */
   #toLockstepError(
     error: unknown,
     context: { readonly signal: AbortSignal; readonly secrets: readonly string[] },
   ): Error {
     if (error instanceof LockstepError) return error;
-    const name = `PostgreSQL at ${this.#address.host}:${this.#address.port}`;
+    const name = `PostgreSQL at ${this.#address.hosts.map(({ host, port }) => `${host}:${port}`).join(',')}`;
     if (context.signal.aborted || isTimeout(error))
       return new LockstepError('unavailable', `${name} did not answer in time`);
     const state = getSqlState(error);
@@ -87,7 +101,8 @@ export class PostgresqlSessionPool {
     const description = `${name} returned an error: ${message} (SQLSTATE ${state})`;
     if (state === invalidPassword) return new LoginRefused(description);
     // Transient SQLSTATE classes: 53 (insufficient resources), 57 (operator intervention) and 58 (system error).
-    return new LockstepError(/^(53|57|58)/.test(state) ? 'unavailable' : 'failed-precondition', description);
+    // 25006 (read-only transaction) comes from a standby that has not been promoted yet.
+    return new LockstepError(/^(53|57|58|25006)/.test(state) ? 'unavailable' : 'failed-precondition', description);
   }
 }
 

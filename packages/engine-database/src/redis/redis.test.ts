@@ -4,6 +4,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { createConformanceChecks } from '@lockstep/database-plugin/conformance';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createAccountHarness } from '../test-servers/account-harness.fixture.ts';
+import { checkLifecycle, configureEngine } from '../test-servers/credential-lifecycle.fixture.ts';
 import { type RedisTestServer, startRedis } from '../test-servers/redis.fixture.ts';
 import { openSession } from './open-session.ts';
 import { redis } from './redis.ts';
@@ -62,7 +63,28 @@ test('closes sessions on revocation, and rotates a disabled account and the admi
   await expect(server.command('AUTH', user, password)).rejects.toThrow('WRONGPASS');
 });
 
+test.for(['["~*", "+ping"]', btoa('["~*", "+ping"]'), 'allkeys +ping'])(
+  'accepts a URL and the rules %s',
+  async (rules, context) => {
+    if (server === undefined) return context.skip('neither valkey-server nor redis-server is installed');
+    const address = { host: '127.0.0.1', port: server.port, tls: undefined };
+    const connection = {
+      plugin_name: 'valkey-database-plugin',
+      connection_url: `valkey://{{username}}:{{password}}@127.0.0.1:${server.port}/0`,
+      ...server.admin,
+      max_open_connections: -1,
+      username_template: '{{with .RoleName -}} {{printf "%.2s" .}}{{end}}_{{random 20}}',
+    };
+    await checkLifecycle(
+      await configureEngine(connection, { creation_statements: rules }),
+      async (username, password) => (await openSession(address, { username, password }, context.signal)).close(),
+    );
+  },
+);
+
 test.each([
+  [{ connection_url: 'redis://h?ssl=true' }, /must be of the form/],
+  [{ connection_url: 'rediss://h', host: 'h' }, /cannot be combined with host/],
   [{}, /host cannot be empty/],
   [{ host: 'h', port: 70_000 }, /port must be from 1 to 65535/],
   [{ host: 'h', tls: 'maybe' }, /tls must be true or false/],

@@ -1,8 +1,5 @@
 import { createHash } from 'node:crypto';
-import { isIP } from 'node:net';
-import type { ConnectionOptions } from 'node:tls';
-import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import type { JsonObject } from '@lockstep/contract/json';
+import { LockstepError } from '@lockstep/contract/errors';
 import type {
   ChangeUserParams,
   ConnectionDetails,
@@ -13,13 +10,9 @@ import type {
   CreateUserParams,
   StatementLogger,
 } from '@lockstep/database-plugin/database';
-import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
-import {
-  readBooleanSetting,
-  readIntegerSetting,
-  parsePoolLimits,
-  readStringSetting,
-} from '../connections/detail-fields.ts';
+import { parsePoolLimits } from '../connections/detail-fields.ts';
+import { decodeStatements } from '../statements/decode-statements.ts';
+import { parseRedisSettings } from './server-address.ts';
 import { RedisSessionPool } from './sessions.ts';
 
 export const redis: DatabaseKind = {
@@ -38,16 +31,8 @@ class RedisDatabase implements Database {
   readonly #sessions: RedisSessionPool;
 
   constructor({ fields, password }: ConnectionDetails, logStatement: StatementLogger | undefined) {
-    const host = readStringSetting(fields, 'host');
-    if (host === '') throw fieldError('host', 'cannot be empty');
-    const port = readIntegerSetting(fields, 'port', 6379);
-    if (port < 1 || port > 65_535) throw fieldError('port', 'must be from 1 to 65535');
-    const login = {
-      username: readStringSetting(fields, 'username') || 'default',
-      password: password?.revealText() ?? '',
-    };
-    const tls = readBooleanSetting(fields, 'tls') ? buildTlsOptions(host, fields) : undefined;
-    this.#sessions = new RedisSessionPool({ host, port, tls }, { login, size: parsePoolLimits(fields) }, logStatement);
+    const { address, login } = parseRedisSettings(fields, password?.revealText() ?? '');
+    this.#sessions = new RedisSessionPool(address, { login, size: parsePoolLimits(fields) }, logStatement);
   }
 
   async verify(signal: AbortSignal): Promise<void> {
@@ -106,23 +91,6 @@ class RedisDatabase implements Database {
   }
 }
 
-/**
- * Builds the TLS options for a Redis connection. `tls_certificate_key` supplies the client certificate, which Redis
- * requires by default.
- */
-function buildTlsOptions(host: string, fields: JsonObject): ConnectionOptions {
-  const [ca, certificateKey, serverName] = ['ca_cert', 'tls_certificate_key', 'tls_server_name'].map((name) =>
-    readStringSetting(fields, name),
-  );
-  const name = serverName || host;
-  return {
-    rejectUnauthorized: !readBooleanSetting(fields, 'insecure_tls'),
-    ...(isIP(name) === 0 ? { servername: name } : {}),
-    ...(ca ? { ca: checkTlsCertificates(ca, 'ca_cert') } : {}),
-    ...(certificateKey ? { cert: certificateKey, key: checkTlsPrivateKey(certificateKey, 'tls_certificate_key') } : {}),
-  };
-}
-
 /** Returns the ACL rule that sets a password by its SHA-256, which keeps the password out of server logs. */
 function hashPassword(credential: Credential): string {
   if (credential.type !== 'password')
@@ -135,19 +103,7 @@ function hashPassword(credential: Credential): string {
  * per-user key patterns.
  */
 function parseAclRules(statement: string, username: string): readonly string[] {
-  const rules: readonly unknown[] = statement.trimStart().startsWith('[')
-    ? parseJsonRules(statement)
-    : statement.trim().split(/\s+/);
-  return rules.map((rule) => {
-    if (typeof rule !== 'string') throw new LockstepError('failed-precondition', 'rules for Redis must be strings');
-    return rule.replace(/\{\{\s*(?:name|username)\s*\}\}/g, () => username);
-  });
-}
-
-function parseJsonRules(statement: string): readonly unknown[] {
-  try {
-    return JSON.parse(statement);
-  } catch (cause) {
-    throw new LockstepError('failed-precondition', 'rules for Redis must be a JSON array of strings', { cause });
-  }
+  const decoded = decodeStatements(statement);
+  const rules = typeof decoded === 'string' ? decoded.split(/\s+/) : decoded;
+  return rules.map((rule) => rule.replace(/\{\{\s*(?:name|username)\s*\}\}/g, () => username));
 }

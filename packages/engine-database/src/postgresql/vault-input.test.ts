@@ -1,0 +1,142 @@
+import type { EngineHarness } from '@lockstep/contract/try-engine';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { checkLifecycle, configureEngine, readCredentials } from '../test-servers/credential-lifecycle.fixture.ts';
+import { type PostgresqlTestServer, startPostgresql } from '../test-servers/postgresql.fixture.ts';
+import { createTestCa } from '../test-servers/test-ca.fixture.ts';
+
+// Connection strings, statements and templates that work in Vault, against a real PostgreSQL server.
+
+let server: PostgresqlTestServer;
+let ca: string;
+beforeAll(async () => {
+  const issuer = await createTestCa();
+  ca = issuer.certificate;
+  server = await startPostgresql({ ...(await issuer.issue('server')), ca });
+  await server.query('GRANT CREATE ON DATABASE postgres TO lockstep');
+}, 60_000);
+afterAll(() => server.stop());
+
+const create = `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`;
+const base = 'postgresql://{{username}}:{{password}}@127.0.0.1:PORT/postgres';
+
+function configure(url: string, fields: object = {}, statements = create): Promise<EngineHarness> {
+  const connection_url = url.replaceAll('PORT', String(server.port));
+  return configureEngine(
+    { plugin_name: 'postgresql-database-plugin', connection_url, ...server.admin, ...fields },
+    { creation_statements: statements },
+  );
+}
+
+test.each([
+  'postgresql://{{username}}:{{password}}@127.0.0.1:1,127.0.0.1:PORT/postgres',
+  'postgres:///postgres?host=127.0.0.1&port=PORT&user={{username}}&password={{password}}\n',
+  `host=127.0.0.1,127.0.0.1 port=1,PORT dbname = 'postgres' user={{username}} password={{password}} TimeZone=UTC`,
+  `${base}?target_session_attrs=read-write&connect_timeout=10&keepalives=1&gssencmode=disable`,
+  `${base}?timezone=UTC`,
+  `${base}?default_query_exec_mode=simple_protocol&statement_cache_capacity=0&binary_parameters=yes`,
+  `${base}?sslmode=require&channel_binding=require&require_auth=scram-sha-256`,
+  `${base}?sslmode=require&sslnegotiation=direct&ssl_min_protocol_version=TLSv1.3&sslsni=0`,
+])('accepts the connection string %j', async (url) => {
+  await checkLifecycle(await configure(url), server.logIn);
+});
+
+test.each([
+  ['sslmode=disable&channel_binding=require', 'does not offer channel binding'],
+  ['require_auth=!scram-sha-256', 'require_auth forbids'],
+  ['sslrootcert=system', 'certificate'],
+  ['target_session_attrs=read-write&default_transaction_read_only=on', 'read-only'],
+  ['no_such_setting=1', 'unrecognized configuration parameter'],
+])('does not connect with %s', async (query, message) => {
+  await expect(configure(`${base}?${query}`)).rejects.toThrow(message);
+});
+
+test('connects to hostaddr, and verifies the certificate against host', async () => {
+  const url = 'hostaddr=127.0.0.1 port=PORT dbname=postgres';
+  await configure(`${url} host=localhost`, { tls_ca: ca });
+  await expect(configure(`${url} host=other.localhost`, { tls_ca: ca })).rejects.toThrow('altnames');
+});
+
+test("applies server settings to every request, and none from the node's environment", async () => {
+  vi.stubEnv('PGOPTIONS', '-c no_such_setting=1');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await configure(base);
+  const engine = await configure(
+    `${base}?timezone=Asia/Tokyo&options=-c%20search_path%3Dshop%20-c%20client_encoding%3DSJIS`,
+    {},
+    `DO $$ BEGIN ASSERT current_setting('timezone') = 'Asia/Tokyo' AND current_setting('search_path') = 'shop'
+      AND current_setting('client_encoding') = 'UTF8'; END $$; ${create}`,
+  );
+  expect(await readCredentials(engine)).not.toEqual(await readCredentials(engine));
+});
+
+test.each([
+  { max_open_connections: -1, max_idle_connections: -1, max_connection_lifetime: '-1s' },
+  { auth_type: '', self_managed: false, service_account_json: '' },
+  { username_template: '{{if eq .RoleName "app"}}a{{else}}b{{end}}_{{random 20}}' },
+  { username_template: '{{printf "v_%.2s_%s" .RoleName (random 20)}}' },
+  { username_template: '{{- .DisplayName -}} _{{random 8}}' },
+])('accepts the fields %j', async (fields) => {
+  await checkLifecycle(await configure(base, fields), server.logIn);
+});
+
+test.each(['auth_type', 'service_account_json', 'use_private_ip', 'use_psc', 'self_managed', 'rotation_policy'])(
+  'rejects the field %s',
+  async (name) => {
+    await expect(configure(base, { [name]: 'true' })).rejects.toThrow(`${name} is not supported`);
+  },
+);
+
+const punctuation = '!#^&*%$;-/?';
+const quotes = `${punctuation}'"\\`;
+const list = JSON.stringify([create, 'ALTER ROLE "{{name}}" SET search_path = a, b;']);
+
+test.each([
+  [list, quotes],
+  [btoa(list), quotes],
+  [btoa(create).replace(/.{76}/g, '$&\n'), quotes],
+  [`DO $$ BEGIN ${create}; END $$`, quotes],
+  [`DO $$ BEGIN ${create}; END $$`, '$'],
+  [`DO $$ BEGIN EXECUTE format('CREATE ROLE %I LOGIN PASSWORD %L', '{{name}}', '{{password}}'); END $$`, punctuation],
+  [`DO 'BEGIN ${create.replaceAll("'", "''")}; END'`, punctuation],
+  ['CREATE ROLE {{name}} LOGIN PASSWORD $${{password}}$$', quotes],
+  [`/* a /* nested */ comment's end */ SELECT 1 AS a$b$; ${create}`, quotes],
+  // https://github.com/hashicorp/vault/issues/9662
+  [
+    `${create}; DO $do$ BEGIN EXECUTE format($$ ALTER ROLE "{{name}}" SET search_path = %I $$, 'a'); END; $do$;`,
+    quotes,
+  ],
+  // https://github.com/hashicorp/vault/issues/6098
+  [`DO $$ BEGIN IF to_regrole('team') IS NULL THEN CREATE ROLE team; END IF; END $$; ${create} IN ROLE team`, quotes],
+])('runs %j with a password of %s', async (statements, password_policy) => {
+  await checkLifecycle(await configure(base, { password_policy }, statements), server.logIn);
+});
+
+test.each(['u{{random 20 | lowercase}}', 'a"; --{{random 20}}'])(
+  'binds %s within an identifier',
+  async (username_template) => {
+    const engine = await configure(base, { username_template }, `${create}; CREATE SCHEMA work_{{name}}`);
+    const [username, password] = await readCredentials(engine);
+    await server.logIn(username, password);
+    expect(await server.query('SELECT 1 FROM pg_namespace WHERE nspname = $1', [`work_${username}`])).toHaveLength(1);
+  },
+);
+
+// https://github.com/hashicorp/vault/issues/6092
+test("accepts braces in the administrator's password", async () => {
+  await server.query(`CREATE ROLE braces LOGIN CREATEROLE PASSWORD 'a*{b}c'`);
+  await checkLifecycle(await configure(base, { username: 'braces', password: 'a*{b}c' }), server.logIn);
+});
+
+// https://github.com/openbao/openbao/issues/3991
+test('rotates a password in a DO block', async () => {
+  await server.query('CREATE ROLE reports LOGIN ADMIN lockstep');
+  const engine = await configure(base);
+  const rotation_statements = `DO $$ BEGIN PERFORM 1; ALTER ROLE "{{name}}" PASSWORD '{{password}}'; END $$;`;
+  await engine.request('write', 'static-roles/reports', {
+    db_name: 'db',
+    username: 'reports',
+    rotation_period: '1h',
+    rotation_statements,
+  });
+  await server.logIn(...(await readCredentials(engine, 'static-creds/reports')));
+});

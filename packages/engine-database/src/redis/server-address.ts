@@ -1,0 +1,65 @@
+import { isIP } from 'node:net';
+import type { ConnectionOptions } from 'node:tls';
+import { fieldError } from '@lockstep/contract/errors';
+import type { JsonObject } from '@lockstep/contract/json';
+import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
+import { readBooleanSetting, readIntegerSetting, readStringSetting } from '../connections/detail-fields.ts';
+import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
+import { parsePort, percentDecode } from '../connections/url-parts.ts';
+import type { RedisAddress, RedisLogin } from './sessions.ts';
+
+interface RedisSettings {
+  readonly address: RedisAddress;
+  readonly login: RedisLogin;
+}
+
+/** Reads the address and credentials from `host` and `port`, or from `connection_url`. */
+export function parseRedisSettings(fields: JsonObject, password: string): RedisSettings {
+  const login = { username: readStringSetting(fields, 'username') || 'default', password };
+  const [url, host] = [readStringSetting(fields, 'connection_url'), readStringSetting(fields, 'host')];
+  // A connection whose plugin was changed may still have the URL of another database type.
+  if (host === '' ? url !== '' : /^\s*(redis|valkey)/i.test(url)) return parseConnectionUrl(fields, login);
+  if (host === '') throw fieldError('host', 'cannot be empty');
+  const port = readIntegerSetting(fields, 'port', 6379);
+  if (port < 1 || port > 65_535) throw fieldError('port', 'must be from 1 to 65535');
+  const tls = readBooleanSetting(fields, 'tls') ? buildTlsOptions(host, fields) : undefined;
+  return { address: { host, port, tls }, login };
+}
+
+function parseConnectionUrl(fields: JsonObject, login: RedisLogin): RedisSettings {
+  if (readStringSetting(fields, 'host') !== '') throw fieldError('connection_url', 'cannot be combined with host');
+  const url = URL.parse(readStringSetting(fields, 'connection_url'));
+  if (url === null || !/^(redis|valkey)s?:$/.test(url.protocol) || url.hostname === '' || url.search !== '')
+    throw fieldError(
+      'connection_url',
+      'must be of the form redis://{{username}}:{{password}}@host:6379, or rediss://… for TLS',
+    );
+  const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
+  const username = fillPlaceholder(percentDecode(url.username), 'username', login.username) || login.username;
+  rejectPasswordPlaceholder([host, username]);
+  const usesTls = ['rediss:', 'valkeys:'].includes(url.protocol) || readBooleanSetting(fields, 'tls');
+  return {
+    address: { host, port: parsePort(url.port, 6379), tls: usesTls ? buildTlsOptions(host, fields) : undefined },
+    login: {
+      username,
+      password: fillPlaceholder(percentDecode(url.password), 'password', login.password) || login.password,
+    },
+  };
+}
+
+/**
+ * Builds the TLS options for a Redis connection. `tls_certificate_key` supplies the client certificate, which Redis
+ * requires by default.
+ */
+function buildTlsOptions(host: string, fields: JsonObject): ConnectionOptions {
+  const [ca, certificateKey, serverName] = ['ca_cert', 'tls_certificate_key', 'tls_server_name'].map((name) =>
+    readStringSetting(fields, name),
+  );
+  const name = serverName || host;
+  return {
+    rejectUnauthorized: !readBooleanSetting(fields, 'insecure_tls'),
+    ...(isIP(name) === 0 ? { servername: name } : {}),
+    ...(ca ? { ca: checkTlsCertificates(ca, 'ca_cert') } : {}),
+    ...(certificateKey ? { cert: certificateKey, key: checkTlsPrivateKey(certificateKey, 'tls_certificate_key') } : {}),
+  };
+}
