@@ -1,10 +1,11 @@
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
+import { startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { DynamicTestCluster } from '../support/dynamic-cluster.fixture.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { extractShellScript } from '../docs/page-commands.ts';
@@ -151,3 +152,22 @@ test.for([
     expect(await bash(`. "$STAND_INS"\n${script}`, cwd, env)).toMatch(prints);
   },
 );
+
+test("bundles and checks the tutorial's plugin that uses pg", async () => {
+  await using resources = new AsyncDisposableStack();
+  const server = resources.adopt(await startPostgresql(), (one) => one.stop());
+  await server.query('GRANT pg_read_all_data TO lockstep WITH ADMIN OPTION');
+  const page = readFileSync(join(repositoryRoot, 'docs/engines/database-plugins.md'), 'utf8');
+  const [, commands = '', source = ''] =
+    /## Use a driver.*?```text\n(.*?)```.*?```ts\n(.*?)```/s.exec(page) ?? expect.unreachable();
+  const env = { PATH: `${join(folder, 'npm/bin')}:${process.env['PATH']}` };
+  await bash('lockstep plugin new ledger', folder, env);
+  const cwd = join(folder, 'ledger');
+  const connection = { host: '127.0.0.1', port: server.port, ...server.admin };
+  writeFileSync(join(cwd, 'plugin.ts'), source);
+  writeFileSync(
+    join(cwd, 'check.json'),
+    JSON.stringify({ connection, creation_statements: ['pg_read_all_data'], broken_statements: ['missing'] }),
+  );
+  await bash(`${commands}${join(repositoryRoot, 'node_modules/.bin/tsc')} -p ledger`, folder, env);
+});

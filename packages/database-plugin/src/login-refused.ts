@@ -10,6 +10,9 @@ import { LockstepError } from '@lockstep/contract/errors';
  * ```
  */
 export class LoginRefused extends LockstepError {
+  /** Identifies this error even if a plugin has bundled its own copy of the class. */
+  readonly isLoginRefused = true;
+
   constructor(message: string, options: { readonly cause?: unknown } = {}) {
     super('failed-precondition', message, options);
   }

@@ -47,3 +47,14 @@ test('reports each failed check of a nonconforming plugin', async () => {
   );
   expect(out).not.toContain('database_plugins');
 }, 30_000);
+
+test.for([
+  ['js', `import 'events'; export const plugin = { verify: () => void require('net') };`],
+  ['mts', 'export const plugin: object = { verify() {} };'],
+  ['cts', `require('@lockstep/database-plugin/define'); exports.plugin = { verify(): void {} };`],
+] as const)('checks plugin.%s', { timeout: 30_000 }, async ([extension, source]) => {
+  await plugin('new', extension);
+  rmSync(join(home, extension, 'plugin.ts'));
+  writeFileSync(join(home, extension, `plugin.${extension}`), source);
+  expect((await plugin('check', extension)).out).toMatch(/^ok {4}the administrator can log in$/m);
+});

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
@@ -49,8 +49,23 @@ function scaffoldPlugin(folder: string): string {
   write('plugin.ts', readFileSync(example, 'utf8'));
   write('check.json', formatJson(exampleCheck));
   write('tsconfig.json', formatJson(compilerOptions()));
-  return `${folder}/plugin.ts    an example plugin to adapt to your system\n${folder}/check.json   the address and administrator credentials of a test system\n\nThen: lockstep plugin check ${folder}\n`;
+  write('package.json', formatJson(manifest));
+  return `${folder}/plugin.ts     an example plugin to adapt to your system
+${folder}/check.json    the address and administrator credentials of a test system
+${folder}/package.json  to use a driver: npm install DRIVER && npm run build
+
+Then: lockstep plugin check ${folder}
+`;
 }
+
+const manifest = {
+  private: true,
+  type: 'module',
+  scripts: {
+    build: 'esbuild plugin.ts --bundle --platform=node --format=esm "--external:@lockstep/*" --outfile=plugin.js',
+  },
+  devDependencies: { '@types/node': '^24.0.0', esbuild: '^0.28.0' },
+};
 
 const exampleCheck = {
   connection: { address: '127.0.0.1:7070', username: 'admin', password: 'change-me' },
@@ -61,7 +76,8 @@ const exampleCheck = {
 /** Returns a tsconfig for editors. The server does not need it to load the plugin. */
 function compilerOptions(): JsonObject {
   const source = dirname(dirname(example));
-  const packages = dirname(dirname(source));
+  const resolver = createRequire(example).resolve;
+  const typeRoots = (resolver.paths('@types/node') ?? []).map((modules) => join(modules, '@types'));
   return {
     compilerOptions: {
       target: 'es2024',
@@ -71,11 +87,11 @@ function compilerOptions(): JsonObject {
       noEmit: true,
       allowImportingTsExtensions: true,
       erasableSyntaxOnly: true,
-      typeRoots: [join(dirname(packages), 'node_modules', '@types')],
+      typeRoots: ['./node_modules/@types', ...typeRoots.filter((root) => existsSync(join(root, 'node')))],
       types: ['node'],
       paths: {
         '@lockstep/database-plugin/*': [`${source}/*.ts`],
-        '@lockstep/contract/*': [`${packages}/contract/src/*.ts`],
+        '@lockstep/contract/*': [`${dirname(resolver('@lockstep/contract/errors'))}/*.ts`],
       },
     },
     files: ['plugin.ts'],
@@ -83,7 +99,7 @@ function compilerOptions(): JsonObject {
 }
 
 async function check(folder: string, terminal: Terminal): Promise<boolean> {
-  const path = resolve(folder, 'plugin.ts');
+  const path = findPluginFile(folder, terminal);
   const sha256 = createHash('sha256').update(read(path)).digest('hex');
   const file: PluginFile = { name: basename(resolve(folder)), path, sha256 };
   const kind = openPlugin(file, 'inherit');
@@ -104,6 +120,17 @@ async function check(folder: string, terminal: Terminal): Promise<boolean> {
   } finally {
     await kind.close();
   }
+}
+
+/** Returns the path of the plugin in `folder`. Prefers a bundle to its source, and warns if the bundle is older. */
+function findPluginFile(folder: string, terminal: Terminal): string {
+  const [path = resolve(folder, 'plugin.ts'), ...sources] = ['js', 'mjs', 'cjs', 'ts', 'mts', 'cts']
+    .map((extension) => resolve(folder, `plugin.${extension}`))
+    .filter((candidate) => existsSync(candidate));
+  const newer = sources.find((source) => statSync(source).mtimeMs > statSync(path).mtimeMs);
+  if (newer !== undefined)
+    terminal.printError(`Warning: checking ${path}, which is older than ${basename(newer)}; run npm run build\n`);
+  return path;
 }
 
 function loadSubject(kind: PluginDatabaseKind, path: string): ConformanceSubject {

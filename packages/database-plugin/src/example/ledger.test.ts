@@ -55,6 +55,7 @@ test('does not run a file whose SHA-256 differs from the pinned hash', async () 
 
 test.each([
   ['imports another file', "import './other.ts';", /must be a single file/],
+  ['requires another file', "require('./messages.ts');", /must be a single file/],
   ['exports nothing', '', /does not export `plugin`/],
   ['reads a file', "import { readFileSync } from 'node:fs'; readFileSync('/etc/hostname');", /restricted/],
   [

@@ -1,13 +1,14 @@
 // Entry point of a script plugin's process. plugin-process.ts starts it and communicates over file descriptor 3. The
 // first message contains the plugin's source.
-import { registerHooks, stripTypeScriptTypes } from 'node:module';
+import { createRequire, isBuiltin, registerHooks, stripTypeScriptTypes } from 'node:module';
 import { Socket } from 'node:net';
+import { compileFunction } from 'node:vm';
 import { isObject } from '@lockstep/contract/fields';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import { LoginRefused } from '../login-refused.ts';
 import { type PluginMessage, readMessages, sendMessage } from './messages.ts';
 
-const pluginUrl = 'lockstep-plugin:plugin';
+/** No such file exists. Bundles need a file URL, because they call `createRequire(import.meta.url)`. */
+const pluginUrl = new URL('plugin.mjs', import.meta.url).href;
 
 serve(new Socket({ fd: 3, readable: true, writable: true }));
 
@@ -42,22 +43,38 @@ function serve(node: Socket): void {
  * all plugin code.
  */
 async function load(source: string, isTypeScript: boolean): Promise<PluginMessage> {
+  const code = isTypeScript ? stripTypeScriptTypes(source) : source;
   registerHooks({
     resolve: (specifier, context, next) => {
       if (specifier === pluginUrl) return { url: pluginUrl, shortCircuit: true };
-      if (context.parentURL !== pluginUrl || specifier.startsWith('node:')) return next(specifier, context);
+      if (context.parentURL !== pluginUrl || isBuiltin(specifier)) return next(specifier, context);
       if (/^@lockstep\/(database-plugin|contract)\//.test(specifier))
         return next(specifier, { ...context, parentURL: import.meta.url });
-      throw new Error(`cannot import "${specifier}": a plugin must be a single file, so bundle its dependencies`);
+      const message = `cannot import "${specifier}": a plugin must be a single file, so bundle its dependencies`;
+      // Drivers check this code when they probe for optional dependencies.
+      throw Object.assign(new Error(message), { code: 'MODULE_NOT_FOUND' });
     },
     load: (url, context, next) =>
-      url === pluginUrl
-        ? { format: 'module', source: isTypeScript ? stripTypeScriptTypes(source) : source, shortCircuit: true }
-        : next(url, context),
+      url === pluginUrl ? { format: 'module', source: code, shortCircuit: true } : next(url, context),
   });
-  const loaded: PluginMessage = await import(pluginUrl);
+  // A CommonJS driver still calls `require` after it is bundled into an ES module.
+  Object.assign(globalThis, { require: createRequire(pluginUrl) });
+  const loaded: PluginMessage = runCommonJs(code) ?? (await import(pluginUrl));
   if (isObject(loaded['plugin'])) return loaded['plugin'];
   throw new Error('the file does not export `plugin`');
+}
+
+/** Runs a CommonJS module and returns its exports. Returns undefined if the code does not parse as CommonJS. */
+function runCommonJs(code: string): PluginMessage | undefined {
+  let run: ReturnType<typeof compileFunction>;
+  try {
+    run = compileFunction(code, ['module', 'exports']);
+  } catch {
+    return undefined;
+  }
+  const module = { exports: {} };
+  run.call(module.exports, module, module.exports);
+  return module.exports;
 }
 
 async function handleCall(
@@ -85,7 +102,7 @@ async function handleCall(
 }
 
 function classifyError(error: unknown): string {
-  if (error instanceof LoginRefused) return 'login-refused';
+  if (error instanceof Error && 'isLoginRefused' in error) return 'login-refused';
   // System call errors, such as ECONNREFUSED and ETIMEDOUT, mean that the database is unreachable.
   return error instanceof Error && 'syscall' in error ? 'unavailable' : 'refused';
 }

@@ -148,7 +148,7 @@ class RunningPlugin {
       },
       onViolation,
     );
-    sendMessage(stream, { source, isTypeScript: path.endsWith('.ts') });
+    sendMessage(stream, { source, isTypeScript: /\.[cm]?ts$/.test(path) });
   }
 
   async call(request: PluginMessage, signal: AbortSignal): Promise<PluginMessage> {
