@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { Json, JsonObject } from '@lockstep/contract/json';
+import { type Json, type JsonObject, isRawNumber } from '@lockstep/contract/json';
 import type { AuditHasher } from './fingerprint.ts';
 import { auditDataDepthMax, hashedValuesPerLineMax } from './limits.ts';
 
@@ -42,6 +42,7 @@ class DataWriter {
   /** Serializes one value. Values of unexpected types are never written in plain text. */
   write(value: unknown, depth: number): string {
     if (value === null || value === undefined) return 'null';
+    if (isRawNumber(value)) return value.rawJSON;
     switch (typeof value) {
       case 'string':
         return this.#quote(this.#fingerprints.hashText(value));

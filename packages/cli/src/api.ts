@@ -1,3 +1,4 @@
+import { isRawNumber, parseExactJson } from '@lockstep/contract/json';
 import { readFileSync } from 'node:fs';
 import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
 import type { JsonObject, Operation } from '@lockstep/client/client';
@@ -210,7 +211,7 @@ function buildHeaders(settings: ClientSettings, operation: Operation): { [name: 
   return {
     'X-Vault-Request': 'true',
     'X-Lockstep-Timeout': `${settings.timeoutMs}ms`,
-    ...(settings.token === undefined ? {} : { 'X-Vault-Token': settings.token }),
+    ...(settings.token === undefined ? {} : { 'X-Vault-Token': settings.token.trim() }),
     ...(settings.namespace === undefined ? {} : { 'X-Vault-Namespace': settings.namespace }),
     ...(settings.wrapTtl === undefined ? {} : { 'X-Vault-Wrap-TTL': settings.wrapTtl }),
     ...(operation === 'patch' ? { 'Content-Type': 'application/merge-patch+json' } : {}),
@@ -263,7 +264,7 @@ function getHeader({ headers }: RawResponse, name: string): string {
 
 function parseBody(text: string, request: string): JsonObject {
   try {
-    return JSON.parse(text);
+    return parseExactJson(text) as JsonObject;
   } catch (cause) {
     throw new CliError(
       remoteErrorExitCode,
@@ -280,7 +281,7 @@ export function getObjectField(body: JsonObject, name: string): JsonObject | und
 }
 
 export function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !isRawNumber(value);
 }
 
 interface FailedRequest {

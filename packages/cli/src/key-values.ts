@@ -1,3 +1,4 @@
+import { parseExactJson } from '@lockstep/contract/json';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { isObject, readFileOrStdin } from './api.ts';
 import { createLocalError } from './failure.ts';
@@ -34,7 +35,7 @@ async function resolveValue(value: string, readStdin: () => Promise<string>): Pr
 function parseJsonObject(text: string, source: string): JsonObject {
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseExactJson(text);
   } catch {
     // Omit the parser's message, which may quote a secret.
     throw createLocalError(`${source === '-' ? 'stdin' : source.slice(1)} is not valid JSON`);

@@ -103,7 +103,7 @@ function leaseRows(body: JsonObject = {}): readonly TableRow[] {
 
 /** Prints one field without a trailing newline, for scripts. Throws if the field is missing. */
 export function printField(terminal: Terminal, data: JsonObject | undefined, field: string): void {
-  const value = data?.[field];
+  const value = data !== undefined && Object.hasOwn(data, field) ? data[field] : undefined;
   if (value === undefined)
     throw createLocalError(
       `the response has no field "${field}"`,

@@ -1,3 +1,4 @@
+import { parseResponseJson } from './parse-json.ts';
 import { type CallOptions, type Client as GrpcClient, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { loadCaPem, parseAddress } from './addresses.ts';
 import { type RequestAttemptResult, RequestRetrier, type RequestAttemptContext } from './attempts.ts';
@@ -161,7 +162,7 @@ function decodeCallReply(reply: Message): DecodedReply<JsonObject> {
   const raw = getBytes(reply, 'raw');
   const wrapped = getBytes(reply, 'wrap_info_json');
   return {
-    data: data.length === 0 ? {} : JSON.parse(data.toString('utf8')),
+    data: (data.length === 0 ? {} : parseResponseJson(data.toString('utf8'))) as Data,
     ...(auth.length === 0 ? {} : { auth: JSON.parse(auth.toString('utf8')) }),
     ...(raw.length === 0 ? {} : { raw }),
     ...(wrapped.length === 0 ? {} : { wrapped: parseWrapInfo(JSON.parse(wrapped.toString('utf8'))) }),

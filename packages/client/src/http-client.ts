@@ -1,3 +1,4 @@
+import { parseResponseJson } from './parse-json.ts';
 import { loadCaPem, parseAddress } from './addresses.ts';
 import { type RequestAttemptResult, RequestRetrier, type RequestAttemptContext } from './attempts.ts';
 import type { AppliedOutcome, Client, ClientOptions, IssuedCertificate, JsonObject, Operation } from './client.ts';
@@ -66,7 +67,7 @@ function buildHttpRequest(
     'X-Vault-Request': 'true',
     'X-Lockstep-Timeout': formatTimeout(attemptContext.timeoutMs),
   };
-  if (attemptContext.token !== undefined) headers['X-Vault-Token'] = attemptContext.token;
+  if (attemptContext.token !== undefined) headers['X-Vault-Token'] = attemptContext.token.trim();
   if (attemptContext.idempotencyKey !== undefined) headers['Idempotency-Key'] = attemptContext.idempotencyKey;
   if (attemptContext.wrapSeconds !== undefined) headers['X-Vault-Wrap-TTL'] = `${attemptContext.wrapSeconds}s`;
   if (takesBody) headers['Content-Type'] = operation === 'patch' ? 'application/merge-patch+json' : 'application/json';
@@ -158,7 +159,7 @@ function parseLease({ lease_id, lease_duration, renewable }: Envelope<unknown>):
 
 function parse<Data>(body: Buffer): Envelope<Data> | undefined {
   try {
-    return JSON.parse(body.toString('utf8'));
+    return parseResponseJson(body.toString('utf8')) as Envelope<Data>;
   } catch {
     // Discard the parse error, because its message may quote a secret from the body.
     return undefined;

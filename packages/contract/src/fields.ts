@@ -1,6 +1,6 @@
 import { parseDuration } from './duration.ts';
 import { fieldError } from './errors.ts';
-import type { Json, JsonObject } from './json.ts';
+import { isRawNumber, type Json, type JsonObject } from './json.ts';
 
 /** The type of a request field, as listed in the API reference. */
 export type FieldType = 'string' | 'integer' | 'boolean' | 'duration' | 'list' | 'map' | 'object' | 'bytes' | 'body';
@@ -33,6 +33,8 @@ export interface FieldSpec<T> {
    * ACL checks each item.
    */
   readonly itemFields?: Fields;
+  /** Receives numbers as they were written. See {@link withExactNumbers}. */
+  readonly hasExactNumbers?: boolean;
   /** Validates and converts a raw value. Throws `invalid-input`, naming the field and the rule. */
   readonly parse: (name: string, raw: unknown) => T;
 }
@@ -209,9 +211,9 @@ export function listField(options: ListOptions & BaseOptions): FieldSpec<readonl
   return createField('list', options, parseList(options));
 }
 
-/** Reports whether `raw` is an object other than null or an array. */
+/** Reports whether `raw` is an object other than null, an array or a raw number. */
 export function isObject(raw: unknown): raw is { readonly [key: string]: unknown } {
-  return typeof raw === 'object' && raw !== null && !Array.isArray(raw);
+  return typeof raw === 'object' && raw !== null && !Array.isArray(raw) && !isRawNumber(raw);
 }
 
 function parseObject(name: string, raw: unknown): JsonObject {
@@ -228,6 +230,14 @@ export function objectField(options: BaseOptions): FieldSpec<JsonObject | undefi
 /** Declares a field that receives the whole request body, with any keys. Path parameters are not included. */
 export function bodyField(options: BaseOptions): FieldSpec<JsonObject> {
   return { type: 'body', description: options.description, isRequired: false, initial: {}, parse: parseObject };
+}
+
+/**
+ * Marks an object or body field as user data, whose numbers must be returned as they were written. Its value can contain
+ * `RawNumber`s. Store it with `JSON.stringify` and read it with `parseExactJson`.
+ */
+export function withExactNumbers<T>(spec: FieldSpec<T>): FieldSpec<T> {
+  return { ...spec, hasExactNumbers: true };
 }
 
 /** Declares a map of strings. Accepts an object, one "key=value" string, or a list of them. */
@@ -268,6 +278,7 @@ type RawFields = { readonly [name: string]: unknown };
  * Parses a request's body and path parameters. Unknown fields are not an error, because Vault's clients send some.
  *
  * @param parameters - Path parameters. They override body fields of the same name.
+ * @param readExactBody - Returns the body for fields declared with {@link withExactNumbers}, if it differs from `body`.
  * @returns The parsed values, and the names of unknown fields for use in a warning.
  * @throws {LockstepError} `invalid-input` if a value is invalid or a required field is missing.
  * @example
@@ -278,6 +289,7 @@ export function parseFields<S extends Fields>(
   specs: S,
   body: RawFields,
   parameters: RawFields = {},
+  readExactBody?: () => RawFields,
 ): { values: FieldValues<S>; unknown: readonly string[] } {
   const raw = { ...body, ...parameters };
   const values: { [name: string]: Json | undefined } = {};
@@ -285,12 +297,13 @@ export function parseFields<S extends Fields>(
   for (const name of Object.keys(specs)) {
     const spec = specs[name];
     if (spec === undefined) continue;
+    const exactBody = spec.hasExactNumbers === true ? readExactBody?.() : undefined;
     if (spec.type === 'body') {
-      values[name] = spec.parse(name, body);
+      values[name] = spec.parse(name, exactBody ?? body);
       takesBody = true;
       continue;
     }
-    const given = Object.hasOwn(raw, name) ? raw[name] : undefined;
+    const given = Object.hasOwn(raw, name) ? (exactBody ?? raw)[name] : undefined;
     if (isUnset(spec, given)) {
       if (spec.isRequired) throwFieldError(name, 'is required');
       values[name] = spec.initial;

@@ -5,10 +5,44 @@ export interface JsonObject {
 }
 
 export function isJsonObject(value: Json | undefined): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !isRawNumber(value);
 }
 
 /** Returns null for an empty list, as Vault does in some response fields. */
 export function nullIfEmpty(list: readonly string[]): readonly string[] | null {
   return list.length === 0 ? null : list;
+}
+
+/** A JSON number held as its source text. `JSON.stringify` writes the text unchanged. */
+export type RawNumber = { readonly rawJSON: string };
+
+declare global {
+  /** JSON source text access, which V8 implements but TypeScript does not declare yet. */
+  interface JSON {
+    rawJSON(text: string): RawNumber;
+    isRawJSON(value: unknown): boolean;
+    parse(text: string, revive: (key: string, value: unknown, at: { readonly source?: string }) => unknown): unknown;
+  }
+}
+
+/** Matches every number that a double might print differently. A match inside a string only costs time. */
+const inexactCandidate = /(?:^|[:,[])\s*(?:-0|-?\d+[.eE][\d.eE+-]*|-?\d{16,})\s*(?:[,\]}]|$)/;
+
+/**
+ * Parses JSON so that `JSON.stringify` reproduces each number as it was written. A number that a double would change,
+ * such as `1.10` or `9007199254740993`, becomes a {@link RawNumber}.
+ *
+ * @throws {SyntaxError} If the text is not JSON. The message may quote the text.
+ */
+export function parseExactJson(text: string): unknown {
+  // A reviver makes parsing several times slower, and most documents need none.
+  if (!inexactCandidate.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_key, value, { source }) =>
+    typeof value === 'number' && source !== undefined && String(value) !== source ? JSON.rawJSON(source) : value,
+  );
+}
+
+/** Reports whether `value` is a {@link RawNumber}. An ordinary object with a `rawJSON` key is not. */
+export function isRawNumber(value: unknown): value is RawNumber {
+  return JSON.isRawJSON(value);
 }

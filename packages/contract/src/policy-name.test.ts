@@ -4,12 +4,12 @@ import { parsePolicyName, policyNameLengthMax } from './policy-name.ts';
 test.each([
   '',
   ' web',
-  'we b',
+  'web ',
   'ｗeb',
   'ｒｏｏｔ',
   'Kelvin\u212a',
-  '.web',
-  '-web',
+  '..',
+  '{{.team}}',
   'a\n',
   'a,b',
   'a*',
@@ -33,6 +33,9 @@ test.each([
   ['ROOT', 'root'],
   ['team/App-1.x', 'team/app-1.x'],
   ['_a', '_a'],
+  ['Team:Ann@shop.test', 'team:ann@shop.test'],
+  ['Domain Admins (EU)', 'domain admins (eu)'],
+  ['-web', '-web'],
 ])('normalizes %s to %s', (name, retained) => {
   expect(parsePolicyName('name', name)).toBe(retained);
 });

@@ -13,11 +13,15 @@ export const policyNameLengthMax = 128;
 export function parsePolicyName(field: string, name: string): string {
   if (name.length > policyNameLengthMax)
     throw fieldError(field, `must be at most ${policyNameLengthMax} characters long`);
-  if (!/^[a-z0-9_][a-z0-9_.-]*(?:\/[a-z0-9_.-]+)*$/i.test(name)) {
+  if (!name.split('/').every(isValidSegment) || /^\.\.?(?:\/|$)/.test(name))
     throw fieldError(
       field,
-      'must be ascii letters, digits, "_", "-", "." and "/", beginning with a letter, digit or "_"',
+      'must be ascii letters, digits, inner spaces, inner slashes, or punctuation other than , * " \\ { }',
     );
-  }
   return name.toLowerCase();
+}
+
+/** Excludes the characters that have a meaning in lists, globs, HCL strings and templates. */
+function isValidSegment(segment: string): boolean {
+  return /^[ -~]+$/.test(segment) && !/[,*"\\{}]|^ | $/.test(segment);
 }

@@ -8,7 +8,7 @@ import {
   createRouteFactory,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, integerField, objectField } from '@lockstep/contract/fields';
+import { booleanField, integerField, objectField, withExactNumbers } from '@lockstep/contract/fields';
 import { withEvent } from '@lockstep/contract/engine-event';
 import { applyKvFact } from './apply.ts';
 import { createSecretEventBuilder, createVersionChangeEventBuilder, createWriteEventBuilder } from './events.ts';
@@ -29,7 +29,7 @@ const route = createRouteFactory<KvFact>();
 const version = integerField({ description: 'Version to read; 0 is the latest', default: 0 });
 const writeFields = {
   path: pathField,
-  data: objectField({ description: 'Secret data' }),
+  data: withExactNumbers(objectField({ description: 'Secret data' })),
   options: objectField({
     description: 'Set cas to write only if it matches the current version; 0 writes only if no version exists',
     default: {},

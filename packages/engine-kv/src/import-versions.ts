@@ -1,6 +1,13 @@
 import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, integerField, isObject, objectField, textField } from '@lockstep/contract/fields';
+import {
+  type FieldSpec,
+  integerField,
+  isObject,
+  objectField,
+  textField,
+  withExactNumbers,
+} from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ImportedVersion, KvFact } from './facts.generated.ts';
 import { metadataKey } from './keys.ts';
@@ -19,10 +26,12 @@ export const importFields: {
   readonly updated_time: FieldSpec<string>;
 } = {
   path: pathField,
-  versions: objectField({
-    description: 'Map from version number to created_time, deletion_time, destroyed and, unless destroyed, data',
-    required: true,
-  }),
+  versions: withExactNumbers(
+    objectField({
+      description: 'Map from version number to created_time, deletion_time, destroyed and, unless destroyed, data',
+      required: true,
+    }),
+  ),
   oldest_version: integerField({
     description: 'Oldest version retained by the source; 0 if none was pruned',
     default: 0,

@@ -10,6 +10,8 @@ export const secretDepthMax = 64;
  * Maximum number of keys in one version, at all levels. Enough for a configuration file, and parses in milliseconds.
  */
 export const secretKeysMax = 10_000;
+/** Maximum number of JSON values in a secret, as in a request body. It bounds the cost of reading a patched secret. */
+export const secretValuesMax = 32_768;
 /** Maximum size of one key in secret data. */
 export const secretKeyBytesMax = 512;
 /** Number of versions retained if neither the mount nor the secret sets `max_versions`, as in Vault. */

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { isJsonObject, type Json, type JsonObject } from '@lockstep/contract/json';
-import { secretBytesMax, secretDepthMax, secretKeyBytesMax, secretKeysMax } from './limits.ts';
+import { isJsonObject, type Json, type JsonObject, isRawNumber, parseExactJson } from '@lockstep/contract/json';
+import { secretBytesMax, secretDepthMax, secretKeyBytesMax, secretKeysMax, secretValuesMax } from './limits.ts';
 
 /**
  * Encodes a secret as UTF-8 JSON with sorted keys, so that equal secrets have equal bytes. All keys are preserved,
@@ -9,15 +9,18 @@ import { secretBytesMax, secretDepthMax, secretKeyBytesMax, secretKeysMax } from
  * @throws {LockstepError} `too-large` or `invalid-input` if the secret exceeds a limit.
  */
 export function encodeSecret(data: JsonObject): Buffer {
-  const json = Buffer.from(stringifySorted(data, 1, { keys: 0 }));
+  const json = Buffer.from(stringifySorted(data, 1, { keys: 0, values: 0 }));
   if (json.length > secretBytesMax)
     throw new LockstepError('too-large', `data must be at most ${secretBytesMax} bytes of JSON, not ${json.length}`);
   return json;
 }
 
-function stringifySorted(value: Json | undefined, depth: number, count: { keys: number }): string {
+function stringifySorted(value: Json | undefined, depth: number, count: { keys: number; values: number }): string {
+  count.values += 1;
+  if (count.values > secretValuesMax)
+    throw new LockstepError('invalid-input', `data must have at most ${secretValuesMax} values`);
   if (value === undefined) return 'null';
-  if (typeof value !== 'object' || value === null) return JSON.stringify(value);
+  if (typeof value !== 'object' || value === null || isRawNumber(value)) return JSON.stringify(value);
   if (depth > secretDepthMax)
     throw new LockstepError('invalid-input', `data must be nested at most ${secretDepthMax} levels deep`);
   if (isList(value)) return `[${joinMembers(value.map((item) => stringifySorted(item, depth + 1, count)))}]`;
@@ -47,7 +50,7 @@ function isList(value: object): value is readonly Json[] {
 
 /** Decodes the output of `encodeSecret`. */
 export function decodeSecret(json: Uint8Array): JsonObject {
-  return JSON.parse(Buffer.from(json.buffer, json.byteOffset, json.byteLength).toString('utf8'));
+  return parseExactJson(Buffer.from(json.buffer, json.byteOffset, json.byteLength).toString('utf8')) as JsonObject;
 }
 
 /** Applies a JSON merge patch (RFC 7396): objects are merged, null removes a member, and other values replace it. */

@@ -3,8 +3,8 @@
 import { parseDuration } from '@lockstep/contract/duration';
 import { type Call, type Decision, defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { bodyField } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
+import { bodyField, withExactNumbers } from '@lockstep/contract/fields';
+import { type JsonObject, isRawNumber } from '@lockstep/contract/json';
 import { withEvent } from '@lockstep/contract/engine-event';
 import { applyKvFact } from './apply.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
@@ -32,7 +32,7 @@ function getRefreshSeconds(call: Call, data: JsonObject): number {
   const ttl = Object.hasOwn(data, 'ttl') ? data['ttl'] : data['lease'];
   if (ttl === undefined || ttl === '') return call.mount.defaultLeaseTtlSeconds;
   try {
-    return parseDuration('ttl', ttl);
+    return parseDuration('ttl', isRawNumber(ttl) ? Number(ttl.rawJSON) : ttl);
   } catch {
     return call.mount.defaultLeaseTtlSeconds;
   }
@@ -61,7 +61,7 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
       operation: 'write',
       path: ':path*',
       summary: 'Create or replace a secret',
-      fields: { ...fields, secret: bodyField({ description: 'Secret data' }) },
+      fields: { ...fields, secret: withExactNumbers(bodyField({ description: 'Secret data' })) },
       exists: (call, { path }) => readMetadata(call.state, path) !== undefined,
       handle: withEvent(({ path }) => ({ type: 'kv-v1/write', path }), writeSecret),
     }),

@@ -57,7 +57,8 @@ function readKeyParameters(
     checkEdwardsPoint('Ed25519', reader.string(), field);
     return { family: 'ed25519', bits: 0 };
   }
-  const bits = curves[plain.replace('ecdsa-sha2-', '')];
+  const curveName = plain.replace('ecdsa-sha2-', '');
+  const bits = Object.hasOwn(curves, curveName) ? curves[curveName] : undefined;
   if (bits === undefined || !plain.startsWith('ecdsa-sha2-')) return undefined;
   const curve = reader.text();
   const point = reader.string();

@@ -36,11 +36,11 @@ const supportedSettings: readonly string[] = [
 const tokenKinds: readonly string[] = ['default-service', 'default-batch', 'service', 'batch'];
 
 /** Unsupported Vault settings that are accepted only with their default values. */
-const ignoredAtDefault: { readonly [name: string]: readonly unknown[] } = {
-  force_no_cache: [false],
-  external_entropy_access: [false],
-  plugin_version: [''],
-  plugin_name: [''],
+const ignoredAtDefault: { readonly [name: string]: boolean | string } = {
+  force_no_cache: false,
+  external_entropy_access: false,
+  plugin_version: '',
+  plugin_name: '',
 };
 
 /**
@@ -50,8 +50,7 @@ const ignoredAtDefault: { readonly [name: string]: readonly unknown[] } = {
 export function parseMountConfig(raw: JsonObject): MountConfig {
   for (const [name, value] of Object.entries(raw)) {
     if (supportedSettings.includes(name) || value === null || value === undefined) continue;
-    const isDefault =
-      ignoredAtDefault[name]?.includes(value) === true || (Array.isArray(value) && value.every((one) => one === ''));
+    const isDefault = ignoredAtDefault[name] === value || (Array.isArray(value) && value.every((one) => one === ''));
     if (!isDefault) throw new LockstepError('invalid-input', `${name} is not supported for mounts`);
   }
   const ttl = (name: string): number | undefined => {

@@ -15,10 +15,11 @@ export function requireMountPath(path: string): string {
   const trimmed = trimTrailingSlashes(path);
   if (trimmed === '') return refuse('must not be empty');
   if (trimmed.length > mountPathLengthMax) return refuse(`must be at most ${mountPathLengthMax} characters long`);
-  if (!/^[A-Za-z0-9._~-]+(\/[A-Za-z0-9._~-]+)*$/.test(trimmed))
-    return refuse('may contain only ascii letters, digits, ".", "_", "~", "-" and single slashes');
-  if (trimmed.split('/').some((segment) => segment === '.' || segment === '..'))
-    return refuse('must not have dot segments');
+  const segments = trimmed.split('/');
+  if (!segments.every((segment) => /^[\w .~:@+=,!$&'()-]+$/.test(segment) && segment === segment.trim()))
+    return refuse("may contain only ascii letters, digits, inner spaces, single slashes and any of ._~:@+=,!$&'()-");
+  if (segments.includes('+')) return refuse('must not have the segment "+", which is a wildcard in policies');
+  if (segments.some((segment) => segment === '.' || segment === '..')) return refuse('must not have dot segments');
   return `${trimmed}/`;
 }
 

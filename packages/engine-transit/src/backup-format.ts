@@ -26,14 +26,6 @@ export interface KeyBackup {
 
 type UnknownObject = { readonly [name: string]: unknown };
 
-declare global {
-  /** JSON source text access, which V8 implements but TypeScript does not declare yet. */
-  interface JSON {
-    rawJSON(text: string): unknown;
-    parse(text: string, revive: (key: string, value: unknown, at: { readonly source?: string }) => unknown): unknown;
-  }
-}
-
 const refuse = (rule: string): never => {
   throw new LockstepError('invalid-input', `backup ${rule}`);
 };

@@ -47,7 +47,7 @@ describe('validation', () => {
     expect(await refusalOf(engine().request(operation, path, body))).toContain(message);
   });
 
-  it.each([' web', 'we b', 'ｗeb', 'KELVIN\u212a', '.web', '-web', 'a\n'])(
+  it.each([' web', 'web ', 'ｗeb', 'KELVIN\u212a', 'a,b', 'a*', 'a\n'])(
     'rejects the name %j in every operation',
     async (name) => {
       for (const operation of ['read', 'write', 'delete'] as const) {

@@ -33,7 +33,7 @@ const fields = {
   name: textField({ description: 'Name of the user or group in the auth method', default: '', max: nameLengthMax }),
   mount_accessor: textField({ description: 'Accessor of the auth mount', default: '' }),
   canonical_id: textField({
-    description: 'ID of the entity or group that owns the alias; an entity is created if omitted',
+    description: 'ID of the entity or group that owns the alias; one is created if omitted',
     default: '',
   }),
   entity_id: aliasField('canonical_id', textField({ description: 'Deprecated alias of canonical_id', default: '' })),
@@ -68,9 +68,9 @@ function writeAlias(call: Call, input: AliasInput, isOfGroup: boolean): Decision
   if (call.cluster.loginMount(mountAccessor) === undefined)
     throw new LockstepError('invalid-input', `invalid mount accessor "${mountAccessor}"`);
   const wantedId = input.canonical_id || input.entity_id || former?.ownerId;
-  const needsNewEntity = wantedId === undefined && !isOfGroup;
-  const ownerId = wantedId ?? (needsNewEntity ? generateUuid(call.random) : '');
-  if (!needsNewEntity) requireOwner(call, { id: former?.id, ownerId, mountAccessor, isGroupAlias: isOfGroup });
+  const ownerId = wantedId ?? generateUuid(call.random);
+  const buildOwnerFact = isOfGroup ? buildExternalGroupFact : buildEntityFact;
+  if (wantedId !== undefined) requireOwner(call, { id: former?.id, ownerId, mountAccessor, isGroupAlias: isOfGroup });
   const alias: Alias = {
     id: former?.id ?? generateUuid(call.random),
     name,
@@ -88,7 +88,7 @@ function writeAlias(call: Call, input: AliasInput, isOfGroup: boolean): Decision
   const reset = resetGroups(call, former, alias);
   return {
     facts: [
-      ...(needsNewEntity ? [buildEntityFact(call, ownerId)] : []),
+      ...(wantedId === undefined ? [buildOwnerFact(call, ownerId)] : []),
       ...reset.facts,
       { type: 'aliasStored', ...alias },
     ],
@@ -151,6 +151,11 @@ function buildEntityFact(call: Call, id: string): IdentityFact {
   const name = `entity_${call.random(4).toString('hex')}`;
   const defaults = { metadata: [], policies: [], mergedIds: [], aliasIds: [], isDisabled: false };
   return { type: 'entityStored', id, name, ...defaults, createdMs: call.now, updatedMs: call.now };
+}
+
+function buildExternalGroupFact(call: Call, id: string): IdentityFact {
+  const defaults = { metadata: [], policies: [], isExternal: true, revision: 1, aliasId: '', memberEpoch: 0 };
+  return { type: 'groupStored', id, name: `group_${id}`, ...defaults, createdMs: call.now, updatedMs: call.now };
 }
 
 function requireOwner(

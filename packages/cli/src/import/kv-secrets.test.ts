@@ -1,8 +1,5 @@
-import type { Json } from '@lockstep/client/client';
 import { expect, test } from 'vitest';
 import { isJsonEqual } from './kv-secrets.ts';
-
-const json = JSON as JSON & { readonly rawJSON: (text: string) => Json };
 
 test.each([
   ['9007199254740993', '9007199254740992', false],
@@ -17,5 +14,5 @@ test.each([
   ['100', '1e+2', true],
   ['0.0', '0', true],
 ])('%s equals %s: %s', (a, b, expected) => {
-  expect(isJsonEqual({ list: [json.rawJSON(a)] }, { list: [json.rawJSON(b)] })).toBe(expected);
+  expect(isJsonEqual({ list: [JSON.rawJSON(a)] }, { list: [JSON.rawJSON(b)] })).toBe(expected);
 });

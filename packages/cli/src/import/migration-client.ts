@@ -1,3 +1,4 @@
+import { parseExactJson } from '@lockstep/contract/json';
 import { setTimeout } from 'node:timers/promises';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
@@ -42,7 +43,7 @@ export function createMigrationClient(options: {
   readonly token: string;
   readonly headers?: { readonly [name: string]: string };
 }): MigrationClient {
-  const headers = { 'X-Vault-Token': options.token, 'X-Vault-Request': 'true', ...options.headers };
+  const headers = { 'X-Vault-Token': options.token.trim(), 'X-Vault-Request': 'true', ...options.headers };
   const address = options.node.address.text;
   return {
     address,
@@ -107,20 +108,10 @@ async function sendWithRetries(
 function parse(body: Buffer, url: string): JsonObject {
   if (body.length === 0) return {};
   try {
-    const reviver = (_key: string, value: Json, context?: { readonly source?: string }): unknown => {
-      const source = context?.source;
-      if (typeof value !== 'number' || source === undefined || String(value) === source) return value;
-      return rawJson(source);
-    };
-    return JSON.parse(body.toString('utf8'), reviver as (key: string, value: unknown) => unknown);
+    return parseExactJson(body.toString('utf8')) as JsonObject;
   } catch (cause) {
     throw new CliError(remoteErrorExitCode, `${url} returned invalid JSON`, String(cause));
   }
-}
-
-/** Calls `JSON.rawJSON`, which TypeScript's library does not declare yet. */
-function rawJson(source: string): unknown {
-  return (JSON as JSON & { readonly rawJSON: (text: string) => unknown }).rawJSON(source);
 }
 
 /** Returns the named field if it is a string, otherwise an empty string. */

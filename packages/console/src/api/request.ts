@@ -1,4 +1,4 @@
-import { type JsonObject, isJsonObject, asString } from './fields.ts';
+import { type JsonObject, isJsonObject, asString, parseExactJson } from './fields.ts';
 
 export type HttpMethod = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
@@ -91,7 +91,7 @@ async function callApiOnce(
     throw new ApiError(0, `no response from this node (${error instanceof Error ? error.message : 'unreachable'})`);
   });
   const text = await response.text();
-  const json: unknown = text === '' ? {} : JSON.parse(text);
+  const json: unknown = text === '' ? {} : parseExactJson(text);
   if (!response.ok) throw new ApiError(response.status, getErrorMessage(json, response.status));
   return parseResponse(json);
 }

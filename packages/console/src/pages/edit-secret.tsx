@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type JsonObject, isJsonObject } from '../api/fields.ts';
+import { type JsonObject, isJsonObject, parseExactJson } from '../api/fields.ts';
 import { type KvMount, formatValue, writeSecret } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
@@ -157,14 +157,14 @@ export function rowsToSecret(rows: readonly Row[]): JsonObject {
 
 function parseField(key: string, text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseExactJson(text);
   } catch {
     throw new Error(`"${key}" must be valid JSON because it is not a string field`);
   }
 }
 
 function parseSecret(json: string): JsonObject {
-  const value: unknown = JSON.parse(json);
+  const value: unknown = parseExactJson(json);
   if (!isJsonObject(value)) throw new Error('a secret must be a JSON object: { "field": "value" }');
   return value;
 }

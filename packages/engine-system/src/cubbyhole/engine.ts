@@ -1,8 +1,8 @@
 // Routes of the per-token private storage at cubbyhole/.
 import { type Call, defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { bodyField, textField } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
+import { bodyField, textField, withExactNumbers } from '@lockstep/contract/fields';
+import { type JsonObject, parseExactJson } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { cubbyholeListKeysMax, cubbyholePathLengthMax } from '../limits.ts';
 import { type CubbyholeFact, cubbyholeFacts } from './facts.generated.ts';
@@ -21,7 +21,7 @@ function requireOwnerTokenId(call: Call): string {
 
 function readValue(call: Call, valuePath: string): JsonObject | undefined {
   const stored = call.state.get(cubbyholePrefix(requireOwnerTokenId(call)) + valuePath);
-  return stored === undefined ? undefined : JSON.parse(Buffer.from(stored).toString());
+  return stored === undefined ? undefined : (parseExactJson(Buffer.from(stored).toString()) as JsonObject);
 }
 
 /** Lists the direct children of a folder. Subfolder names end in a slash. */
@@ -63,7 +63,7 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
       operation: 'write',
       path: ':path*',
       summary: 'Store a secret for the lifetime of the calling token',
-      fields: { path, value: bodyField({ description: 'Secret data' }) },
+      fields: { path, value: withExactNumbers(bodyField({ description: 'Secret data' })) },
       exists: (call, fields) => readValue(call, fields.path) !== undefined,
       handle: (call, fields) => {
         if (fields.path === '') throw new LockstepError('invalid-input', 'path must not be empty');

@@ -9,9 +9,10 @@ import { tokenBytesMax } from './limits.ts';
  * @throws {LockstepError} `invalid-input` if the two tokens differ or the token is malformed.
  */
 export function parseClientToken(
-  vaultToken: string | undefined,
+  tokenHeader: string | undefined,
   authorization: string | undefined,
 ): Secret | undefined {
+  const vaultToken = tokenHeader?.trim();
   const bearer =
     authorization !== undefined && /^bearer /i.test(authorization) ? authorization.slice(7).trim() : undefined;
   if (vaultToken !== undefined && vaultToken !== '' && bearer !== undefined && vaultToken !== bearer)

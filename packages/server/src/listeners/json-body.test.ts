@@ -1,10 +1,11 @@
+import { parseExactJson } from '@lockstep/contract/json';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseJsonObject, scanJson } from './json-body.ts';
 import { jsonDepthMax, jsonScanPassesMax, jsonTokensMax } from './limits.ts';
 
-const parse = (text: string): unknown => parseJsonObject(Buffer.from(text));
+const parse = (text: string): unknown => parseJsonObject(Buffer.from(text)).data;
 const buildNested = (depth: number): string => `${'{"a":'.repeat(depth)}1${'}'.repeat(depth)}`;
 
 describe('invalid bodies', () => {
@@ -23,13 +24,8 @@ describe('invalid bodies', () => {
     ['{"a":[{"b":{"__proto__":1}}]}', 'has the forbidden key "__proto__"'],
     ['{"\\u005f_proto__":1}', 'has the forbidden key "__proto__"'],
     ['{"a":{"constructor":{"prototype":{}}}}', 'has the forbidden key "constructor.prototype"'],
-    ['{"n":9007199254740993}', 'has a number that a double cannot hold'],
-    ['{"n":-12345678901234567890}', 'has a number that a double cannot hold'],
-    ['{"n":1e309}', 'has a number that a double cannot hold'],
-    ['{"n":9007199254740993.0}', 'has a number that a double cannot hold'],
-    ['{"n":0.1234567890123456789}', 'has a number that a double cannot hold'],
-    ['{"n":1e-400}', 'has a number that a double cannot hold'],
-    ['{"n":90071992547409930e-1}', 'has a number that a double cannot hold'],
+    ['{9007199254740993:1}', 'is not valid JSON'],
+    ['{"n":09007199254740993}', 'is not valid JSON'],
     [`{"n":0.${'1'.repeat(500)}}`, 'has a number with too many digits'],
   ])('%s: %s', (text, message) => {
     expect(() => parse(text)).toThrow(`request body ${message}`);
@@ -62,6 +58,30 @@ describe('numbers round-trip exactly', () => {
     ['0e999', 0],
     ['-0.0000000000000000', -0],
   ])('%s', (text, value) => expect(parse(`{"n":${text}}`)).toEqual({ n: value }));
+
+  test.each([
+    '9007199254740993',
+    '-12345678901234567890',
+    '1e309',
+    '9007199254740993.0',
+    '0.1234567890123456789',
+    '1e-400',
+    '90071992547409930e-1',
+  ])('passes %s as a string instead of rounding it', (n) =>
+    expect(parse(`{"é":${n},"a":[1,${n}]}`)).toEqual({ é: n, a: [1, n] }),
+  );
+
+  test('reproduces any number literal, also after duplicate keys and non-ASCII text', () => {
+    const literal = fc.stringMatching(/^-?(0|[1-9]\d{0,22})(\.\d{1,22})?([eE][+-]?\d{1,3})?$/);
+    fc.assert(
+      fc.property(literal, literal, (a, b) => {
+        const { data, readExactData } = parseJsonObject(Buffer.from(`{"€":[${b}],"€":[ ${a} ],"b":1.0,"b":\n${b}}`));
+        expect(JSON.stringify(readExactData?.() ?? data)).toBe(`{"€":[${a}],"b":${b}}`);
+        expect(JSON.stringify(parseExactJson(`[ ${a}\n]`))).toBe(`[${a}]`);
+      }),
+      { numRuns: 1_000 },
+    );
+  });
 
   test('accepts every finite double', () => {
     fc.assert(

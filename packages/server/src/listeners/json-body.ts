@@ -1,23 +1,37 @@
 import { isUtf8 } from 'node:buffer';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { parseExactJson } from '@lockstep/contract/json';
+import type { RequestFields } from '../request/api-request.ts';
 import { jsonDepthMax, jsonTokensMax } from './limits.ts';
 
 /**
  * Parses an untrusted JSON object. The bytes are scanned first, because a crafted megabyte blocks `JSON.parse` for
  * hundreds of milliseconds. The last duplicate key wins, and `null` is treated as an empty object.
  *
- * @throws {LockstepError} `invalid-input` for malformed JSON, exceeded limits, prototype-polluting keys, or numbers
- * that a double cannot represent.
+ * @throws {LockstepError} `invalid-input` for malformed JSON, exceeded limits or prototype-polluting keys.
  */
-export function parseJsonObject(bytes: Buffer): { readonly [name: string]: unknown } {
+export function parseJsonObject(bytes: Buffer): RequestFields {
   if (!isUtf8(bytes)) throwInvalidBody('is not UTF-8');
   const found = scanJson(bytes, { byteReads: 0 });
   const value = parse(bytes);
-  if (value === null) return {};
+  if (value === null) return { data: {} };
   if (!isObject(value)) return throwInvalidBody('must be a JSON object');
   if (found.isSuspicious) rejectForbiddenKeys(value);
-  return value;
+  if (!found.hasInexactNumbers) return { data: value };
+  const data = found.roundedNumbers.length === 0 ? value : JSON.parse(quoteRanges(bytes, found.roundedNumbers));
+  const text = bytes.toString('utf8');
+  let exactData: RequestFields['data'] | undefined;
+  return { data, readExactData: () => (exactData ??= parseExactJson(text) as RequestFields['data']) };
+}
+
+type ByteRange = readonly [start: number, end: number];
+
+/** Decodes `bytes`, and puts each of the ascending `ranges` in double quotes. */
+function quoteRanges(bytes: Buffer, ranges: readonly ByteRange[]): string {
+  return [0, ...ranges.flat()]
+    .map((start, index, offsets) => bytes.toString('utf8', start, offsets[index + 1]))
+    .join('"');
 }
 
 function throwInvalidBody(rule: string): never {
@@ -44,14 +58,22 @@ export interface JsonScanCost {
   byteReads: number;
 }
 
-/**
- * Enforces the depth and token limits, validates numbers, and reports whether any string could be a prototype-polluting
- * key. Reads each byte at most `jsonScanPassesMax` times.
- */
-export function scanJson(bytes: Buffer, cost: JsonScanCost): { readonly isSuspicious: boolean } {
+interface JsonScan {
+  /** Whether any string could be a prototype-polluting key. */
+  readonly isSuspicious: boolean;
+  /** Whether a double would change the value or the spelling of any number. */
+  readonly hasInexactNumbers: boolean;
+  /** The numbers whose value a double would change. */
+  readonly roundedNumbers: readonly ByteRange[];
+}
+
+/** Enforces the limits on depth, tokens and digits. Reads each byte at most `jsonScanPassesMax` times. */
+export function scanJson(bytes: Buffer, cost: JsonScanCost): JsonScan {
   let depth = 0;
   let tokens = 0;
   let isSuspicious = false;
+  let hasInexactNumbers = false;
+  const roundedNumbers: ByteRange[] = [];
   const hasEscapes = bytes.includes(backslash);
   let at = 0;
   while (at < bytes.length) {
@@ -74,13 +96,17 @@ export function scanJson(bytes: Buffer, cost: JsonScanCost): { readonly isSuspic
     else {
       const end = findLiteralEnd(bytes, at);
       cost.byteReads += end - at;
-      if (byte === 0x2d || (byte >= 0x30 && byte <= 0x39)) checkNumber(bytes, at, end);
+      if (byte === 0x2d || (byte >= 0x30 && byte <= 0x39)) {
+        const kind = classifyNumber(bytes.toString('latin1', at, end));
+        hasInexactNumbers ||= kind !== 'exact';
+        if (kind === 'rounded') roundedNumbers.push([at, end]);
+      }
       at = end;
       tokens += 1;
     }
     if (tokens > jsonTokensMax) throwInvalidBody(`holds more than ${jsonTokensMax} values`);
   }
-  return { isSuspicious };
+  return { isSuspicious, hasInexactNumbers, roundedNumbers };
 }
 
 function findStringEnd(bytes: Buffer, start: number, cost: JsonScanCost): number {
@@ -108,21 +134,18 @@ function findLiteralEnd(bytes: Buffer, start: number): number {
   return at;
 }
 
-/** Numbers with up to 15 digits always round-trip through a double, so they need no check. */
+/** Numbers with up to 15 digits and no exponent always keep their value in a double. */
 const digitsAlwaysExact = 15;
 /** Maximum length of a number literal. No double needs more digits. */
 const digitsMax = 400;
 
-/** Rejects a number that `JSON.parse` would silently round. */
-function checkNumber(bytes: Buffer, start: number, end: number): void {
-  const digits = bytes.subarray(start, end);
-  if (digits.length <= digitsAlwaysExact && !digits.includes(0x65) && !digits.includes(0x45)) return;
-  if (digits.length > digitsMax) throwInvalidBody('has a number with too many digits');
-  const text = digits.toString('latin1');
-  const sent = normalizeDecimal(text);
-  // Malformed numbers are left for the parser to reject.
-  if (sent !== undefined && sent !== normalizeDecimal(String(Number(text))))
-    throwInvalidBody('has a number that a double cannot hold; send it as a string');
+/** Returns how conversion to a double changes a number. Malformed numbers are left for the parser to reject. */
+function classifyNumber(text: string): 'exact' | 'respelled' | 'rounded' {
+  if (text.length > digitsMax) throwInvalidBody('has a number with too many digits');
+  const printed = String(Number(text));
+  if (printed === text) return 'exact';
+  if (text.length <= digitsAlwaysExact && !/e/i.test(text)) return 'respelled';
+  return normalizeDecimal(text) === normalizeDecimal(printed) ? 'respelled' : 'rounded';
 }
 
 /** Returns a number's canonical form (significant digits and exponent), or undefined if it is malformed. */

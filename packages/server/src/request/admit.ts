@@ -59,7 +59,7 @@ export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadl
   }
   const { route } = found.match;
   const target = canonicalizeRequestTarget(request, mount.view.path, found.match);
-  const parsed = tryParseFields(route, request.data, target.pathParameters);
+  const parsed = tryParseFields(route, request, target.pathParameters);
   const caller = principal === undefined ? undefined : buildCaller(principal, target);
   const call = host.createCall({
     mount,
@@ -146,11 +146,11 @@ type ParseResult =
 // Returns validation errors instead of throwing them, because only authorized callers may see them.
 function tryParseFields(
   route: Route<Uint8Array>,
-  body: ApiRequest['data'],
+  { data, readExactData }: ApiRequest,
   parameters: ApiRequest['data'],
 ): ParseResult {
   try {
-    return { kind: 'ok', ...parseFields(route.fields, body, parameters) };
+    return { kind: 'ok', ...parseFields(route.fields, data, parameters, readExactData) };
   } catch (error) {
     if (error instanceof LockstepError) return { kind: 'refused', error };
     throw error;

@@ -12,8 +12,13 @@ export interface ApiRequest {
   readonly operation: Operation;
   /** Decoded and validated path, without the `/v1/` prefix or a trailing slash, such as `pki/issue/web`. */
   readonly path: string;
-  /** The body's fields, or the query parameters for `read`, `list` and `delete`. */
+  /**
+   * The body's fields, or the query parameters for `read`, `list` and `delete`. A number that a double would round is a
+   * string here.
+   */
   readonly data: { readonly [name: string]: unknown };
+  /** Returns `data` with its numbers as they were written (see `parseExactJson`). Absent if `data` reproduces them. */
+  readonly readExactData?: () => ApiRequest['data'];
   /** The unparsed body, for non-JSON content types (see `rawTypes` in http-request.ts). `data` is then empty. */
   readonly rawBody?: Uint8Array;
   readonly token: Secret | undefined;
@@ -106,3 +111,6 @@ export interface RejectedRequest extends Pick<ApiRequest, 'requestId' | 'transpo
  * failed. Never rejects.
  */
 export type RejectionHandler = (refused: RejectedRequest) => Promise<RejectedRequest['refusal']>;
+
+/** The decoded body or query of a request. */
+export type RequestFields = Pick<ApiRequest, 'data' | 'readExactData'>;

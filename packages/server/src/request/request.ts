@@ -219,7 +219,7 @@ function findIdempotencyRecord(
     idempotencyKey: request.idempotencyKey,
     tokenId: admitted.caller?.tokenId ?? '',
     path: `${request.operation} ${request.path}`,
-    body: JSON.stringify(request.data),
+    body: JSON.stringify(request.readExactData?.() ?? request.data),
   });
   return { key, ...readIdempotencyRecord(host.state(internalMountId), key, admitted.call.now) };
 }

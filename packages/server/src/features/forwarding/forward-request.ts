@@ -203,7 +203,7 @@ function buildOutboundRequest(request: ApiRequest, token: Secret | undefined): O
       ...(hasBody ? { 'content-type': operation === 'patch' ? 'application/merge-patch+json' : type } : {}),
       'x-forwarded-for': request.remoteAddress,
     },
-    ...(hasBody ? { body: rawBody ?? JSON.stringify(data) } : {}),
+    ...(hasBody ? { body: rawBody ?? JSON.stringify(request.readExactData?.() ?? data) } : {}),
   };
 }
 

@@ -40,15 +40,16 @@ export async function listLeases(
 ): Promise<readonly string[]> {
   const folder = prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`;
   const names: string[] = [];
-  let cursor = after === '' ? '' : folder + after;
+  // Skip the whole subfolder: U+FFFF sorts after every character in an id.
+  const cursorAfter = (name: string): string => folder + name.replace(/\/.*/s, '/\uffff');
+  let cursor = after === '' ? '' : cursorAfter(after);
   while (names.length < limit) {
     const [id] = await listLeaseIds(host.state(host.mounts.lease), { prefix: folder, after: cursor, limit: 1 });
     if (id === undefined) break;
     const rest = id.slice(folder.length);
     const slash = rest.indexOf('/');
     names.push(slash < 0 ? rest : rest.slice(0, slash + 1));
-    // Skip the rest of the folder: U+FFFF sorts after every character in an id.
-    cursor = slash < 0 ? id : `${folder}${rest.slice(0, slash + 1)}\uffff`;
+    cursor = cursorAfter(rest);
   }
   const tokens = [...(await listTokenLeaseNames(host, { folder, nowMs: call.now }))].filter((name) => name > after);
   const all = [...new Set([...names, ...tokens])].sort().slice(0, limit);

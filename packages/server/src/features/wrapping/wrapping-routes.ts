@@ -1,3 +1,4 @@
+import { parseExactJson } from '@lockstep/contract/json';
 import type { Token } from '@lockstep/auth/token/lookup';
 import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { tokenStorageKey } from '@lockstep/auth/token/keys';
@@ -12,7 +13,7 @@ import {
   createRouteFactory,
   expectUnchanged,
 } from '@lockstep/contract/engine';
-import { bodyField, textField } from '@lockstep/contract/fields';
+import { bodyField, textField, withExactNumbers } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { requestDeadlineMs } from '../../limits.ts';
@@ -39,7 +40,7 @@ export function wrappingRoutes(host: Host): Engine {
         operation: 'write',
         path: 'wrapping/wrap',
         summary: 'Wrap the given values for the duration in X-Vault-Wrap-TTL',
-        fields: { values: bodyField({ description: 'Values to wrap' }) },
+        fields: { values: withExactNumbers(bodyField({ description: 'Values to wrap' })) },
         handle: (_call, fields) => ({ reply: { data: fields.values }, isSecret: true }),
       }),
       route({
@@ -107,7 +108,7 @@ function requireWrapping(host: Host, call: Call, tokenText: string): WrappedResp
   const key = found === undefined ? '' : cubbyholePrefix(found.id) + wrappedResponsePath;
   const stored = host.state(host.mounts.cubbyhole).get(key);
   if (found === undefined || stored === undefined || found.numUses !== 1) throw createInvalidWrappingTokenError();
-  return { found, reply: JSON.parse(Buffer.from(stored).toString()) };
+  return { found, reply: parseExactJson(Buffer.from(stored).toString()) as Reply };
 }
 
 function unwrap(host: Host, call: Call, tokenText: string): Decision<TokenFact> {

@@ -1,7 +1,7 @@
 import type { Metadata } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseClientToken, validateHeaderValue } from '../credentials.ts';
-import type { ApiRequest, RejectedRequest } from '../../request/api-request.ts';
+import type { ApiRequest, RejectedRequest, RequestFields } from '../../request/api-request.ts';
 import { parseJsonObject } from '../json-body.ts';
 import { clientTimeoutMsMax, headerValueBytesMax, idempotencyKeyBytesMax } from '../limits.ts';
 import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
@@ -10,7 +10,7 @@ import type { PathTemplate } from './path-template.ts';
 
 /** A decoded protobuf message. Fields that were not sent are absent. */
 export type GrpcMessage = { readonly [field: string]: unknown };
-export type RouteRequest = Pick<ApiRequest, 'operation' | 'path' | 'data'>;
+export type RouteRequest = Pick<ApiRequest, 'operation' | 'path'> & RequestFields;
 
 /** Returns a function that converts a typed RPC's message to an operation, path and data. */
 export function createTypedRequestParser(
@@ -20,18 +20,24 @@ export function createTypedRequestParser(
 ): (message: GrpcMessage) => RouteRequest {
   return (message) => {
     const { path, rest } = fill(message);
+    let request: RouteRequest = { operation, path, data: rest };
     for (const field of jsonFields) {
       const json = rest[`${field}_json`];
       delete rest[`${field}_json`];
-      if (json !== undefined) rest[field] = parseJsonField(field, json);
+      if (json === undefined) continue;
+      const { data, readExactData } = parseJsonField(field, json);
+      rest[field] = data;
+      if (readExactData === undefined) continue;
+      const readOtherFields = request.readExactData ?? (() => rest);
+      request = { ...request, readExactData: () => ({ ...readOtherFields(), [field]: readExactData() }) };
     }
-    return { operation, path, data: rest };
+    return request;
   };
 }
 
-function parseJsonField(field: string, json: unknown): { readonly [name: string]: unknown } {
+function parseJsonField(field: string, json: unknown): RequestFields {
   if (!Buffer.isBuffer(json)) throw new LockstepError('invalid-input', `${field}_json must be bytes`);
-  return json.length === 0 ? {} : parseJsonObject(json);
+  return json.length === 0 ? { data: {} } : parseJsonObject(json);
 }
 
 const operations: { readonly [name: string]: ApiRequest['operation'] } = {
@@ -55,7 +61,7 @@ export function parseGenericCall(message: GrpcMessage): RouteRequest {
   return {
     operation,
     path: normalizeRequestPath(path),
-    data: parseJsonField('data', message['data_json'] ?? Buffer.alloc(0)),
+    ...parseJsonField('data', message['data_json'] ?? Buffer.alloc(0)),
   };
 }
 

@@ -3,7 +3,7 @@ import type { Operation } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseBoolean } from '@lockstep/contract/fields';
 import { parseClientToken, validateHeaderValue } from '../credentials.ts';
-import type { ApiRequest, RejectedRequest } from '../../request/api-request.ts';
+import type { ApiRequest, RejectedRequest, RequestFields } from '../../request/api-request.ts';
 import { parseJsonObject } from '../json-body.ts';
 import { clientTimeoutMsMax, headerValueBytesMax, idempotencyKeyBytesMax, requestTargetBytesMax } from '../limits.ts';
 import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
@@ -112,13 +112,13 @@ const operationsByMethod: { readonly [method: string]: Operation | undefined } =
  * Returns the request's fields. Detects JSON by the body's first byte, because Content-Type is unreliable: the Go
  * client omits it, and curl labels JSON as form data.
  */
-export function parseRequestFields(head: RequestHead, body: Buffer): { readonly [name: string]: unknown } {
-  if (!head.takesBody) return head.query;
-  if (head.isRaw) return {};
+export function parseRequestFields(head: RequestHead, body: Buffer): RequestFields {
+  if (!head.takesBody) return { data: head.query };
+  if (head.isRaw) return { data: {} };
   const first = firstByte(body);
-  if (first === undefined) return {};
+  if (first === undefined) return { data: {} };
   const isJson = first === 0x7b || first === 0x5b;
-  return head.isForm && !isJson ? parseQuery(body.toString('latin1').trim()) : parseJsonObject(body);
+  return head.isForm && !isJson ? { data: parseQuery(body.toString('latin1').trim()) } : parseJsonObject(body);
 }
 
 function firstByte(body: Buffer): number | undefined {

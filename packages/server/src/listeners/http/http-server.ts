@@ -207,9 +207,9 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
         : noBody;
       if (!head.takesBody && hasBody(request)) drainBody(request);
       const raw = head.isRaw ? { rawBody: body } : {};
-      const data = parseRequestFields(head, body);
+      const fields = parseRequestFields(head, body);
       const takesEvents = listener.sockets.isUpgradePending(response);
-      apiResponse = await listener.handle({ ...head.known, data, ...raw, requestId, signal, takesEvents });
+      apiResponse = await listener.handle({ ...head.known, ...fields, ...raw, requestId, signal, takesEvents });
     }
     connections.authenticate(remote, known.token);
   } catch (error) {

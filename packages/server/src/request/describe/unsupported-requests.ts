@@ -26,7 +26,7 @@ export function findUnsupportedRequests(host: Host, requests: readonly string[])
     return table.find(operation, path).kind === 'found';
   };
   return requests.filter((request) => {
-    const [, operation, kind = '', mount = '', path = ''] = /^(\S+) (\S+) (\S+\/) ?(.*)$/.exec(request) ?? [];
+    const [, operation, kind = '', mount = '', path = ''] = /^(\S+) (\S+) (.+?\/)(?: (.*))?$/.exec(request) ?? [];
     const parsedOperation = operations.find((item) => item === operation);
     if (parsedOperation === undefined)
       throw fieldError('requests', `must be like "read database db/ creds/app", not "${request}"`);
