@@ -70,6 +70,10 @@ export const generatorTasks: Tasks = {
     args: ['run', 'test/docs/configuration-page.test.ts', '--update'],
     summary: 'Update docs/reference/configuration.md from the configuration schema',
   },
+  'openbao-fields': {
+    file: 'test/integration/openapi/main.ts',
+    summary: "Add the request fields of OpenBao's OpenAPI document to the test data",
+  },
   recording: {
     file: 'test/integration/recordings/main.ts',
     summary: 'Record a log and a snapshot for later versions to replay',

@@ -1,4 +1,3 @@
-import { isRawNumber, parseExactJson } from '@lockstep/contract/json';
 import { readFileSync } from 'node:fs';
 import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
 import type { JsonObject, Operation } from '@lockstep/client/client';
@@ -6,6 +5,7 @@ import { buildListQuery, buildRequestTarget } from '@lockstep/client/http-client
 import { sendHttpRequest, type HttpExchange, type HttpNode, openHttpNode } from '@lockstep/client/http-exchange';
 import { subscribeToEvents, type SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
+import { isRawNumber, parseExactJson } from '@lockstep/contract/json';
 import { remoteErrorExitCode, CliError, CliTlsError, createLocalError } from './failure.ts';
 import type { ClientSettings } from './settings.ts';
 

@@ -1,5 +1,5 @@
-import { parseExactJson } from '@lockstep/contract/json';
 import type { Json, JsonObject } from '@lockstep/client/client';
+import { parseExactJson } from '@lockstep/contract/json';
 import { isObject, readFileOrStdin } from './api.ts';
 import { createLocalError } from './failure.ts';
 

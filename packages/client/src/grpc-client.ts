@@ -1,5 +1,5 @@
-import { parseResponseJson } from './parse-json.ts';
 import { type CallOptions, type Client as GrpcClient, Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import { parseResponseJson } from './parse-json.ts';
 import { loadCaPem, parseAddress } from './addresses.ts';
 import { type RequestAttemptResult, RequestRetrier, type RequestAttemptContext } from './attempts.ts';
 import type { AppliedOutcome, Client, ClientOptions, IssuedCertificate, JsonObject, Operation } from './client.ts';
@@ -84,7 +84,7 @@ function encodeJson(data: JsonObject | undefined): Buffer {
 
 function buildMetadata(attemptContext: RequestAttemptContext): Metadata {
   const metadata = new Metadata();
-  if (attemptContext.token !== undefined) metadata.set('authorization', `Bearer ${attemptContext.token}`);
+  if (attemptContext.token !== undefined) metadata.set('authorization', `Bearer ${attemptContext.token.trim()}`);
   if (attemptContext.idempotencyKey !== undefined) metadata.set('idempotency-key', attemptContext.idempotencyKey);
   if (attemptContext.wrapSeconds !== undefined) metadata.set('x-vault-wrap-ttl', `${attemptContext.wrapSeconds}s`);
   return metadata;
@@ -162,7 +162,7 @@ function decodeCallReply(reply: Message): DecodedReply<JsonObject> {
   const raw = getBytes(reply, 'raw');
   const wrapped = getBytes(reply, 'wrap_info_json');
   return {
-    data: (data.length === 0 ? {} : parseResponseJson(data.toString('utf8'))) as Data,
+    data: data.length === 0 ? {} : (parseResponseJson(data.toString('utf8')) as JsonObject),
     ...(auth.length === 0 ? {} : { auth: JSON.parse(auth.toString('utf8')) }),
     ...(raw.length === 0 ? {} : { raw }),
     ...(wrapped.length === 0 ? {} : { wrapped: parseWrapInfo(JSON.parse(wrapped.toString('utf8'))) }),

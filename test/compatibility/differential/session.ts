@@ -25,9 +25,9 @@ export class ScenarioClient {
 
   async send(template: ApiRequest): Promise<AdminResponse> {
     const { address, rootToken, agent } = this.#server;
-    const { token = rootToken, ...request }: ApiRequest = JSON.parse(JSON.stringify(template), (_, value: unknown) =>
+    const { token = rootToken, ...request } = JSON.parse(JSON.stringify(template), (_, value: unknown) =>
       typeof value === 'string' ? this.#substitute(value) : value,
-    );
+    ) as ApiRequest;
     return await sendAdminRequest({
       ...request,
       ...(token === '' ? {} : { token }),

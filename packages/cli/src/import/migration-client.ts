@@ -1,9 +1,9 @@
-import { parseExactJson } from '@lockstep/contract/json';
 import { setTimeout } from 'node:timers/promises';
-import type { Json, JsonObject } from '@lockstep/client/client';
+import type { JsonObject } from '@lockstep/client/client';
 import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
 import { buildRequestTarget } from '@lockstep/client/http-client';
 import { sendHttpRequest, type HttpExchange, type HttpNode, openHttpNode } from '@lockstep/client/http-exchange';
+import { parseExactJson } from '@lockstep/contract/json';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { importResponseTimeoutMs, importRetryInitialBackoffMs, importRequestAttemptsMax } from './limits.ts';
 import type { ClientSettings } from '../settings.ts';

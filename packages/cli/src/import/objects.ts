@@ -1,4 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
+import { vaultFieldRules } from '@lockstep/contract/vault-fields';
 import { diffFields, withLegacyFieldNames } from '../declarative/compare.ts';
 import { formatValue } from '../output.ts';
 import type { ImportableObjectKind } from './kinds.ts';
@@ -9,6 +10,7 @@ import {
   deleteFromTarget,
   reportUnenforcedRestriction,
 } from './migration.ts';
+import { type MigrationClient, ResponseError } from './migration-client.ts';
 
 /** Imports all objects of one kind in a mount. `mount` must end with a slash. */
 export async function importObjects(
@@ -93,7 +95,7 @@ export async function writeObjectToTarget(
   if (current !== undefined && !migration.overwrites && !isGenerated)
     return report.addFinding(path, 'differs', `${differing.join(', ')}; --overwrite uses the old Vault's values`);
   if (!migration.isDryRun) {
-    await to.request('POST', path, { ...desired, ...input });
+    await writeSupportedFields(to, path, { ...desired, ...input });
     const after = await to.request('GET', path);
     const stored = after === undefined ? {} : asRead(after);
     if (after !== undefined) reportUnknownFields(migration, path, stored, desired);
@@ -102,6 +104,19 @@ export async function writeObjectToTarget(
       return report.addFinding(path, 'failed', `these fields differ when read back: ${others.join(', ')}`);
   }
   report.count(group, 'moved');
+}
+
+/** Writes an object. If the target rejects it, retries without unsupported Vault fields, which the caller reports. */
+async function writeSupportedFields(to: MigrationClient, path: string, body: JsonObject): Promise<void> {
+  try {
+    await to.request('POST', path, body);
+  } catch (error) {
+    if (!(error instanceof ResponseError) || error.status !== 400) throw error;
+    const rules = vaultFieldRules.filter((rule) => rule.rejection !== undefined && rule.path.test(path));
+    const supported = Object.entries(body).filter(([name]) => !rules.some(({ fields }) => fields.includes(name)));
+    if (supported.length === Object.keys(body).length) throw error;
+    await to.request('POST', path, Object.fromEntries(supported));
+  }
 }
 
 /**

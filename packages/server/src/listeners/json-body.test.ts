@@ -100,6 +100,11 @@ describe('bounds', () => {
     expect(() => parse(buildNested(jsonDepthMax + 1))).toThrow(`nests deeper than ${jsonDepthMax} levels`);
   });
 
+  test('inexact numbers', () => {
+    expect(parse(`{"a":[${'1.0,'.repeat(4096)}1]}`)).toBeDefined();
+    expect(() => parse(`{"a":[${'1.0,'.repeat(4097)}1]}`)).toThrow('more than 4096 numbers');
+  });
+
   test('values', () => {
     const list = (length: number): string => `{"a":[${Array.from({ length }, () => 1).join(',')}]}`;
     expect(parse(list(jsonTokensMax - 3))).toBeDefined();

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { parseExactJson } from '@lockstep/contract/json';
 import type { RequestFields } from '../request/api-request.ts';
-import { jsonDepthMax, jsonTokensMax } from './limits.ts';
+import { jsonDepthMax, jsonInexactNumbersMax, jsonTokensMax } from './limits.ts';
 
 /**
  * Parses an untrusted JSON object. The bytes are scanned first, because a crafted megabyte blocks `JSON.parse` for
@@ -72,7 +72,7 @@ export function scanJson(bytes: Buffer, cost: JsonScanCost): JsonScan {
   let depth = 0;
   let tokens = 0;
   let isSuspicious = false;
-  let hasInexactNumbers = false;
+  let inexactNumbers = 0;
   const roundedNumbers: ByteRange[] = [];
   const hasEscapes = bytes.includes(backslash);
   let at = 0;
@@ -98,15 +98,19 @@ export function scanJson(bytes: Buffer, cost: JsonScanCost): JsonScan {
       cost.byteReads += end - at;
       if (byte === 0x2d || (byte >= 0x30 && byte <= 0x39)) {
         const kind = classifyNumber(bytes.toString('latin1', at, end));
-        hasInexactNumbers ||= kind !== 'exact';
+        if (kind !== 'exact') inexactNumbers += 1;
         if (kind === 'rounded') roundedNumbers.push([at, end]);
       }
       at = end;
       tokens += 1;
     }
     if (tokens > jsonTokensMax) throwInvalidBody(`holds more than ${jsonTokensMax} values`);
+    if (inexactNumbers > jsonInexactNumbersMax)
+      throwInvalidBody(
+        `has more than ${jsonInexactNumbersMax} numbers that a double would change; send them as strings`,
+      );
   }
-  return { isSuspicious, hasInexactNumbers, roundedNumbers };
+  return { isSuspicious, hasInexactNumbers: inexactNumbers > 0, roundedNumbers };
 }
 
 function findStringEnd(bytes: Buffer, start: number, cost: JsonScanCost): number {

@@ -54,6 +54,8 @@ export const headerValueBytesMax = 512;
 export const jsonDepthMax = 64;
 /** Maximum number of JSON tokens in a request body. It limits parsing time to about 3 ms. */
 export const jsonTokensMax: number = 32 * KiB;
+/** Maximum count of numbers such as `1.10` in a request body. Preserving one costs as much as parsing 20 tokens. */
+export const jsonInexactNumbersMax: number = 4 * KiB;
 
 /** Maximum number of times the JSON scan reads each byte, which keeps its cost linear. Enforced by tests. */
 export const jsonScanPassesMax = 3;

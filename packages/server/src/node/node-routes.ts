@@ -1,6 +1,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { integerField, parseBoolean, parseFields, textField } from '@lockstep/contract/fields';
+import { integerField, parseBoolean, parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { metricsFields } from '../request/describe/node-paths.ts';
 import type { ApiResponse, ApiRequest } from '../request/api-request.ts';
 import { matchSubscribeRoute } from '../features/events/subscribe-route.ts';
 import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
@@ -132,14 +133,6 @@ function getLeaderStatus(node: NodeContext): JsonObject {
     raft_applied_index: appliedIndex,
   };
 }
-
-const metricsFields = {
-  format: textField({
-    description: 'Output format: prometheus, or Vault-compatible json',
-    default: 'prometheus',
-    oneOf: ['prometheus', 'json'],
-  }),
-} as const;
 
 /**
  * Serves `sys/metrics`. Requires a token with read access, or the metrics token from the node's configuration. The

@@ -6,6 +6,7 @@ import { parseFields } from '@lockstep/contract/fields';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { RouteLookup } from '@lockstep/contract/route-table';
+import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { listRequiredAclChecks, type PolicyPath } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from './api-request.ts';
@@ -83,6 +84,7 @@ export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadl
   if (request.rawBody !== undefined && !route.takesBody)
     throw new LockstepError('unsupported-media-type', 'this path takes JSON');
   if (parsed.kind === 'refused') throw parsed.error;
+  const engineKind = mount.view.path === 'sys/' ? 'sys' : mount.engine.kind;
   return {
     caller,
     token,
@@ -91,7 +93,7 @@ export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadl
     route,
     fields: parsed.values,
     call,
-    unknownFields: parsed.unknown,
+    unknownFields: validateUndeclaredFields(engineKind, request, parsed.unknown),
     expects: [...(principal?.expects ?? []), ...(mount.engine.dependsOnOptions === true ? [mountsUnchanged] : [])],
     restoredIndex,
     mountsUnchanged,

@@ -2,6 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { readSalt } from '@lockstep/auth/token/token-id';
 import type { Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { isEmptyValue } from '@lockstep/contract/unsupported-field';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
 import { type AdmittedRequest, admitRequest } from './admit.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
@@ -55,7 +56,7 @@ export async function handleRequest(host: Host, request: ApiRequest, trace?: Req
       trace?.endStep('audit');
       const outcome = await decideAndRecord(host, { request, admitted, deadline, number: attempt, trace });
       if (outcome.kind === 'retry') continue;
-      const result = { reply: withWarnings(outcome.reply, admitted), leased: outcome.leased };
+      const result = { reply: withWarnings(outcome.reply, admitted, request), leased: outcome.leased };
       const reply = await finalizeResponse(host, { request, admitted, deadline, audited, startMs }, result);
       trace?.endStep('respond');
       return { kind: 'reply', reply, requestId: request.requestId };
@@ -309,8 +310,11 @@ function buildIdempotencyWrite(
   };
 }
 
-function withWarnings(reply: Reply, admitted: AdmittedRequest): Reply {
+function withWarnings(reply: Reply, admitted: AdmittedRequest, { data }: ApiRequest): Reply {
   if (admitted.unknownFields.length === 0) return reply;
+  // A warning turns 204 into 200, which Vault never does. Accept that difference only if a value would be lost.
+  const hasBody = reply.data !== undefined || reply.auth !== undefined;
+  if (!hasBody && admitted.unknownFields.every((name) => isEmptyValue(data[name]))) return reply;
   const warning = `Endpoint ignored these unrecognized parameters: [${[...admitted.unknownFields].sort().join(' ')}]`;
   return { ...reply, warnings: [...(reply.warnings ?? []), warning] };
 }

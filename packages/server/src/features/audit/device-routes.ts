@@ -121,8 +121,8 @@ function enableRoute(params: AuditRouteOptions): Route<AuditFact> {
 }
 
 function requireFreeName({ state }: Call, { configured }: AuditRouteOptions, name: string): void {
-  if (!/^[\w.-]+(?:\/[\w.-]+)*$/.test(name))
-    throw new LockstepError('invalid-input', 'path must be letters, digits, dots, dashes and underscores');
+  if (!/^[\w.:@-]+(?:\/[\w.:@-]+)*$/.test(name))
+    throw new LockstepError('invalid-input', 'path must be letters, digits, dots, dashes, underscores, ":" and "@"');
   const taken = [...configured.map(getDeviceName), ...readAuditDevices(state).map((device) => device.name)];
   if (taken.some((other) => `${other}/`.startsWith(`${name}/`) || `${name}/`.startsWith(`${other}/`)))
     throw new LockstepError('invalid-input', 'path already in use');

@@ -1,5 +1,5 @@
 import { type Operation, createRouteFactory } from '@lockstep/contract/engine';
-import type { Fields } from '@lockstep/contract/fields';
+import { type Fields, type FieldSpecs, textField } from '@lockstep/contract/fields';
 import {
   breakGlassFields,
   generateRootFields,
@@ -10,6 +10,15 @@ import {
   unsealFields,
 } from './seal-fields.ts';
 import type { DescribedMount } from './openapi.ts';
+
+/** Query fields of `sys/metrics`. */
+export const metricsFields: FieldSpecs<{ readonly format: string }> = {
+  format: textField({
+    description: 'Output format: prometheus, or Vault-compatible json',
+    default: 'prometheus',
+    oneOf: ['prometheus', 'json'],
+  }),
+} as const;
 
 const route = createRouteFactory<Uint8Array>();
 
@@ -25,7 +34,7 @@ const rows: readonly Row[] = [
   ['write', 'unseal', 'Submit an unseal key share', 'public', unsealFields],
   ['write', 'seal', 'Seal this node', 'sudo'],
   ['write', 'step-down', 'Transfer leadership to another node', 'sudo'],
-  ['read', 'metrics', "Read this node's metrics in JSON or Prometheus format", 'token'],
+  ['read', 'metrics', "Read this node's metrics in JSON or Prometheus format", 'token', metricsFields],
   ['write', 'break-glass', 'Generate a root token with access to a node and its seal', 'public', breakGlassFields],
   ['read', 'generate-root/attempt', 'Read the progress of root token generation', 'token'],
   ['write', 'generate-root/attempt', 'Start root token generation', 'sudo', generateRootFields],

@@ -1,0 +1,92 @@
+import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
+import type { JsonObject } from '@lockstep/contract/json';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { extractRequestFields, type FieldTable, readOpenBaoFields } from './request-fields.fixture.ts';
+
+let node: RealNode;
+const write = (path: string, body: JsonObject): ReturnType<RealNode['call']> => node.call('POST', path, { body });
+
+beforeAll(async () => {
+  node = await openRealNode();
+  await write('sys/mounts/secret', { type: 'kv-v2' });
+  for (const type of ['pki', 'transit', 'database', 'ssh', 'totp']) await write(`sys/mounts/${type}`, { type });
+  for (const type of ['approle', 'cert', 'jwt', 'kubernetes', 'ldap', 'userpass'])
+    await write(`sys/auth/${type}`, { type });
+}, 60_000);
+afterAll(async () => await node?.close(), 60_000);
+
+/** Returns the fields of the most specific route for an operation, or undefined if it has no route. */
+function findDeclaredFields(routes: FieldTable, operation: string): readonly string[] | undefined {
+  // One route serves both a mount and its `tune` path.
+  const segments = operation.replace('{path}/tune', '{path}').split('/');
+  const [best] = [...routes.keys()]
+    .filter((route) => {
+      const pattern = route.split('/');
+      return (
+        pattern.length === segments.length && pattern.every((part, at) => part.startsWith('{') || part === segments[at])
+      );
+    })
+    .sort((a, b) => a.split('{').length - b.split('{').length);
+  return best === undefined ? undefined : [...(routes.get(best) ?? []), ...(best.match(/(?<=\{)\w+/g) ?? [])];
+}
+
+it('every OpenBao field of a routed operation is declared or has a rule in vault-fields.ts', async () => {
+  const routes = extractRequestFields((await node.call('GET', 'sys/internal/specs/openapi')).body);
+  const missing: string[] = [];
+  let checked = 0;
+  for (const [operation, fields] of readOpenBaoFields()) {
+    const declared = findDeclaredFields(routes, operation);
+    // openbao-paths.test.ts covers operations without a route.
+    if (declared === undefined || declared.includes('*')) continue;
+    const [, mount = '', path = ''] = / (?:auth\/)?([^/]+)\/(.*)/.exec(operation) ?? [];
+    const undeclared = fields.filter((name) => !declared.includes(name));
+    const unknown = validateUndeclaredFields(mount === 'secret' ? 'kv' : mount, { path, data: {} }, undeclared);
+    missing.push(...unknown.map((name) => `${operation} ${name}`));
+    checked += fields.length;
+  }
+  expect(missing).toEqual([]);
+  expect(checked).toBeGreaterThan(1_500);
+});
+
+const otpRole = { key_type: 'otp', default_user: 'root' };
+
+it.each([
+  ['transit/keys/external', 'managed_key_name', {}],
+  ['ssh/roles/dynamic', 'admin_user', otpRole],
+  ['auth/approle/role/annotated', 'alias_metadata', {}],
+])('%s rejects %s and changes nothing', async (path, field, body) => {
+  const response = await write(path, { ...body, [field]: 'x' });
+  expect([response.status, response.text]).toEqual([400, expect.stringContaining(`${field} must be`)]);
+  expect((await node.call('GET', path)).status).toBe(404);
+});
+
+it.each([
+  ['ssh/roles/hvac', { ...otpRole, key: '', admin_user: '', key_bits: 1024 }, 204],
+  ['auth/approle/role/zero', { alias_metadata: {}, future_option: false }, 204],
+  ['sys/mounts/ssh/tune', { allowed_managed_keys: [], identity_token_key: null }, 204],
+  ['auth/token/lookup-self', { token: 'x' }, 200],
+  ['identity/entity/name/ann', { id: 'x' }, 200],
+  ['secret/data/a', { data: {}, version: 1 }, 200],
+])('%s accepts %j without a warning', async (path, body, status) => {
+  const response = await write(path, body);
+  expect([response.status, response.body['warnings'] ?? null]).toEqual([status, null]);
+});
+
+it('warns about a misspelled field', async () => {
+  expect((await write('auth/approle/role/typo', { token_polices: 'web' })).text).toContain('[token_polices]');
+});
+
+it.each([
+  ['ssh/roles/again', otpRole],
+  ['pki/roles/again', {}],
+  ['pki/config/crl', {}],
+  ['auth/approle/role/again', {}],
+  ['identity/group/name/again', {}],
+  ['sys/mounts/pki/tune', {}],
+])('%s accepts its own read response', async (path, body) => {
+  await write(path, body);
+  const read = await node.call('GET', path);
+  expect(read.status).toBe(200);
+  expect((await write(path, read.body['data'] as JsonObject)).body['errors']).toBeUndefined();
+});
