@@ -135,6 +135,12 @@ export class ControlPlane {
   }
 }
 
+/** Returns a nested field as a string, or an empty string if it is missing. Other types are formatted as JSON. */
+export function getString(object: unknown, ...path: readonly string[]): string {
+  const value = path.reduce((parent, name) => (isObject(parent) ? parent[name] : undefined), object) ?? '';
+  return typeof value === 'string' ? value : JSON.stringify(value);
+}
+
 function isRunning(child: ChildProcess): boolean {
   return child.exitCode === null && child.signalCode === null;
 }

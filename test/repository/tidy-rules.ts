@@ -44,7 +44,9 @@ const keyParsers = [
   // This file validates each PGP key with `checkPgpKey` before parsing it.
   /^packages\/seal\/src\/pgp-keys\.ts$/,
   // These packages do not run in a node.
-  /^packages\/(cli|dev-cluster)\//,
+  /^packages\/(cli|client|dev-cluster)\//,
+  // This file receives only PEM that was validated when it was configured.
+  /^packages\/net\/src\/tls-options\.ts$/,
   // These files parse only the node's own keys, or certificates already parsed during a TLS handshake.
   /^packages\/core\/src\/peers\/(peer-pin|pinned-credentials)\.ts$/,
   /^packages\/server\/src\/features\/cluster\/join-context\.ts$/,

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { checkServerIdentity } from 'node:tls';
 import { credentials, makeClientConstructor, Metadata } from '@grpc/grpc-js';
 import { createStaticKey } from '@lockstep/seal/static/static-seal';
 import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
@@ -133,10 +134,14 @@ export class DynamicTestNode {
   ): Promise<{ readonly [name: string]: unknown }> {
     const tls =
       trusts === 'cluster'
-        ? credentials.createSsl(readFileSync(this.caFile))
+        ? credentials.createSsl(readFileSync(this.caFile), null, null, {
+            checkServerIdentity: (_, certificate) => checkServerIdentity('127.0.0.1', certificate),
+          })
         : credentials.createSsl(null, null, null, { rejectUnauthorized: false });
     const service = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.ClusterService');
-    const client = new (makeClientConstructor(service, 'ClusterService'))(this.#grpcAddress, tls);
+    const client = new (makeClientConstructor(service, 'ClusterService'))(this.#grpcAddress, tls, {
+      'grpc.ssl_target_name_override': 'localhost',
+    });
     const metadata = new Metadata();
     metadata.set('x-vault-token', this.#cluster.rootToken);
     const definition = service[method];

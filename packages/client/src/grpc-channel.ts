@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
-import { checkServerIdentity } from 'node:tls';
+import { checkServerIdentity, createSecureContext } from 'node:tls';
 import { ChannelCredentials, type ChannelOptions, connectivityState, Client as GrpcClient } from '@grpc/grpc-js';
 import { loadSync, type MethodDefinition } from '@grpc/proto-loader';
 import type { Address } from './addresses.ts';
@@ -44,9 +44,10 @@ export function openChannel(address: Address, ca: string | undefined): GrpcClien
     ...(address.isIp && !address.isPlain ? { 'grpc.ssl_target_name_override': 'node.lockstep.invalid' } : {}),
   };
   const target = address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
+  const trust = ca === undefined ? {} : { ca, allowPartialTrustChain: true };
   const credentials = address.isPlain
     ? ChannelCredentials.createInsecure()
-    : ChannelCredentials.createSsl(ca === undefined ? null : Buffer.from(ca), null, null, {
+    : ChannelCredentials.createFromSecureContext(createSecureContext(trust), {
         checkServerIdentity: (_name, certificate) => checkServerIdentity(address.host, certificate),
       });
   return new GrpcClient(target, credentials, options);

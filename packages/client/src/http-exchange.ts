@@ -1,5 +1,7 @@
 import { Agent as PlainAgent, type IncomingMessage, request as plainRequest } from 'node:http';
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
+import { isIP } from 'node:net';
+import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 import type { Address } from './addresses.ts';
 import { responseBytesMax, socketsPerNodeMax } from './limits.ts';
 
@@ -24,12 +26,18 @@ export function openHttpNode(address: Address, tls: TlsSettings): HttpNode {
   if (address.isPlain) return { address, agent: new PlainAgent(common) };
   const agent = new TlsAgent({
     ...common,
-    ...(tls.ca === undefined ? {} : { ca: tls.ca }),
+    ...(tls.ca === undefined ? {} : { ca: tls.ca, allowPartialTrustChain: true }),
     ...(tls.cert === undefined || tls.key === undefined ? {} : { cert: tls.cert, key: tls.key }),
-    ...(tls.serverName === undefined ? {} : { servername: tls.serverName }),
+    ...(tls.serverName === undefined ? {} : buildServerNameOptions(tls.serverName)),
     rejectUnauthorized: tls.skipVerify !== true,
   });
   return { address, agent };
+}
+
+/** An IP address is verified, but not sent as SNI (RFC 6066, section 3). */
+function buildServerNameOptions(name: string): Pick<ConnectionOptions, 'servername' | 'checkServerIdentity'> {
+  if (isIP(name) === 0) return { servername: name };
+  return { checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate) };
 }
 
 export interface HttpRequest {

@@ -20,6 +20,16 @@ export function lowerCaseField(spec: FieldSpec<string>): FieldSpec<string> {
   };
 }
 
+/** Declares a string whose surrounding whitespace is removed, such as the final newline of a token read from a file. */
+export function trimmedField<T>(spec: FieldSpec<T>): FieldSpec<T> {
+  return {
+    ...spec,
+    canonical: (text) => text.trim(),
+    keepsSpelling: false,
+    parse: (name, raw) => spec.parse(name, typeof raw === 'string' ? raw.trim() : raw),
+  };
+}
+
 /** Declares a case-insensitive name. The handler receives it in the client's original case. */
 export function caseInsensitiveField<T>(spec: FieldSpec<T>): FieldSpec<T> {
   return withCanonicalForm(spec, lowerCase);

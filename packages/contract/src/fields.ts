@@ -240,13 +240,18 @@ export function withExactNumbers<T>(spec: FieldSpec<T>): FieldSpec<T> {
   return { ...spec, hasExactNumbers: true };
 }
 
+interface MapOptions extends BaseOptions {
+  /** The maximum length of one value, in characters. */
+  readonly valueMax?: number;
+}
 /** Declares a map of strings. Accepts an object, one "key=value" string, or a list of them. */
 export function mapField(
-  options: WithDefault<{ readonly [key: string]: string }>,
+  options: MapOptions & WithDefault<{ readonly [key: string]: string }>,
 ): FieldSpec<{ readonly [key: string]: string }>;
-export function mapField(options: BaseOptions): FieldSpec<{ readonly [key: string]: string } | undefined>;
-export function mapField(options: BaseOptions): FieldSpec<{ readonly [key: string]: string } | undefined> {
+export function mapField(options: MapOptions): FieldSpec<{ readonly [key: string]: string } | undefined>;
+export function mapField(options: MapOptions): FieldSpec<{ readonly [key: string]: string } | undefined> {
   const element = parseText({});
+  const parseValue = parseText({ max: options.valueMax ?? textLengthMax });
   return createField('map', options, (name, raw) => {
     const pairs: readonly (readonly [string, unknown])[] = isObject(raw)
       ? Object.entries(raw)
@@ -256,14 +261,14 @@ export function mapField(options: BaseOptions): FieldSpec<{ readonly [key: strin
             ? [raw]
             : throwFieldError(name, 'must be an object of strings')
         ).map((pair: unknown): readonly [string, unknown] => {
-          const source = element(name, pair);
+          const source = parseValue(name, pair);
           const at = source.indexOf('=');
           return at < 1
             ? throwFieldError(name, 'must hold elements of the form key=value')
             : [source.slice(0, at), source.slice(at + 1)];
         });
     if (pairs.length > listLengthMax) return throwFieldError(name, `must have at most ${listLengthMax} keys`);
-    return Object.fromEntries(pairs.map(([key, value]) => [element(name, key), element(`${name}.${key}`, value)]));
+    return Object.fromEntries(pairs.map(([key, value]) => [element(name, key), parseValue(`${name}.${key}`, value)]));
   });
 }
 

@@ -4,7 +4,7 @@ export interface OutboundRequest {
   readonly headers?: { readonly [name: string]: string };
   readonly body?: string | Uint8Array;
   /** PEM-encoded CA certificates to trust instead of the default trust store. */
-  readonly ca?: string;
+  readonly ca?: string | undefined;
   /** Timeout for the complete response. Defaults to the deadline of the calling request. */
   readonly timeoutMs?: number;
   /** Maximum response size. Defaults to 1 MiB. */

@@ -80,7 +80,6 @@ export const vaultFieldRules: readonly VaultFieldRule[] = [
   reject('cert certs/*', 'ocsp_this_update_max_age', notImplemented, 0),
   reject('database static-roles/*', 'password self_managed_password skip_import_rotation', notImplemented),
   reject('jwt,oidc config', 'jwks_pairs', 'use one mount for each jwks_url'),
-  reject('kubernetes config', 'use_annotations_as_alias_metadata', notImplemented, false),
   reject('ldap config', 'enable_samaccountname_login rotation_period rotation_schedule rotation_window', notImplemented),
   reject('pki *', 'cert_metadata', notImplemented),
   reject('pki roles/*', 'serial_number_source', notImplemented, 'json-csr'),

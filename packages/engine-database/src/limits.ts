@@ -14,7 +14,7 @@ export const connectionUrlLengthMax = 4096;
 /** Maximum hosts in `connection_url`. They are tried in turn, and share the connect timeout by default. */
 export const connectionHostsMax = 16;
 /** Maximum characters in a connection's settings as JSON, including certificates. */
-export const connectionDetailsLengthMax: number = 128 * 1024;
+export const connectionDetailsLengthMax: number = 640 * 1024;
 /** Maximum length of a username template. */
 export const usernameTemplateLengthMax = 1024;
 /** Maximum output length of each template function, because chained functions can grow a string exponentially. */

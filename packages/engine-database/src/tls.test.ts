@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { rootCertificates } from 'node:tls';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { createConnection } from 'mysql2/promise';
 import pg from 'pg';
@@ -131,6 +132,24 @@ describe.each(Object.entries(servers))('%s', (name, start) => {
     await engine.request('write', 'roles/app', { db_name: 'db', creation_statements: creationStatements });
     const result = await engine.request('write', 'try/db/app');
     expect(result.data).toMatchObject({ success: true });
+  });
+
+  test('trusts an intermediate CA in a large, indented bundle', async (context) => {
+    if (server === undefined) return context.skip(`${name} is not installed`);
+    const indent = (pem: string): string => pem.replaceAll(/^/gm, '  ');
+    const connection = server.connection('localhost', {
+      certificate: indent(client.certificate),
+      key: indent(client.key),
+    });
+    const configure = (ca: TestCa | undefined): Promise<unknown> =>
+      engine.request('write', 'config/bundle', {
+        ...connection,
+        [name === 'Redis' ? 'ca_cert' : 'tls_ca']: indent(
+          [...rootCertificates, ca?.intermediateCertificate].join('\n'),
+        ),
+      });
+    await expect(configure(untrustedCa)).rejects.toThrow(/certificate/i);
+    await configure(trustedCa);
   });
 
   test('an account can log in only with the certificate issued for it', async (context) => {

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import type { Socket } from 'node:net';
 import type { Client, Dispatcher } from 'undici';
+import { SecureContextCache } from './tls-options.ts';
 
 /**
  * An HTTP/1.1 client that keeps connections alive. Every request has a deadline and a response size limit. The client
@@ -12,6 +13,7 @@ export class HttpClient {
   readonly #active = new Set<Connection>();
   /** Idle connections, least recently used first. */
   readonly #idle: Connection[] = [];
+  readonly #contexts = new SecureContextCache();
 
   /**
    * Sends a request. Credentials in the URL are sent as Basic authentication (RFC 7617).
@@ -61,7 +63,7 @@ export class HttpClient {
       ...(localAddress === undefined ? {} : { localAddress }),
       connect:
         socket === undefined
-          ? { ca, signal: closed.signal }
+          ? { signal: closed.signal, ...(ca === undefined ? {} : { secureContext: this.#contexts.get({ ca }) }) }
           : (_, done) =>
               queueMicrotask(() =>
                 socket.destroyed ? done(new Error('connection closed'), null) : done(null, socket),
@@ -181,7 +183,9 @@ function buildHeaders({ username, password }: URL, given: HttpHeaders): Map<stri
   }
   for (const [name, value] of Object.entries(given)) {
     // undici accepts Host and Connection only as strings.
-    headers.set(name.toLowerCase(), [name, Array.isArray(value) && value.length === 1 ? value[0] : value]);
+    const single = Array.isArray(value) && value.length === 1 ? value[0] : value;
+    // A token that was read from a file often ends with a newline.
+    headers.set(name.toLowerCase(), [name, typeof single === 'string' ? single.trim() : single]);
   }
   return new Map(headers.values());
 }

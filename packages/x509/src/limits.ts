@@ -66,7 +66,9 @@ export const derKeyBytesMax = 8192;
 /**
  * Maximum blocks in one PEM field. Mozilla's root store has about 150, and OpenSSL parses each in under a millisecond.
  */
-export const pemBlocksMax = 200;
+export const pemBlocksMax = 320;
+/** Maximum length of the PEM CA bundle for an outbound connection: more than twice that of Mozilla's root store. */
+export const caBundleLengthMax: number = 512 * 1024;
 /**
  * Maximum self-signatures in an OpenPGP key. Limits the time spent verifying them. A key needs one per user ID and one
  * per subkey.

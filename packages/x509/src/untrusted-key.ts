@@ -18,6 +18,8 @@ import { certificateBytesMax, pemBlocksMax } from './limits.ts';
 import { encodePem, type PemBlock, parsePemBlocks } from './pem.ts';
 import { isPrivateKeyConsistent } from './key-consistency.ts';
 
+export { caBundleLengthMax } from './limits.ts';
+
 // Key checks for the formats that node:crypto does not parse: SSH and OpenPGP.
 export { checkEdwardsPoint, checkRsaNumbers } from './key-checks.ts';
 export { checkPgpKey } from './pgp-key-checks.ts';

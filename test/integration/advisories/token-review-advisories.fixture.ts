@@ -33,7 +33,7 @@ const reviews: { readonly [caseName: string]: readonly [Responder, number] } = {
 
 /** Builds a fake JWT whose subject selects the mock API server's response. */
 function buildToken(caseName: string): string {
-  const parts = [{ alg: 'RS256' }, { sub: caseName }].map((part) =>
+  const parts = [{ alg: 'RS256' }, { sub: caseName, aud: ['lockstep'] }].map((part) =>
     Buffer.from(JSON.stringify(part)).toString('base64url'),
   );
   return [...parts, 'c2lnbmF0dXJl'].join('.');

@@ -152,7 +152,7 @@ describe('peer port', () => {
     const channel = credentials.createSsl(readFileSync(cluster.files.caFile), key, cert, {
       checkServerIdentity: () => undefined,
     });
-    const client = new Client(anyNode().peer, channel);
+    const client = new Client(anyNode().peer, channel, { 'grpc.ssl_target_name_override': 'localhost' });
     const error = await new Promise<ServiceError>((resolve) => {
       const call = client.makeBidiStreamRequest<Buffer, Buffer>(
         receiveMethodPath,

@@ -48,7 +48,9 @@ function open(clientCertificate?: { readonly certificate: string; readonly priva
     clientCertificate === undefined
       ? [null, null]
       : [Buffer.from(clientCertificate.private_key), Buffer.from(clientCertificate.certificate)];
-  const client = new Client(node.files.grpc, ChannelCredentials.createSsl(caPem, ...own));
+  const client = new Client(node.files.grpc, ChannelCredentials.createSsl(caPem, ...own), {
+    'grpc.ssl_target_name_override': 'localhost',
+  });
   opened.push(client);
   return client;
 }

@@ -1,7 +1,7 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { isObject, textField } from '@lockstep/contract/fields';
 import { HttpClient, type HttpHeaders } from '@lockstep/net/http-client';
-import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
+import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { httpDeviceConcurrentRequestsMax } from '../limits.ts';
 import { QueuedSink } from '../queued-sink.ts';
 import { defineAuditDeviceType, type AuditDeviceType } from '../sink-kind.ts';
@@ -15,6 +15,7 @@ export const httpDevice: AuditDeviceType = defineAuditDeviceType({
     headers: textField({ description: 'JSON: {"Authorization": ["Bearer …"]}', default: '{}' }),
     ca_cert: textField({
       description: 'PEM CA certificate for verifying the server; defaults to the public CAs',
+      max: caBundleLengthMax,
       default: '',
     }),
     write_timeout: writeTimeoutField,

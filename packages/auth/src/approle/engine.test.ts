@@ -35,9 +35,16 @@ async function generateSecretId(
 const invalidCredentials = 'invalid-input: invalid role or secret ID';
 
 describe('AppRole login', () => {
+  it('ignores whitespace around the role ID and secret ID, as OpenBao does', async () => {
+    const mount = await createMount();
+    await mount.write('role/web/custom-secret-id', { secret_id: 'mine\n' });
+    const grant = await mount.logIn('login', { role_id: 'web-id\n', secret_id: ' mine\r\n' });
+    expect(grant.terms.policies).toEqual(['web']);
+  });
+
   it.each([
     ['an unknown role ID', { role_id: 'db-id' }],
-    ['a role ID with a newline', { role_id: 'web-id\n' }],
+    ['a role ID with an inner newline', { role_id: 'web-\nid' }],
     ['a wrong secret ID', { secret_id: 'guess' }],
     ['a secret ID in the wrong case', { secret_id: 'MINE' }],
   ])('returns the generic error for %s', async (_what, changed) => {

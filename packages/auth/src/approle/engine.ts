@@ -10,6 +10,7 @@ import {
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
+import { trimmedField } from '@lockstep/contract/canonical';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { applyAppRoleFact } from './apply.ts';
@@ -68,7 +69,7 @@ const login: Route<AppRoleFact> = route({
   path: 'login',
   summary: 'Log in with a role ID and secret ID',
   fields: {
-    role_id: textField({ description: 'Role ID', default: '', max: roleOrSecretIdLengthMax }),
+    role_id: trimmedField(textField({ description: 'Role ID', default: '', max: roleOrSecretIdLengthMax })),
     secret_id: secretIdField,
   },
   isPublic: true,

@@ -8,7 +8,7 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import { tokenSettingFields } from '@lockstep/contract/token-terms';
-import { aliasField } from '@lockstep/contract/canonical';
+import { aliasField, trimmedField } from '@lockstep/contract/canonical';
 import { legacyTokenFields } from '../roles/legacy-token-fields.ts';
 import { roleOrSecretIdLengthMax, secretIdUsesMax } from './limits.ts';
 
@@ -26,10 +26,12 @@ export const roleFields: typeof tokenSettingFields &
   ...tokenSettingFields,
   policies: legacyTokenFields.policies,
   period: legacyTokenFields.period,
-  role_id: textField({
-    description: 'Identifier of the role at login; generated if omitted',
-    max: roleOrSecretIdLengthMax,
-  }),
+  role_id: trimmedField(
+    textField({
+      description: 'Identifier of the role at login; generated if omitted',
+      max: roleOrSecretIdLengthMax,
+    }),
+  ),
   bind_secret_id: booleanField({ description: 'Require a secret ID at login; defaults to true' }),
   secret_id_bound_cidrs: listField({ description: 'CIDR blocks from which logins are allowed' }),
   bound_cidr_list: aliasField(

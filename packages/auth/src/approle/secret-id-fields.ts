@@ -1,3 +1,4 @@
+import { trimmedField } from '@lockstep/contract/canonical';
 import { fieldError } from '@lockstep/contract/errors';
 import {
   durationField,
@@ -41,11 +42,13 @@ export const secretIdFields: {
 };
 export type SecretIdFieldValues = FieldValues<typeof secretIdFields>;
 
-export const secretIdField: FieldSpec<string> = textField({
-  description: 'Secret ID',
-  default: '',
-  max: roleOrSecretIdLengthMax,
-});
+export const secretIdField: FieldSpec<string> = trimmedField(
+  textField({
+    description: 'Secret ID',
+    default: '',
+    max: roleOrSecretIdLengthMax,
+  }),
+);
 export const secretIdAccessorField: FieldSpec<string> = textField({
   description: 'Accessor of the secret ID',
   default: '',

@@ -18,9 +18,10 @@ function resolvePointer(claims: JsonObject, pointer: string): Json | undefined {
   );
 }
 
+/** Treats null as a missing claim, as Vault does. */
 function getOwnValue(value: unknown, name: string): Json | undefined {
-  if (Array.isArray(value)) return /^(0|[1-9]\d*)$/.test(name) ? value[Number(name)] : undefined;
-  return isObject(value) && Object.hasOwn(value, name) ? (value[name] as Json) : undefined;
+  if (Array.isArray(value)) return /^(0|[1-9]\d*)$/.test(name) ? (value[Number(name)] ?? undefined) : undefined;
+  return isObject(value) && Object.hasOwn(value, name) ? ((value[name] as Json) ?? undefined) : undefined;
 }
 
 /** Throws `invalid-input` unless the claims satisfy the role's `bound_claims`. */
@@ -94,8 +95,13 @@ export function mapClaimsToMetadata(role: JwtRole, claims: JsonObject): readonly
   return role.claimMappings.flatMap(({ claim, key }) => {
     const value = getClaim(claims, claim);
     if (value === undefined) return [];
-    if (typeof value !== 'string' || value.length > nameLengthMax)
+    if (typeof value !== 'string')
       throw new LockstepError('invalid-input', `error converting claim '${claim}' to string`);
+    if (value.length > nameLengthMax)
+      throw new LockstepError(
+        'invalid-input',
+        `claim '${claim}' is longer than ${nameLengthMax} characters; remove it from claim_mappings`,
+      );
     return [{ key, value }];
   });
 }

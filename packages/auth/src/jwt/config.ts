@@ -11,8 +11,9 @@ import {
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
-import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
-import { pemLengthMax } from '../signed-token/limits.ts';
+import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
+import { trimmedField } from '@lockstep/contract/canonical';
+import { tokenLengthMax } from '../signed-token/limits.ts';
 import { supportedAlgorithms, parsePemKeys } from '../signed-token/verify-signature.ts';
 import { type JwtConfig, jwtConfigCodec, type JwtFact } from './facts.generated.ts';
 import { requireIssuerReachable } from './issuer.ts';
@@ -45,12 +46,16 @@ export const configFields: {
   oidc_discovery_ca_pem: textField({
     description: 'CA certificate for the discovery URL, in PEM',
     default: '',
-    max: pemLengthMax,
+    max: caBundleLengthMax,
   }),
   oidc_client_id: textField({ description: 'OAuth client ID', default: '', max: nameLengthMax }),
-  oidc_client_secret: textField({ description: 'OAuth client secret', default: '', max: nameLengthMax }),
+  oidc_client_secret: trimmedField(textField({ description: 'OAuth client secret', default: '', max: tokenLengthMax })),
   jwks_url: textField({ description: "URL of the issuer's JSON Web Key Set", default: '', max: urlLengthMax }),
-  jwks_ca_pem: textField({ description: 'CA certificate for the JWKS URL, in PEM', default: '', max: pemLengthMax }),
+  jwks_ca_pem: textField({
+    description: 'CA certificate for the JWKS URL, in PEM',
+    default: '',
+    max: caBundleLengthMax,
+  }),
   jwt_validation_pubkeys: listField({
     description: 'Public keys that verify tokens, in PEM; an alternative to the URLs',
     default: [],

@@ -2,6 +2,7 @@
 // Connect).
 import { type Call, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
+import { trimmedField } from '@lockstep/contract/canonical';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
@@ -26,7 +27,7 @@ const clientNonce = textField({
   max: nameLengthMax,
 });
 // The field limit is deliberately above the JWT length limit, which the JWT parser enforces with its own error.
-const jwtField = textField({ description: 'Signed JWT', default: '', max: 2 * tokenLengthMax });
+const jwtField = trimmedField(textField({ description: 'Signed JWT', default: '', max: 2 * tokenLengthMax }));
 const authUrlFields = {
   role,
   redirect_uri: textField({

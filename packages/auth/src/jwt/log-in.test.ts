@@ -38,6 +38,25 @@ async function tryLogin(role: Raw, claims: Raw): Promise<string> {
   return user === '' ? refused.replace('invalid-input: ', '') : user;
 }
 
+it('ignores whitespace around a token', async () => {
+  const mount = await createMount({ bound_subject: 'ann' });
+  expect((await mount.logIn(` ${validToken}\r\n`)).alias?.name).toBe('ann');
+});
+
+// The results are those of OpenBao 2.7.
+it.each([
+  [{ claim_mappings: { stage: 'stage' } }, { stage: null }, 'ann'],
+  [{ claim_mappings: { '/a/0': 'a', '/b/c': 'b' } }, { a: [null], b: { c: null } }, 'ann'],
+  [{}, { nbf: null, iat: null, exp: now + 60 }, 'ann'],
+  [{ claim_mappings: { stage: 'stage' } }, { stage: 1 }, "error converting claim 'stage' to string"],
+  [{ claim_mappings: { stage: 'stage' } }, { stage: true }, "error converting claim 'stage' to string"],
+  [{ bound_claims: { stage: null } }, { stage: null }, 'error validating claims: claim "stage" is missing'],
+  [{ user_claim: 'name' }, { name: null }, 'claim "name" not found in token'],
+  [{ groups_claim: 'teams' }, { teams: null }, 'failed to fetch groups: "teams" claim not found in token'],
+])('role %j with the non-string claims %j: %s', async (role, claims, result) => {
+  expect(await tryLogin({ bound_subject: 'ann', ...role }, { ...current, ...claims })).toBe(result);
+});
+
 describe('an invalid token', () => {
   const [header = '', claims = '', signature = ''] = validToken.split('.');
   const malformed = 'invalid-input: unsupported or malformed token';
@@ -47,7 +66,7 @@ describe('an invalid token', () => {
     ['no signature', `${header}.${claims}.`, malformed],
     ['five parts', `${validToken}.a.b`, malformed],
     ['padding', `${header}=.${claims}.${signature}`, malformed],
-    ['a newline', `${validToken}\n`, malformed],
+    ['an inner newline', `${header}.\n${claims}.${signature}`, malformed],
     ['an oversized payload', `${header}.${'a'.repeat(40_000)}.${signature}`, malformed],
     ['an unknown extension', `${encodePart({ alg: 'RS256', crit: ['x'], x: 1 })}.${claims}.${signature}`, malformed],
     ['an unencoded payload', `${encodePart({ alg: 'RS256', b64: false })}.${claims}.${signature}`, malformed],

@@ -3,7 +3,11 @@ import { request as httpsRequest } from 'node:https';
 import Provider from 'oidc-provider';
 import { certificate, listenTls, type TlsServer } from '../signed-token/tls-server.fixture.ts';
 
-export const testClient = { id: 'lockstep', secret: 'a-client-secret-of-some-length' };
+/** The secret is long, because some providers use a signed JWT as the client secret. */
+export const testClient: { readonly id: string; readonly secret: string } = {
+  id: 'lockstep',
+  secret: 'a-client-secret-'.repeat(128),
+};
 export const redirectUri = 'http://localhost:8250/oidc/callback';
 /** The mount's own callback URL, used in direct mode. */
 export const directCallbackUri = 'https://lockstep.example/v1/auth/oidc/oidc/callback';

@@ -31,7 +31,7 @@ export function validateTimeClaims(claims: JsonObject, leeways: Leeways, nowMs: 
 }
 
 function parseNumericDate(claim: unknown): number {
-  if (claim === undefined) return 0;
+  if (claim === undefined || claim === null) return 0;
   if (typeof claim !== 'number') throw createInvalidTokenError('iat, nbf and exp must be numbers');
   return claim;
 }

@@ -7,7 +7,7 @@ import { fetchMatchingPublicKeys } from '../signed-token/remote-document.ts';
 import { isSignedBy, parsePemKeys } from '../signed-token/verify-signature.ts';
 import type { KubernetesCluster } from './cluster.ts';
 import { configStorageKey } from './keys.ts';
-import { apiServerResponseBytesMax, concurrentTokenReviewsMax } from './limits.ts';
+import { apiServerResponseBytesMax, clockSkewMsMax, concurrentTokenReviewsMax } from './limits.ts';
 
 /** An authenticated Kubernetes service account. */
 export interface ServiceAccount {
@@ -16,15 +16,8 @@ export interface ServiceAccount {
   readonly uid: string;
   /** Audiences for which the account's token is valid. */
   readonly audiences: readonly string[];
-}
-
-/**
- * A service account token to verify. An undefined `audience` requires the API server's audience. An empty string
- * accepts any audience.
- */
-interface PresentedToken {
-  readonly jwt: string;
-  readonly audience: string | undefined;
+  /** Name of the Secret that holds a legacy token. Empty for other tokens. */
+  readonly secretName: string;
 }
 
 /**
@@ -34,13 +27,13 @@ interface PresentedToken {
 export async function authenticateServiceAccount(
   call: Call,
   cluster: KubernetesCluster,
-  { jwt, audience }: PresentedToken,
+  jwt: string,
 ): Promise<ServiceAccount | undefined> {
   const token = tryParseToken(jwt);
   if (token === undefined || !isFromIssuer(cluster, token)) return undefined;
   const { publicKeys, verifiesLocally } = cluster.config;
   if (publicKeys.length > 0 && !(await isSignedBy(parsePemKeys('pem_keys', publicKeys), token))) return undefined;
-  if (!verifiesLocally) return await reviewToken(call, cluster, { token, audience });
+  if (!verifiesLocally) return await reviewToken(call, cluster, token);
   if (publicKeys.length === 0) {
     const source = { url: `${cluster.url}/openid/v1/jwks`, ca: cluster.ca, bearer: cluster.reviewerToken ?? jwt };
     if (
@@ -48,7 +41,7 @@ export async function authenticateServiceAccount(
     )
       return undefined;
   }
-  return readAccountFromClaims(token, call.now, audience);
+  return readAccountFromClaims(token, call.now);
 }
 
 function tryParseToken(jwt: string): ParsedToken | undefined {
@@ -69,12 +62,10 @@ function isFromIssuer({ config }: KubernetesCluster, { claims }: ParsedToken): b
 async function reviewToken(
   call: Call,
   cluster: KubernetesCluster,
-  { token, audience }: { readonly token: ParsedToken; readonly audience: string | undefined },
+  token: ParsedToken,
 ): Promise<ServiceAccount | undefined> {
-  // Also ask the API server to accept the token's own audiences. The caller can then report a wrong audience separately
-  // from an invalid token.
-  const wanted = audience === undefined ? [] : [audience, ...getAudiences(token)].filter((one) => one !== '');
-  const audiences = wanted.length === 0 ? {} : { audiences: [...new Set(wanted)] };
+  // The caller checks the role's audience. Without this list, the API server would accept only its own audience.
+  const audiences = getAudiences(token);
   const response = await call
     .keep('reviews', () => new ReviewLimiter())
     .run(() =>
@@ -85,20 +76,25 @@ async function reviewToken(
         body: JSON.stringify({
           apiVersion: 'authentication.k8s.io/v1',
           kind: 'TokenReview',
-          spec: { token: token.text, ...audiences },
+          spec: { token: token.text, ...(audiences.length === 0 ? {} : { audiences }) },
         }),
         timeoutMs: issuerRequestTimeoutMs,
         responseBytesMax: apiServerResponseBytesMax,
       }),
     );
   if (response.status === 401 && cluster.reviewerToken === undefined) return undefined;
+  if (response.status === 403 && cluster.reviewerToken === undefined)
+    throw new LockstepError(
+      'denied',
+      'permission denied: the service account may not review its own token; grant it system:auth-delegator, or set token_reviewer_jwt',
+    );
   const review: unknown = response.ok ? await response.json().catch(() => undefined) : undefined;
   if (!isObject(review) || !isObject(review['status']))
     throw new LockstepError(
       'unavailable',
       `the TokenReview request failed: status ${response.status}${getStatusHint(response.status)}`,
     );
-  return readAccountFromReview(review['status'], audience);
+  return readAccountFromReview(review['status'], token);
 }
 
 function getStatusHint(status: number): string {
@@ -124,42 +120,44 @@ class ReviewLimiter {
 
 function readAccountFromReview(
   status: { readonly [name: string]: unknown },
-  audience: string | undefined,
+  token: ParsedToken,
 ): ServiceAccount | undefined {
   const { authenticated, user, audiences } = status;
   if (authenticated !== true || !isObject(user)) return undefined;
   // An API server that does not support audiences omits this field. In that case, treat the token as valid only for the
   // API server itself.
-  const reported = Array.isArray(audiences) ? audiences.filter((one) => typeof one === 'string') : [];
-  return parseAccount(user['username'], user['uid'], audience === undefined ? [] : reported);
+  const reported = Array.isArray(audiences) ? audiences : [];
+  return parseAccount(
+    token,
+    user['username'],
+    user['uid'],
+    getAudiences(token).filter((one) => reported.includes(one)),
+  );
 }
 
-/**
- * Extracts the service account from a verified token. Returns undefined if the token has expired. If `audience` is
- * undefined, the token's audiences must include the API server.
- */
-function readAccountFromClaims(
-  token: ParsedToken,
-  nowMs: number,
-  audience: string | undefined,
-): ServiceAccount | undefined {
-  const { exp, nbf, iss, sub } = token.claims;
+/** Extracts the service account from a verified token. Returns undefined outside the token's validity period. */
+function readAccountFromClaims(token: ParsedToken, nowMs: number): ServiceAccount | undefined {
+  const { exp, nbf, sub } = token.claims;
   const bound = token.claims['kubernetes.io'];
   // Reject expired tokens and legacy Kubernetes tokens without an expiry. Revocation of a legacy token cannot be
   // checked locally.
   if (typeof exp !== 'number' || nowMs >= exp * 1000) return undefined;
-  if (nbf !== undefined && !(typeof nbf === 'number' && nowMs >= nbf * 1000)) return undefined;
-  const audiences = getAudiences(token);
-  if (audience === undefined && !(typeof iss === 'string' && audiences.includes(iss))) return undefined;
+  if (nbf !== undefined && !(typeof nbf === 'number' && nowMs + clockSkewMsMax > nbf * 1000)) return undefined;
   const account = isObject(bound) ? bound['serviceaccount'] : undefined;
-  return parseAccount(sub, isObject(account) ? account['uid'] : undefined, audiences);
+  return parseAccount(token, sub, isObject(account) ? account['uid'] : undefined, getAudiences(token));
 }
 
-function parseAccount(username: unknown, uid: unknown, audiences: readonly string[]): ServiceAccount | undefined {
+function parseAccount(
+  { claims }: ParsedToken,
+  username: unknown,
+  uid: unknown,
+  audiences: readonly string[],
+): ServiceAccount | undefined {
   const [, namespace, name] =
     typeof username === 'string' ? (/^system:serviceaccount:([^:]+):([^:]+)$/.exec(username) ?? []) : [];
   if (namespace === undefined || name === undefined || typeof uid !== 'string' || uid === '') return undefined;
-  return { namespace, name, uid, audiences };
+  const secretName = claims['kubernetes.io/serviceaccount/secret.name'];
+  return { namespace, name, uid, audiences, secretName: typeof secretName === 'string' ? secretName : '' };
 }
 
 function getAudiences({ claims }: ParsedToken): readonly string[] {

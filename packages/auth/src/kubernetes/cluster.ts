@@ -3,8 +3,9 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
-import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
-import { pemLengthMax, tokenLengthMax } from '../signed-token/limits.ts';
+import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
+import { trimmedField } from '@lockstep/contract/canonical';
+import { tokenLengthMax } from '../signed-token/limits.ts';
 import { parsePemKeys } from '../signed-token/verify-signature.ts';
 import { type KubernetesConfig, kubernetesConfigCodec, type KubernetesFact } from './facts.generated.ts';
 import { configStorageKey } from './keys.ts';
@@ -13,7 +14,8 @@ import { resolveApiServerConnection } from './pod.ts';
 /** Resolved API server connection and token validation settings. */
 export interface KubernetesCluster {
   readonly url: string;
-  readonly ca: string;
+  /** Trust anchors in PEM, or undefined for the default trust store. */
+  readonly ca: string | undefined;
   /** Bearer token for the API server. If undefined, the client's own token is used. */
   readonly reviewerToken: string | undefined;
   readonly config: KubernetesConfig;
@@ -30,22 +32,27 @@ export const configFields: {
   readonly issuer: FieldSpec<string>;
   readonly disable_iss_validation: FieldSpec<boolean>;
   readonly verify_locally: FieldSpec<boolean>;
+  readonly use_annotations_as_alias_metadata: FieldSpec<boolean>;
 } = {
-  kubernetes_host: textField({
-    description: 'URL of the API server; defaults to the local cluster when running in a pod',
-    default: '',
-  }),
+  kubernetes_host: trimmedField(
+    textField({
+      description: 'URL of the API server; defaults to the local cluster when running in a pod',
+      default: '',
+    }),
+  ),
   kubernetes_ca_cert: textField({
-    description: "CA certificate of the API server, in PEM; defaults to the pod's CA",
+    description: "CA certificate of the API server, in PEM; defaults to the pod's CA, or else the public CAs",
     default: '',
-    max: pemLengthMax,
+    max: caBundleLengthMax,
   }),
-  token_reviewer_jwt: textField({
-    description:
-      "Bearer token for TokenReview requests; defaults to the pod's token if the host may receive it, otherwise the token under review",
-    default: '',
-    max: tokenLengthMax,
-  }),
+  token_reviewer_jwt: trimmedField(
+    textField({
+      description:
+        "Bearer token for TokenReview requests; defaults to the pod's token if the host may receive it, otherwise the token under review",
+      default: '',
+      max: tokenLengthMax,
+    }),
+  ),
   pem_keys: listField({ description: 'Public keys in PEM, one of which must have signed each token', default: [] }),
   disable_local_ca_jwt: booleanField({ description: "Do not use the pod's CA certificate and token", default: false }),
   issuer: textField({ description: 'Required token issuer, if issuer validation is enabled', default: '' }),
@@ -55,10 +62,14 @@ export const configFields: {
       "Verify tokens with pem_keys or the API server's JWKS instead of TokenReview. This is faster, but tokens of deleted accounts or pods stay valid until they expire",
     default: false,
   }),
+  use_annotations_as_alias_metadata: booleanField({
+    description: "Copy the service account's vault.hashicorp.com/alias-metadata-KEY annotations to its alias metadata",
+    default: false,
+  }),
 };
 
 /**
- * Replaces the whole configuration, as in Vault. Throws if this node cannot resolve an API server URL and CA from it.
+ * Replaces the whole configuration, as in Vault. Throws if this node cannot resolve an API server URL from it.
  */
 export async function writeConfig(
   call: Call,
@@ -73,15 +84,21 @@ export async function writeConfig(
     issuer: fields.issuer,
     ignoresIssuer: fields.disable_iss_validation,
     verifiesLocally: fields.verify_locally,
+    usesAnnotations: fields.use_annotations_as_alias_metadata,
   };
+  if (config.usesAnnotations && call.factVersion < 4)
+    throw new LockstepError(
+      'failed-precondition',
+      'use_annotations_as_alias_metadata needs a finished upgrade; run `lockstep upgrade finish`',
+    );
+  if (/[^!-~]/.test(config.reviewerToken))
+    throw fieldError('token_reviewer_jwt', 'must be one line of printable ASCII without spaces');
   if (config.host !== '' && !/^https?:\/\/[^/]/.test(config.host))
     throw fieldError('kubernetes_host', 'must be an address such as https://10.96.0.1:443');
   checkTlsCertificates(config.caCertificate, 'kubernetes_ca_cert');
   parsePemKeys('pem_keys', config.publicKeys);
-  const { url, ca, isPodTokenWithheld } = await resolveApiServerConnection(call.environment, config);
+  const { url, isPodTokenWithheld } = await resolveApiServerConnection(call.environment, config);
   if (url === undefined) throw new LockstepError('invalid-input', 'no host provided');
-  if (ca === undefined)
-    throw fieldError('kubernetes_ca_cert', 'must be given: no CA certificate from a local pod is available');
   return {
     facts: [{ type: 'configWritten', ...config }],
     reply: isPodTokenWithheld ? { warnings: [podTokenWithheld] } : {},
@@ -107,6 +124,7 @@ function formatConfig(config: KubernetesConfig): JsonObject {
     issuer: config.issuer,
     disable_iss_validation: config.ignoresIssuer,
     verify_locally: config.verifiesLocally,
+    use_annotations_as_alias_metadata: config.usesAnnotations,
   };
 }
 
@@ -118,7 +136,7 @@ export async function resolveKubernetesCluster(call: Call): Promise<KubernetesCl
   const { value, unchanged } = observe(call.state, configStorageKey);
   const config = value === undefined ? defaultConfig : decodeConfig(value);
   const { url, ca, token } = await resolveApiServerConnection(call.environment, config);
-  if (url === undefined || ca === undefined)
+  if (url === undefined)
     throw new LockstepError(
       'failed-precondition',
       'could not load backend configuration: the mount has none, and this node is not running in a pod',

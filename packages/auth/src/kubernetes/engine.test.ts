@@ -64,7 +64,7 @@ describe.each([
     const expired = await api.accounts.token('shop/web', { issuedMs: mount.nowMs() - 3_601_000 });
     const early = await api.accounts.token('shop/web', { issuedMs: mount.nowMs() + 60_000 });
     for (const name of ['web', 'none'])
-      for (const jwt of ['x', `${header}.${claims}.`, `${valid}\n`, forged.join('.'), expired, early])
+      for (const jwt of ['x', `${header}.${claims}.`, `${valid} x`, forged.join('.'), expired, early])
         expect(await captureError(logIn(jwt, name))).toBe(permissionDenied);
     expect(await captureError(logIn(valid, 'none'))).toBe('invalid-input: invalid role name "none"');
   });
@@ -78,7 +78,7 @@ describe.each([
     ];
     expect((await logIn(forVault, 'vault')).metadata['role']).toBe('vault');
     expect(await captureError(logIn(forApi, 'vault'))).toContain('denied: invalid audience (aud) claim');
-    expect(await captureError(logIn(forVault))).toBe(permissionDenied);
+    expect((await logIn(forVault)).metadata['role']).toBe('web');
   });
 
   it('rejects accounts that are not bound to the role', async () => {
@@ -169,6 +169,12 @@ describe('API server requests', () => {
   });
 });
 
+it('verify_locally accepts a new token from an API server whose clock is ahead', async () => {
+  await configure({ verify_locally: true });
+  const token = await api.accounts.token('shop/web', { issuedMs: mount.nowMs() + 30_000 });
+  expect((await logIn(token)).displayName).toBe('shop-web');
+});
+
 it('rewriting the configuration discards cached keys', async () => {
   await configure({ verify_locally: true });
   const token = await api.accounts.token('shop/web');
@@ -212,7 +218,7 @@ describe('a configuration', () => {
   it.each([
     [{}, 'no host provided'],
     [{ kubernetes_host: 'cluster' }, 'kubernetes_host must be an address'],
-    [{ kubernetes_host: 'https://a' }, 'kubernetes_ca_cert must be given'],
+    [{ kubernetes_host: 'https://a', token_reviewer_jwt: 'a\nb' }, 'token_reviewer_jwt must be one line'],
     [{ kubernetes_host: 'https://a', kubernetes_ca_cert: 'x' }, 'kubernetes_ca_cert must be certificates in PEM'],
     [{ kubernetes_host: 'https://a', kubernetes_ca_cert: certificate, pem_keys: 'x' }, 'pem_keys must be public keys'],
   ])('%j is refused', async (raw, message) => {
@@ -230,6 +236,7 @@ describe('a configuration', () => {
       issuer: 'me',
       disable_iss_validation: true,
       verify_locally: false,
+      use_annotations_as_alias_metadata: false,
     });
     await configure({ issuer: 'me', disable_iss_validation: false });
     expect(await captureError(logIn(await api.accounts.token('shop/web')))).toBe(permissionDenied);

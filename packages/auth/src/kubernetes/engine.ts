@@ -1,6 +1,7 @@
 // Routes of the Kubernetes auth method. Pods log in with their service account token.
 import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
+import { trimmedField } from '@lockstep/contract/canonical';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
@@ -15,7 +16,7 @@ const nameFields = { name: roleNameField };
 const loginFields = {
   role: textField({ description: 'Role name', default: '' }),
   // The field limit is deliberately above the JWT length limit. The JWT parser rejects oversized tokens as invalid.
-  jwt: textField({ description: "The service account's token", default: '', max: 2 * tokenLengthMax }),
+  jwt: trimmedField(textField({ description: "The service account's token", default: '', max: 2 * tokenLengthMax })),
 };
 
 // biome-ignore format: a table, one row for each route

@@ -15,6 +15,8 @@ export interface KubernetesConfig {
   readonly issuer: string;
   readonly ignoresIssuer: boolean;
   readonly verifiesLocally: boolean;
+  /** Whether service account annotations become alias metadata. Requires fact version 4. */
+  readonly usesAnnotations: boolean;
 }
 export const kubernetesConfigCodec: wire.MessageCodec<KubernetesConfig> = wire.message({
   host: wire.text(1),
@@ -25,15 +27,16 @@ export const kubernetesConfigCodec: wire.MessageCodec<KubernetesConfig> = wire.m
   issuer: wire.text(6),
   ignoresIssuer: wire.bool(7),
   verifiesLocally: wire.bool(8),
+  usesAnnotations: wire.bool(9),
 });
 
 export interface KubernetesRole {
   readonly name: string;
   readonly accountNames: readonly string[];
   readonly namespaces: readonly string[];
-  /** A Kubernetes LabelSelector as JSON. */
+  /** A Kubernetes LabelSelector as JSON or YAML. */
   readonly namespaceSelector: string;
-  /** Required audience of the service account token. Empty means the API server's audience. */
+  /** Required audience of the service account token. Empty accepts any audience. */
   readonly audience: string;
   /** Source of the alias name: serviceaccount_uid or serviceaccount_name. */
   readonly aliasNameSource: string;

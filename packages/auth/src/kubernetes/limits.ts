@@ -9,3 +9,5 @@ export const labelSelectorLengthMax = 8192;
 export const concurrentTokenReviewsMax = 128;
 /** Maximum size of an API server response. A TokenReview includes the token and the account's groups. */
 export const apiServerResponseBytesMax: number = 256 * 1024;
+/** Tolerance for a token's `nbf` claim, as in the API server. Clients use a token as soon as it is issued. */
+export const clockSkewMsMax = 60_000;

@@ -1,18 +1,23 @@
 import type { Call, Decision, IssuedCredential, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
-import { isObject } from '@lockstep/contract/fields';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
-import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
-import { type KubernetesCluster, resolveKubernetesCluster } from './cluster.ts';
+import { parseIdentityMetadata } from '../identity/validate-fields.ts';
+import { resolveKubernetesCluster } from './cluster.ts';
 import {
   type KubernetesFact,
   type KubernetesLogin,
   kubernetesLoginCodec,
   type KubernetesRole,
 } from './facts.generated.ts';
-import { type Labels, parseLabelSelector } from './namespace-selector.ts';
-import { authenticateServiceAccount, type ServiceAccount } from './authenticate-account.ts';
+import { parseLabelSelector } from './namespace-selector.ts';
+import { authenticateServiceAccount } from './authenticate-account.ts';
+import {
+  type AliasMetadata,
+  type AuthenticatedClient,
+  fetchAliasMetadata,
+  fetchNamespaceLabels,
+} from './object-metadata.ts';
 import { kubernetesRoles } from './write-role.ts';
 
 /**
@@ -27,18 +32,15 @@ export async function logIn(
   if (fields.jwt === '') throw new LockstepError('invalid-input', 'missing jwt');
   const found = kubernetesRoles.find(call.state, fields.role);
   const cluster = await resolveKubernetesCluster(call);
-  // If the role does not exist, skip the audience check by passing ''. A client with a valid token then gets the
-  // "invalid role name" error below.
-  const audience = found === undefined ? '' : found.role.audience === '' ? undefined : found.role.audience;
-  const account = await authenticateServiceAccount(call, cluster, { jwt: fields.jwt, audience });
+  const account = await authenticateServiceAccount(call, cluster, fields.jwt);
   if (account === undefined) throw new LockstepError('denied', 'permission denied');
   if (found === undefined) throw new LockstepError('invalid-input', `invalid role name "${fields.role}"`);
   const { role } = found;
-  await requireBound(call, { role, account, cluster });
+  const details = await authorizeClient(call, role, { cluster, account, jwt: fields.jwt });
   return {
     expects: [found.unchanged, cluster.unchanged],
     reply: {},
-    login: buildGrant(role, {
+    login: buildGrant(role, details, {
       roleName: role.name,
       namespace: account.namespace,
       accountName: account.name,
@@ -48,18 +50,19 @@ export async function logIn(
   };
 }
 
-async function requireBound(
-  call: Call,
-  {
-    role,
-    account,
-    cluster,
-  }: {
-    readonly role: KubernetesRole;
-    readonly account: ServiceAccount;
-    readonly cluster: KubernetesCluster;
-  },
-): Promise<void> {
+/** Checks the client against the role, and returns its additional alias metadata. */
+async function authorizeClient(call: Call, role: KubernetesRole, client: AuthenticatedClient): Promise<AccountDetails> {
+  await requireBound(call, role, client);
+  return { secretName: client.account.secretName, annotations: await fetchAliasMetadata(call, client) };
+}
+
+interface AccountDetails {
+  readonly secretName: string;
+  readonly annotations: AliasMetadata;
+}
+
+async function requireBound(call: Call, role: KubernetesRole, client: AuthenticatedClient): Promise<void> {
+  const { account } = client;
   if (role.audience !== '' && !account.audiences.includes(role.audience))
     throw new LockstepError(
       'denied',
@@ -67,7 +70,7 @@ async function requireBound(
     );
   requireListed(role, account);
   if (isListed(role.namespaces, account.namespace)) return;
-  const labels = await fetchNamespaceLabels(call, cluster, account.namespace);
+  const labels = await fetchNamespaceLabels(call, client);
   if (!parseLabelSelector('bound_service_account_namespace_selector', role.namespaceSelector)(labels))
     throw namespaceDeniedError();
 }
@@ -89,30 +92,6 @@ function isListed(patterns: readonly string[], name: string): boolean {
   return patterns.some((pattern) => matchesGlob(pattern, name));
 }
 
-async function fetchNamespaceLabels(
-  call: Call,
-  { url, ca, reviewerToken }: KubernetesCluster,
-  namespace: string,
-): Promise<Labels> {
-  if (reviewerToken === undefined)
-    throw new LockstepError('failed-precondition', 'token_reviewer_jwt is needed to read the labels of namespaces');
-  const response = await call.fetch(`${url}/api/v1/namespaces/${encodeURIComponent(namespace)}`, {
-    ca,
-    headers: { authorization: `Bearer ${reviewerToken}` },
-    timeoutMs: issuerRequestTimeoutMs,
-  });
-  if (response.status === 403)
-    throw new LockstepError('denied', "cannot read the namespace's labels; allow the reviewer to get namespaces");
-  const body: unknown = response.ok ? await response.json().catch(() => undefined) : undefined;
-  if (!isObject(body) || !isObject(body['metadata']))
-    throw new LockstepError(
-      'unavailable',
-      `the API server did not return the namespace's labels: status ${response.status}`,
-    );
-  const { labels } = body['metadata'];
-  return isObject(labels) ? labels : {};
-}
-
 /**
  * Renews a token with the role's current settings, if the login JWT is still valid and the role still allows its
  * service account.
@@ -123,30 +102,43 @@ export async function renewLogin(call: Call, held: IssuedCredential): Promise<De
   if (found === undefined)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist during renewal`);
   requireListed(found.role, { name: login.accountName, namespace: login.namespace });
-  if (login.jwt !== '') await revalidateAccount(call, found.role, login);
-  return { expects: [found.unchanged], reply: {}, login: buildGrant(found.role, login) };
+  const details =
+    login.jwt === '' ? { secretName: '', annotations: {} } : await revalidateAccount(call, found.role, login);
+  return { expects: [found.unchanged], reply: {}, login: buildGrant(found.role, details, login) };
 }
 
 /** Repeats the login checks with the stored JWT, as OpenBao does. Throws `unavailable` if the API server fails. */
-async function revalidateAccount(call: Call, role: KubernetesRole, login: KubernetesLogin): Promise<void> {
+async function revalidateAccount(call: Call, role: KubernetesRole, login: KubernetesLogin): Promise<AccountDetails> {
   const cluster = await resolveKubernetesCluster(call);
-  const audience = role.audience === '' ? undefined : role.audience;
-  const account = await authenticateServiceAccount(call, cluster, { jwt: login.jwt, audience });
+  const account = await authenticateServiceAccount(call, cluster, login.jwt);
   if (account?.uid !== login.accountUid)
     throw new LockstepError('denied', 'the service account token is no longer valid, not renewing; log in again');
-  await requireBound(call, { role, account, cluster });
+  return await authorizeClient(call, role, { cluster, account, jwt: login.jwt });
 }
 
-function buildGrant(role: KubernetesRole, login: KubernetesLogin): LoginGrant {
+function buildGrant(
+  role: KubernetesRole,
+  { secretName, annotations }: AccountDetails,
+  login: KubernetesLogin,
+): LoginGrant {
   const metadata = {
     service_account_name: login.accountName,
     service_account_namespace: login.namespace,
-    service_account_secret_name: '',
+    service_account_secret_name: secretName,
     service_account_uid: login.accountUid,
   };
+  // Policy templates trust these keys, so an annotation must not replace them.
+  const reserved = Object.keys(metadata).find((key) => Object.hasOwn(annotations, key));
+  if (reserved !== undefined)
+    throw new LockstepError(
+      'invalid-input',
+      `alias metadata key "${reserved}" is reserved; remove the service account's annotation`,
+    );
+  const aliasMetadata = { ...annotations, ...metadata };
+  parseIdentityMetadata("the service account's alias metadata", aliasMetadata);
   const isByName = role.aliasNameSource === 'serviceaccount_name';
   return {
-    alias: { name: isByName ? `${login.namespace}/${login.accountName}` : login.accountUid, metadata },
+    alias: { name: isByName ? `${login.namespace}/${login.accountName}` : login.accountUid, metadata: aliasMetadata },
     groups: [],
     displayName: `${login.namespace}-${login.accountName}`,
     metadata: { ...metadata, role: role.name },

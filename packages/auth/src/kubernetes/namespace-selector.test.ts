@@ -14,16 +14,21 @@ describe('a selector', () => {
     [expressions({ key: 'team', operator: 'Exists' }, { key: 'other', operator: 'DoesNotExist' }), true],
     [{ matchLabels: { team: 'web' }, ...expressions({ key: 'other', operator: 'Exists' }) }, false],
   ])('%j: %s', (selector, matches) => {
-    const select = parseLabelSelector('selector', JSON.stringify(selector));
+    const select = parseLabelSelector('selector', JSON.stringify(selector, null, '\t'));
     expect(select({ team: 'web', tier: 'front' })).toBe(matches);
   });
 
   it.each([
-    ['team: web', 'must be a label selector in JSON'],
+    ['team: web', 'has "team"'],
+    ['{"matchLabels":', 'must be a label selector in JSON or YAML'],
+    ['matchLabels: {a: &x b, c: *x}', 'must be a label selector'],
+    ['matchLabels: {a: b}\n---\nmatchLabels: {c: d}', 'must be a label selector'],
+    ['matchLabels: {a: b}\nmatchLabels: {c: d}', 'must be a label selector'],
+    ['matchExpressions: [{key: a, operator: NotIn, values: [[b]]}]', 'has an invalid matchExpression'],
     ['[]', 'must be an object'],
     ['{}', 'must not be empty'],
     ['{"matchlabels":{"a":"b"}}', 'has "matchlabels"'],
-    ['{"matchLabels":{"a":1}}', 'must have string values'],
+    ['{"matchLabels":{"a":null}}', 'must have string values'],
     ['{"matchExpressions":{}}', 'must have a list'],
     ['{"matchExpressions":[{"key":"a","operator":"Equals","values":["b"]}]}', 'has an invalid matchExpression'],
     ['{"matchExpressions":[{"key":"a","operator":"In"}]}', 'has an invalid matchExpression'],

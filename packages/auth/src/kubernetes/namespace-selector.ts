@@ -1,5 +1,6 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { parse } from 'yaml';
 
 export interface Labels {
   readonly [key: string]: unknown;
@@ -7,22 +8,24 @@ export interface Labels {
 type Requirement = (labels: Labels) => boolean;
 
 /**
- * Parses a JSON Kubernetes LabelSelector (`matchLabels`, `matchExpressions`) into a predicate. Throws a field error if
+ * Parses a Kubernetes LabelSelector in JSON or YAML into a predicate. Throws a field error if
  * it is malformed or empty, since an empty selector would match every namespace.
  */
-export function parseLabelSelector(field: string, json: string): Requirement {
+export function parseLabelSelector(field: string, text: string): Requirement {
   const refuse = (rule: string, cause?: unknown): never => {
     throw fieldError(field, rule, { cause });
   };
   let selector: unknown;
   try {
-    selector = JSON.parse(json);
+    // Label values are strings, even if they look like numbers or booleans. JSON is a subset of YAML.
+    selector = parse(text, { schema: 'failsafe', customTags: ['null'], maxAliasCount: 0, logLevel: 'error' });
   } catch (cause) {
-    return refuse('must be a label selector in JSON, such as {"matchLabels":{"team":"web"}}', cause);
+    return refuse('must be a label selector in JSON or YAML, such as {"matchLabels":{"team":"web"}}', cause);
   }
   if (!isObject(selector)) return refuse('must be an object');
-  const { matchLabels = {}, matchExpressions = [], ...unknown } = selector;
-  const [unknownKey] = Object.keys(unknown);
+  const matchLabels = selector['matchLabels'] ?? {};
+  const matchExpressions = selector['matchExpressions'] ?? [];
+  const unknownKey = Object.keys(selector).find((key) => key !== 'matchLabels' && key !== 'matchExpressions');
   if (unknownKey !== undefined) return refuse(`has "${unknownKey}"; it can have matchLabels and matchExpressions`);
   if (!isObject(matchLabels) || Object.values(matchLabels).some((value) => typeof value !== 'string'))
     return refuse('must have string values in matchLabels');
@@ -35,14 +38,17 @@ export function parseLabelSelector(field: string, json: string): Requirement {
     ),
     ...matchExpressions.map((expression) => parseRequirement(expression) ?? refuse('has an invalid matchExpression')),
   ];
-  if (requirements.length === 0) return refuse('must not be empty');
+  if (requirements.length === 0)
+    return refuse('must not be empty; to allow all namespaces, set bound_service_account_namespaces to *');
   return (labels) => requirements.every((matches) => matches(labels));
 }
 
 function parseRequirement(expression: unknown): Requirement | undefined {
   if (!isObject(expression)) return undefined;
-  const { key, operator, values = [] } = expression;
-  if (typeof key !== 'string' || !Array.isArray(values)) return undefined;
+  const { key, operator } = expression;
+  const values = expression['values'] ?? [];
+  if (typeof key !== 'string' || !Array.isArray(values) || values.some((value) => typeof value !== 'string'))
+    return undefined;
   const isListed: Requirement = (labels) => values.includes(getLabel(labels, key));
   const exists: Requirement = (labels) => getLabel(labels, key) !== undefined;
   switch (operator) {

@@ -40,10 +40,10 @@ export const roleFields: typeof tokenSettingFields &
     max: boundNamesPerRoleMax,
   }),
   bound_service_account_namespace_selector: textField({
-    description: 'JSON LabelSelector for additional allowed namespaces',
+    description: 'LabelSelector for additional allowed namespaces, in JSON or YAML',
     max: labelSelectorLengthMax,
   }),
-  audience: textField({ description: "Required token audience; defaults to the API server's" }),
+  audience: textField({ description: 'Required token audience; by default, any audience is accepted' }),
   alias_name_source: textField({
     description:
       'Source of the alias name: serviceaccount_uid, or serviceaccount_name to keep the alias when an account is recreated',
@@ -60,7 +60,7 @@ export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): D
     namespaces: fields.bound_service_account_namespaces ?? before?.namespaces ?? [],
     namespaceSelector: fields.bound_service_account_namespace_selector ?? before?.namespaceSelector ?? '',
     audience: fields.audience ?? before?.audience ?? '',
-    aliasNameSource: fields.alias_name_source ?? before?.aliasNameSource ?? 'serviceaccount_uid',
+    aliasNameSource: (fields.alias_name_source ?? before?.aliasNameSource ?? '') || 'serviceaccount_uid',
     terms: updateTokenSettings(parseStoredTokenSettings(before?.terms), resolveLegacyFields(fields)),
     legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], fields),
   };

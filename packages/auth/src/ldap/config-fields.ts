@@ -10,6 +10,7 @@ import {
 } from '@lockstep/contract/fields';
 import { tokenSettingFields } from '@lockstep/contract/token-terms';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
+import { caBundleLengthMax } from '@lockstep/x509/untrusted-key';
 import { pageSizeMax, pemLengthMax, serverUrlsMax, ldapFieldLengthMax } from './limits.ts';
 
 const text = (description: string, max: number = ldapFieldLengthMax): FieldSpec<string | undefined> =>
@@ -61,7 +62,7 @@ const ldapFields: FieldSpecs<LdapFields> = {
   bindpass: text('Password for binddn'),
   discoverdn: flag('Find the user DN with an anonymous search'),
   anonymous_group_search: flag('Search for groups with an anonymous bind'),
-  certificate: text('CA certificate of the LDAP server, in PEM', pemLengthMax),
+  certificate: text('CA certificate of the LDAP server, in PEM', caBundleLengthMax),
   client_tls_cert: text('Client certificate for the LDAP server, in PEM', pemLengthMax),
   client_tls_key: text('Private key of the client certificate, in PEM', pemLengthMax),
   starttls: flag('Upgrade ldap:// connections with StartTLS'),

@@ -5,6 +5,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { redactError } from '@lockstep/contract/redact';
 import { Client, type Entry, ResultCodeError } from 'ldapts';
+import { normalizeTlsOptions, SecureContextCache } from '@lockstep/net/tls-options';
 import type { LdapConfig } from './facts.generated.ts';
 
 export type LdapConnection = Pick<Client, 'bind' | 'search'>;
@@ -18,18 +19,19 @@ const secureVersions: { readonly [version: string]: SecureVersion } = {
 
 /** Runs `operation` against each configured server until one responds. Throws `unavailable` if none does. */
 export async function withLdapConnection<T>(
-  call: Pick<Call, 'signal'>,
+  call: Pick<Call, 'signal' | 'keep'>,
   config: LdapConfig,
   operation: (directory: LdapConnection) => Promise<T>,
 ): Promise<T> {
+  const contexts = call.keep('tls-contexts', () => new SecureContextCache());
   let cause: unknown;
   for (const url of config.urls) {
     if (call.signal.aborted) break;
-    const client = createClient(config, url);
+    const client = createClient(config, url, contexts);
     const disconnect = (): void => void client.unbind().catch(() => undefined);
     call.signal.addEventListener('abort', disconnect, { once: true });
     try {
-      if (config.startsTls && !url.startsWith('ldaps:')) await client.startTLS(buildTlsOptions(config, url));
+      if (config.startsTls && !url.startsWith('ldaps:')) await client.startTLS(buildTlsOptions(config, url, contexts));
       return await operation(client);
     } catch (error) {
       if (error instanceof LockstepError) throw error;
@@ -42,7 +44,7 @@ export async function withLdapConnection<T>(
   throw new LockstepError('unavailable', `no LDAP server responded at ${config.urls.join(', ')}`, { cause });
 }
 
-function createClient(config: LdapConfig, url: string): Client {
+function createClient(config: LdapConfig, url: string, contexts: SecureContextCache): Client {
   let isUsed = false;
   // Block the library's automatic reconnect: the new connection would be anonymous and would send passwords without
   // StartTLS.
@@ -54,7 +56,7 @@ function createClient(config: LdapConfig, url: string): Client {
     url,
     timeout: config.requestSeconds * 1000,
     connectTimeout: config.connectSeconds * 1000,
-    ...(url.startsWith('ldaps:') ? { tlsOptions: buildTlsOptions(config, url) } : {}),
+    ...(url.startsWith('ldaps:') ? { tlsOptions: buildTlsOptions(config, url, contexts) } : {}),
     createConnection: ((port: number, host: string) => {
       preventReconnect();
       return connectPlainly(port, host);
@@ -66,15 +68,17 @@ function createClient(config: LdapConfig, url: string): Client {
   });
 }
 
-function buildTlsOptions(config: LdapConfig, url: string): ConnectionOptions {
-  return {
+function buildTlsOptions(config: LdapConfig, url: string, contexts: SecureContextCache): ConnectionOptions {
+  return normalizeTlsOptions({
     host: new URL(url).hostname.replace(/^\[(.*)\]$/, '$1'),
     rejectUnauthorized: !config.insecureTls,
-    minVersion: secureVersions[config.tlsMin] ?? 'TLSv1.2',
-    maxVersion: secureVersions[config.tlsMax] ?? 'TLSv1.3',
-    ...(config.caCertificate === '' ? {} : { ca: config.caCertificate }),
-    ...(config.clientKey === '' ? {} : { cert: config.clientCertificate, key: config.clientKey }),
-  };
+    secureContext: contexts.get({
+      minVersion: secureVersions[config.tlsMin] ?? 'TLSv1.2',
+      maxVersion: secureVersions[config.tlsMax] ?? 'TLSv1.3',
+      ...(config.caCertificate === '' ? {} : { ca: config.caCertificate }),
+      ...(config.clientKey === '' ? {} : { cert: config.clientCertificate, key: config.clientKey }),
+    }),
+  });
 }
 
 /** LDAP result codes `busy` and `unavailable`, which do not indicate a wrong password. */

@@ -77,8 +77,12 @@ export class RemoteDocumentCache<T> {
   async #fetch(call: Call, { url, ca, bearer }: DocumentSource): Promise<CacheEntry<T>> {
     const response = await call.fetch(url, {
       timeoutMs: issuerRequestTimeoutMs,
-      ...(ca === undefined ? {} : { ca }),
-      ...(bearer === undefined ? {} : { headers: { authorization: `Bearer ${bearer}` } }),
+      ca,
+      headers: {
+        // Kubernetes serves its JWKS only with the media type of RFC 7517, section 8.5.
+        accept: 'application/json, application/jwk-set+json, */*',
+        ...(bearer === undefined ? {} : { authorization: `Bearer ${bearer}` }),
+      },
     });
     const content = response.ok ? this.#read(await response.json().catch(() => undefined)) : undefined;
     if (content === undefined)

@@ -1,6 +1,7 @@
 import { Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { untilAborted } from '@lockstep/contract/until-aborted';
+import { normalizeTlsOptions } from '@lockstep/net/tls-options';
 import { limitResponseSize } from './limit-response-size.ts';
 
 /** Opens a TCP or Unix socket. Destroys it if `signal` aborts before it connects. */
@@ -20,7 +21,7 @@ export async function upgradeToTls(
   options: ConnectionOptions,
   signal: AbortSignal,
 ): Promise<TLSSocket> {
-  const stream = connectTls({ ...options, socket });
+  const stream = connectTls({ ...normalizeTlsOptions(options), socket });
   return await waitUntilReady(stream, { event: 'secureConnect', signal, begin: () => undefined });
 }
 

@@ -10,6 +10,7 @@ import type {
   CreateUserParams,
   StatementLogger,
 } from '@lockstep/database-plugin/database';
+import { markTrustAnchors, normalizePem } from '@lockstep/net/tls-options';
 import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
 import { bindStatement, quoteLiteral, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
@@ -48,8 +49,10 @@ class MysqlDatabase implements Database {
   constructor({ fields, password }: ConnectionDetails, logStatement: StatementLogger | undefined) {
     const login = { username: readStringSetting(fields, 'username'), password: password?.revealText() ?? '' };
     const address = parseConnectionUrl(readStringSetting(fields, 'connection_url'), login, {
-      ca: checkTlsCertificates(readStringSetting(fields, 'tls_ca'), 'tls_ca'),
-      certificateKey: checkTlsPrivateKey(readStringSetting(fields, 'tls_certificate_key'), 'tls_certificate_key'),
+      ca: markTrustAnchors(checkTlsCertificates(readStringSetting(fields, 'tls_ca'), 'tls_ca')),
+      certificateKey: normalizePem(
+        checkTlsPrivateKey(readStringSetting(fields, 'tls_certificate_key'), 'tls_certificate_key'),
+      ),
       serverName: readStringSetting(fields, 'tls_server_name'),
       isUnverified: readBooleanSetting(fields, 'tls_skip_verify'),
     });

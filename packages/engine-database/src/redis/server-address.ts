@@ -1,4 +1,3 @@
-import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { fieldError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -58,7 +57,7 @@ function buildTlsOptions(host: string, fields: JsonObject): ConnectionOptions {
   const name = serverName || host;
   return {
     rejectUnauthorized: !readBooleanSetting(fields, 'insecure_tls'),
-    ...(isIP(name) === 0 ? { servername: name } : {}),
+    servername: name,
     ...(ca ? { ca: checkTlsCertificates(ca, 'ca_cert') } : {}),
     ...(certificateKey ? { cert: certificateKey, key: checkTlsPrivateKey(certificateKey, 'tls_certificate_key') } : {}),
   };

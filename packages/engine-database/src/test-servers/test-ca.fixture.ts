@@ -28,6 +28,8 @@ export interface ServerTls extends KeyWithCertificate {
 }
 
 export interface TestCa extends KeyWithCertificate {
+  /** A certificate with the same name and key that is not self-signed, like that of an intermediate CA. */
+  readonly intermediateCertificate: string;
   /** Issues a certificate for a server on `localhost` or a client named `commonName`. */
   readonly issue: (commonName: string) => Promise<KeyWithCertificate>;
 }
@@ -42,7 +44,7 @@ export async function createTestCa(): Promise<TestCa> {
   const signer = loadSigningKey({ ...spec, pkcs8: caKey.pkcs8 });
   const name = (commonName: string): ReturnType<typeof buildSubjectName> =>
     buildSubjectName([], { commonName, serialNumber: undefined, userIds: [] });
-  const sign = async (commonName: string, isCa: boolean): Promise<KeyWithCertificate> => {
+  const sign = async (commonName: string, isCa: boolean, issuer = 'trial authority'): Promise<KeyWithCertificate> => {
     const { publicKey, pkcs8 } = isCa ? caKey : await generateKeyPair();
     const typeExtensions = isCa
       ? [buildCaBasicConstraints(undefined), defaultCaKeyUsage]
@@ -52,7 +54,7 @@ export async function createTestCa(): Promise<TestCa> {
         ];
     const content = {
       serial: generateSerial(randomBytes),
-      issuer: name('trial authority'),
+      issuer: name(issuer),
       subject: name(commonName),
       notBeforeMs: Date.now() - hourMs,
       notAfterMs: Date.now() + 24 * hourMs,
@@ -62,7 +64,11 @@ export async function createTestCa(): Promise<TestCa> {
     const certificate = writeCertificate(content, signer, selectSignatureAlgorithm(signer.record));
     return { certificate: `${encodePem('CERTIFICATE', certificate)}\n`, key: `${encodePem('PRIVATE KEY', pkcs8)}\n` };
   };
-  return { ...(await sign('trial authority', true)), issue: (commonName) => sign(commonName, false) };
+  return {
+    ...(await sign('trial authority', true)),
+    intermediateCertificate: (await sign('trial authority', true, 'root')).certificate,
+    issue: (commonName) => sign(commonName, false),
+  };
 }
 
 function expectNoOffload(): never {

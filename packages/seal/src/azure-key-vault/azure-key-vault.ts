@@ -1,6 +1,7 @@
 import type { TokenCredential } from '@azure/identity';
 import { SealError, type SealFault } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
+import { markTrustAnchors } from '@lockstep/net/tls-options';
 import type { KeyService } from '../envelope-seal.ts';
 import { classifyHttpStatus, createKmsError } from '../kms-error.ts';
 import { loadOptionalPackage } from '../optional-package.ts';
@@ -39,7 +40,7 @@ export async function createAzureKeyVaultService(settings: AzureKeyVaultSettings
   const credential = await createCredential(settings);
   const options = {
     retryOptions: { maxRetries: 0 },
-    ...(caPem === undefined ? {} : { tlsOptions: { ca: caPem } }),
+    ...(caPem === undefined ? {} : { tlsOptions: { ca: markTrustAnchors(caPem) } }),
     // The SDK checks the authentication challenge against the vault's domain. Skip that with a custom authority,
     // because a private vault's host name may not match.
     disableChallengeResourceVerification: settings.authorityHost !== undefined,
@@ -82,7 +83,7 @@ async function createCredential(settings: AzureKeyVaultSettings): Promise<TokenC
   const { tenantId, clientId, clientSecret, authorityHost, caPem } = settings;
   const options = {
     retryOptions: { maxRetries: 0 },
-    ...(caPem === undefined ? {} : { tlsOptions: { ca: caPem } }),
+    ...(caPem === undefined ? {} : { tlsOptions: { ca: markTrustAnchors(caPem) } }),
     // Disable instance discovery for a custom authority host. Discovery asks Azure's public cloud, which does not know
     // private hosts.
     ...(authorityHost === undefined ? {} : { authorityHost, disableInstanceDiscovery: true }),

@@ -13,6 +13,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { type AuditFact, auditFacts, type DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
 import { auditDevicesKey, readAuditDevices } from '@lockstep/engine-system/audit/records';
 import { mountDescriptionLengthMax, auditDevicesMax } from '@lockstep/engine-system/limits';
+import { caBundleLengthMax } from '@lockstep/x509/untrusted-key';
 import type { AuditDeviceConfig } from './audit-config.ts';
 import type { NodeAuditDevices } from './node-devices.ts';
 import { createAuditQueryRoute } from './query-route.ts';
@@ -100,7 +101,11 @@ function enableRoute(params: AuditRouteOptions): Route<AuditFact> {
         default: '',
         max: mountDescriptionLengthMax,
       }),
-      options: mapField({ description: 'Common and type-specific device options', default: {} }),
+      options: mapField({
+        description: 'Common and type-specific device options',
+        default: {},
+        valueMax: caBundleLengthMax,
+      }),
       local: booleanField({ description: 'Stored for compatibility; has no effect', default: false }),
     },
     handle: async (call, fields) => {

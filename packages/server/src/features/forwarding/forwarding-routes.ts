@@ -25,7 +25,8 @@ import {
   readForwardedMounts,
   readSourceVaultConfig,
 } from '@lockstep/engine-system/forwarding/records';
-import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
+import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
+import { trimmedField } from '@lockstep/contract/canonical';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { Host } from '../../request/host.ts';
 import { fetchFromSourceVault } from './fetch-old-vault.ts';
@@ -39,7 +40,6 @@ import {
 } from './limits.ts';
 
 const route = createRouteFactory<ForwardingFact>();
-const caLengthMax = 64 * 1024;
 const tokenLengthMax = 512;
 
 /** Returns the `sys/forwarding` routes, which configure the Vault to migrate from and its forwarded mounts. */
@@ -97,12 +97,14 @@ function configureRoute(host: Pick<Host, 'areExternalCallsAllowed'>): Route<Forw
       ca_cert: textField({
         description: 'PEM CA certificates for verifying the old Vault',
         default: '',
-        max: caLengthMax,
+        max: caBundleLengthMax,
       }),
-      token: textField({
-        description: 'Token used at the old Vault for locally authenticated clients; unchanged if omitted',
-        max: tokenLengthMax,
-      }),
+      token: trimmedField(
+        textField({
+          description: 'Token used at the old Vault for locally authenticated clients; unchanged if omitted',
+          max: tokenLengthMax,
+        }),
+      ),
       timeout: durationField({
         description: 'Timeout for requests to the old Vault',
         default: defaultForwardingTimeoutSeconds,

@@ -39,7 +39,9 @@ beforeAll(async () => {
       return await handler(request);
     },
   });
-  client = new Client(`127.0.0.1:${listener.port}`, ChannelCredentials.createSsl(Buffer.from(testCertificate.cert)));
+  client = new Client(`127.0.0.1:${listener.port}`, ChannelCredentials.createSsl(Buffer.from(testCertificate.cert)), {
+    'grpc.ssl_target_name_override': 'localhost',
+  });
 });
 afterAll(async () => {
   client.close();

@@ -1,7 +1,6 @@
 /** Maximum number of webhooks. The leader matches every event against each one, and holds a connection for each. */
 export const webhooksMax = 32;
 export const webhookNameLengthMax = 64;
-export const webhookCaPemLengthMax: number = 64 * 1024;
 /** Minimum and maximum size of a signing key, from the Standard Webhooks specification. */
 export const webhookSigningKeyBytesMin = 24;
 export const webhookSigningKeyBytesMax = 64;

@@ -3,7 +3,7 @@ import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
-import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
+import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import type { Host } from '../../../request/host.ts';
 import { eventPathFilterLengthMax, eventTypeFilterLengthMax } from '../limits.ts';
 import type { Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
@@ -36,7 +36,7 @@ export const webhookFields: FieldSpecs<Values> = {
   path: textField({ description: 'Send only events at or below this path', max: eventPathFilterLengthMax }),
   ca_cert: textField({
     description: "PEM CA certificates to trust instead of the system's",
-    max: limits.webhookCaPemLengthMax,
+    max: caBundleLengthMax,
   }),
   timeout: durationField({ description: 'How long one attempt may take' }),
   max_attempts: integerField({

@@ -1,0 +1,61 @@
+// Reads namespace labels and service account annotations from the API server.
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { isObject } from '@lockstep/contract/fields';
+import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
+import type { ServiceAccount } from './authenticate-account.ts';
+import type { KubernetesCluster } from './cluster.ts';
+import type { Labels } from './namespace-selector.ts';
+
+/** An authenticated service account. Its `jwt` authenticates API requests if the cluster has no reviewer token. */
+export interface AuthenticatedClient {
+  readonly cluster: KubernetesCluster;
+  readonly account: ServiceAccount;
+  readonly jwt: string;
+}
+
+export type AliasMetadata = { readonly [key: string]: string };
+
+const annotationPrefix = 'vault.hashicorp.com/alias-metadata-';
+
+export async function fetchNamespaceLabels(call: Call, client: AuthenticatedClient): Promise<Labels> {
+  const { labels } = await fetchObjectMetadata(call, client, 'namespaces');
+  return isObject(labels) ? labels : {};
+}
+
+/** Returns the alias metadata in the service account's annotations, or none if the mount does not use annotations. */
+export async function fetchAliasMetadata(call: Call, client: AuthenticatedClient): Promise<AliasMetadata> {
+  if (!client.cluster.config.usesAnnotations) return {};
+  const { uid, annotations } = await fetchObjectMetadata(call, client, 'serviceaccounts');
+  if (uid !== client.account.uid)
+    throw new LockstepError('denied', 'the service account was recreated; use a new token');
+  return Object.fromEntries(
+    Object.entries(isObject(annotations) ? annotations : {})
+      .filter(([name]) => name.startsWith(annotationPrefix))
+      .map(([name, value]) => [name.slice(annotationPrefix.length), String(value)]),
+  );
+}
+
+/** Returns the ObjectMeta of the client's namespace or service account. */
+async function fetchObjectMetadata(
+  call: Call,
+  { cluster, account, jwt }: AuthenticatedClient,
+  resource: 'namespaces' | 'serviceaccounts',
+): Promise<{ readonly [name: string]: unknown }> {
+  const namespace = `namespaces/${encodeURIComponent(account.namespace)}`;
+  const path = resource === 'namespaces' ? namespace : `${namespace}/${resource}/${encodeURIComponent(account.name)}`;
+  const response = await call.fetch(`${cluster.url}/api/v1/${path}`, {
+    ca: cluster.ca,
+    headers: { authorization: `Bearer ${cluster.reviewerToken ?? jwt}` },
+    timeoutMs: issuerRequestTimeoutMs,
+  });
+  if (response.status === 404) throw new LockstepError('denied', `${path} does not exist`);
+  if (response.status === 403) {
+    const subject = cluster.reviewerToken === undefined ? 'service account' : 'reviewer';
+    throw new LockstepError('denied', `cannot read ${path}; allow the ${subject} to get ${resource}`);
+  }
+  const body: unknown = response.ok ? await response.json().catch(() => undefined) : undefined;
+  if (!isObject(body) || !isObject(body['metadata']))
+    throw new LockstepError('unavailable', `the API server did not return ${path}: status ${response.status}`);
+  return body['metadata'];
+}

@@ -1,0 +1,71 @@
+import { isIP } from 'node:net';
+import { type ConnectionOptions, createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+
+/**
+ * Adapts the options of an outbound TLS connection, so that settings that work in Go's crypto/tls also work here:
+ * - Every certificate in `ca` is a trust anchor (RFC 5280, section 6.1.1). By default, OpenSSL requires a self-signed one.
+ * - The server name defaults to `host`. An IP address is verified, but not sent as SNI (RFC 6066, section 3).
+ *
+ * It also repairs the whitespace of PEM text, because OpenSSL silently skips a block that is indented or on one line.
+ *
+ * @param options - If `servername` is an IP address, it replaces `host`, so the caller must pass a connected `socket`.
+ */
+export function normalizeTlsOptions({ servername, ...options }: ConnectionOptions): ConnectionOptions {
+  const { ca, cert, key } = options;
+  const name = servername ?? options.host;
+  return {
+    ...options,
+    ...(name === undefined ? {} : isIP(name) === 0 ? { servername: name } : { host: name }),
+    ...(typeof ca === 'string' && ca !== '' ? { ca: normalizePem(ca), allowPartialTrustChain: true } : {}),
+    ...(typeof cert === 'string' ? { cert: normalizePem(cert) } : {}),
+    ...(typeof key === 'string' ? { key: normalizePem(key) } : {}),
+  };
+}
+
+const pemBlock = /-----BEGIN ([A-Z0-9 ]{1,64})-----([^-]*)-----END \1-----/g;
+
+/** Rewrites each PEM block in the strict format of RFC 7468, section 3. */
+export function normalizePem(text: string): string {
+  return text.replaceAll(pemBlock, (_, label: string, body: string) => formatBlock(label, Buffer.from(body, 'base64')));
+}
+
+/** DER of OpenSSL's X509_CERT_AUX structure, with id-kp-serverAuth as the only trusted use. */
+const serverAuthTrust = Buffer.from('300c300a06082b06010505070301', 'hex');
+
+/**
+ * Marks each CA certificate of a PEM bundle as a trust anchor, like `openssl x509 -addtrust serverAuth`. Use it instead
+ * of {@link normalizeTlsOptions} for a library that does not pass `allowPartialTrustChain` to node:tls.
+ */
+export function markTrustAnchors(bundle: string): string {
+  return normalizePem(bundle).replaceAll(pemBlock, (block, label: string, body: string) =>
+    label === 'CERTIFICATE'
+      ? formatBlock('TRUSTED CERTIFICATE', Buffer.concat([Buffer.from(body, 'base64'), serverAuthTrust]))
+      : block,
+  );
+}
+
+function formatBlock(label: string, der: Buffer): string {
+  return `\n-----BEGIN ${label}-----\n${der.toString('base64').replaceAll(/.{1,64}/g, '$&\n')}-----END ${label}-----\n`;
+}
+
+/** Maximum entries of a {@link SecureContextCache}. A context with a system's CA bundle takes about a megabyte. */
+const cachedContextsMax = 64;
+
+/**
+ * An LRU cache of TLS client contexts. Parsing a large CA bundle blocks the event loop for tens of milliseconds, and an
+ * unauthenticated login can open a new connection.
+ */
+export class SecureContextCache {
+  readonly #contexts = new Map<string, SecureContext>();
+
+  /** Returns the context for the normalized `options`. PEM from a request must have passed x509/untrusted-key. */
+  get(options: SecureContextOptions): SecureContext {
+    const key = JSON.stringify(options);
+    const context = this.#contexts.get(key) ?? createSecureContext(normalizeTlsOptions(options));
+    this.#contexts.delete(key);
+    this.#contexts.set(key, context);
+    const [oldest = ''] = this.#contexts.keys();
+    if (this.#contexts.size > cachedContextsMax) this.#contexts.delete(oldest);
+    return context;
+  }
+}
