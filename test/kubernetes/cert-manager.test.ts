@@ -1,0 +1,197 @@
+// Issues and renews certificates with cert-manager's controllers, a real API server and a real node.
+import { execFile, spawnSync } from 'node:child_process';
+import { createPrivateKey, randomUUID, X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import {
+  type ControlPlane,
+  controlPlaneTimeoutMs,
+  getString,
+  type KubernetesObject,
+  startControlPlane,
+} from './control-plane.fixture.ts';
+
+/** The first build takes several minutes. Later ones use Go's build cache. */
+const buildTimeoutMs = 20 * 60_000;
+vi.setConfig({ testTimeout: 2 * controlPlaneTimeoutMs, hookTimeout: buildTimeoutMs });
+const corePath = '/api/v1/namespaces/shop';
+const certManagerPath = '/apis/cert-manager.io/v1/namespaces/shop';
+const kubernetesAuth = { kubernetes: { role: 'any-audience', serviceAccountRef: { name: 'issuer' } } };
+let started: ControlPlane | undefined;
+let plane: ControlPlane;
+let node: RealNode;
+let root: X509Certificate;
+
+beforeAll(async () => {
+  node = await openRealNode({ hasTls: true });
+  if (['go', 'kubectl'].some((program) => spawnSync(program, ['help']).status !== 0)) return;
+  started = await startControlPlane();
+  if (started === undefined) return;
+  plane = started;
+  await startCertManager();
+  await plane.request('POST', '/api/v1/namespaces', { metadata: { name: 'shop' } });
+  await plane.request('POST', `${corePath}/serviceaccounts`, { metadata: { name: 'issuer' } });
+  await configurePki();
+  await write('sys/auth/kubernetes', { type: 'kubernetes' });
+  await write('auth/kubernetes/config', {
+    kubernetes_host: plane.url,
+    kubernetes_ca_cert: plane.ca,
+    token_reviewer_jwt: plane.adminToken,
+  });
+  const role = {
+    bound_service_account_names: 'issuer',
+    bound_service_account_namespaces: 'shop',
+    token_policies: 'sign',
+  };
+  await write('auth/kubernetes/role/any-audience', role);
+  await write('auth/kubernetes/role/bound', { ...role, audience: 'vault://shop/bound', token_type: 'batch' });
+  await createIssuer('lockstep', kubernetesAuth);
+});
+beforeEach((context) => context.skip(started === undefined, 'Go, kubectl, etcd or kube-apiserver is not installed'));
+afterAll(async () => {
+  await Promise.all([started?.close(), node.close()]);
+});
+
+async function startCertManager(): Promise<void> {
+  const options = {
+    cwd: join(import.meta.dirname, 'cert-manager'),
+    env: { ...process.env, CGO_ENABLED: '0', KUBECONFIG: plane.kubeconfig, KUBECACHEDIR: plane.directory },
+    timeout: buildTimeoutMs,
+  };
+  const run = async (program: string, ...args: string[]): Promise<string> =>
+    (await promisify(execFile)(program, args, options)).stdout.trim();
+  const binary = join(plane.directory, 'cert-manager');
+  // Disabling optimization and debug information shortens the build.
+  await run('go', 'build', '-buildvcs=false', '-gcflags=all=-N -l -dwarf=false', '-ldflags=-s -w', '-o', binary);
+  const source = await run('go', 'list', '-m', '-f={{.Dir}}', 'github.com/cert-manager/cert-manager');
+  await run('kubectl', 'create', '--validate=false', '-f', join(source, 'deploy/crds'));
+  await plane.waitFor('the CRDs', () => plane.request('GET', `${certManagerPath}/issuers`).then(Boolean, () => false));
+  plane.spawn(binary, [plane.kubeconfig]);
+}
+
+async function configurePki(): Promise<void> {
+  for (const mount of ['root', 'pki'])
+    await write(`sys/mounts/${mount}`, { type: 'pki', config: { max_lease_ttl: '87600h' } });
+  const generated = await write('root/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '87600h' });
+  root = new X509Certificate(getString(generated, 'data', 'certificate'));
+  const request = await write('pki/intermediate/generate/internal', { common_name: 'Intermediate', key_type: 'ec' });
+  const signed = await write('root/root/sign-intermediate', {
+    csr: getString(request, 'data', 'csr'),
+    common_name: 'Intermediate',
+    ttl: '8760h',
+  });
+  await write('pki/intermediate/set-signed', {
+    certificate: `${getString(signed, 'data', 'certificate')}\n${root.toString()}`,
+  });
+  const role = {
+    allowed_domains: 'example.com',
+    allow_subdomains: true,
+    allowed_uri_sans: 'spiffe://*',
+    key_type: 'any',
+  };
+  await write('pki/roles/web', { ...role, require_cn: false });
+  await write('pki/roles/named', role);
+  await write('sys/policies/acl/sign', { policy: 'path "pki/sign*" { capabilities = ["update"] }' });
+}
+
+async function write(path: string, body: { readonly [name: string]: unknown }): Promise<unknown> {
+  const response = await node.call('POST', path, { body });
+  expect(response.status, response.text).toBeLessThan(300);
+  return response.body;
+}
+
+async function createIssuer(name: string, auth: KubernetesObject, path = 'pki/sign/web'): Promise<void> {
+  const vault = { server: node.files.http, caBundle: readFileSync(node.caFile, 'base64'), path, auth };
+  await plane.request('POST', `${certManagerPath}/issuers`, {
+    apiVersion: 'cert-manager.io/v1',
+    kind: 'Issuer',
+    metadata: { name },
+    spec: { vault },
+  });
+}
+
+/** Creates a Certificate and returns its name, which is also the name of its Secret. */
+async function createCertificate(spec: KubernetesObject, issuer = 'lockstep'): Promise<string> {
+  const name = randomUUID();
+  await plane.request('POST', `${certManagerPath}/certificates`, {
+    apiVersion: 'cert-manager.io/v1',
+    kind: 'Certificate',
+    metadata: { name },
+    spec: { secretName: name, issuerRef: { name: issuer }, privateKey: { algorithm: 'ECDSA' }, ...spec },
+  });
+  return name;
+}
+
+/** Waits for a revision, verifies the Secret's key and chain, and returns the leaf. Throws if issuance fails. */
+async function waitForCertificate(name: string, revision = 1): Promise<X509Certificate> {
+  await plane.waitFor(`revision ${revision} of the certificate`, async () => {
+    const { status } = await plane.request('GET', `${certManagerPath}/certificates/${name}`);
+    if (getString(status, 'lastFailureTime') !== '') throw new Error(JSON.stringify(status));
+    return Number(getString(status, 'revision')) >= revision;
+  });
+  const secret = await plane.request('GET', `${corePath}/secrets/${name}`);
+  const read = (key: string): string => atob(getString(secret, 'data', key));
+  const [leafPem = '', intermediatePem = ''] = read('tls.crt').split(/(?=-----BEGIN)/);
+  const [leaf, intermediate] = [new X509Certificate(leafPem), new X509Certificate(intermediatePem)];
+  expect(leaf.checkPrivateKey(createPrivateKey(read('tls.key')))).toBe(true);
+  expect([leaf.verify(intermediate.publicKey), intermediate.verify(root.publicKey)]).toEqual([true, true]);
+  expect(read('ca.crt')).toBe(root.toString());
+  return leaf;
+}
+
+const dnsNames = ['shop.example.com'];
+
+test('issues and renews a certificate', async () => {
+  await createIssuer('bound', { kubernetes: { ...kubernetesAuth.kubernetes, role: 'bound' } });
+  const name = await createCertificate({ dnsNames, duration: '1h', renewBefore: '59m45s' }, 'bound');
+  const first = await waitForCertificate(name);
+  const renewed = await waitForCertificate(name, 2);
+  await plane.request('DELETE', `${certManagerPath}/certificates/${name}`);
+  expect(renewed.validToDate.getTime()).toBeGreaterThan(first.validToDate.getTime());
+  expect(renewed.subjectAltName).toBe('DNS:shop.example.com');
+});
+
+test.each([
+  [
+    { dnsNames, commonName: dnsNames[0], privateKey: { algorithm: 'RSA' }, subject: { organizations: ['Shop'] } },
+    'DNS:shop.example.com',
+  ],
+  [{ dnsNames: ['*.example.com'], privateKey: { algorithm: 'Ed25519' } }, 'DNS:*.example.com'],
+  [
+    { dnsNames, ipAddresses: ['127.0.0.1'], usages: ['server auth', 'client auth'] },
+    'DNS:shop.example.com, IP Address:127.0.0.1',
+  ],
+  // https://github.com/cert-manager/istio-csr/issues/80
+  [{ uris: ['spiffe://cluster.local/ns/shop/sa/web'] }, 'URI:spiffe://cluster.local/ns/shop/sa/web'],
+])('issues %j', async (spec, names) => {
+  expect((await waitForCertificate(await createCertificate(spec))).subjectAltName).toBe(names);
+});
+
+test('reports a name that the role does not allow', async () => {
+  await expect(waitForCertificate(await createCertificate({ dnsNames: ['example.org'] }))).rejects.toThrow(
+    /Code: 400.*example\.org/,
+  );
+});
+
+// https://github.com/cert-manager/cert-manager/issues/4965
+test('names require_cn if a Certificate lacks a required common name', async () => {
+  await createIssuer('named', kubernetesAuth, 'pki/sign/named');
+  await expect(waitForCertificate(await createCertificate({ dnsNames }, 'named'))).rejects.toThrow('require_cn');
+});
+
+test('signs verbatim with an AppRole login', async () => {
+  await write('sys/auth/approle', { type: 'approle' });
+  await write('auth/approle/role/issuer', { role_id: 'issuer', token_policies: 'sign' });
+  const id = getString(await write('auth/approle/role/issuer/secret-id', {}), 'data', 'secret_id');
+  await plane.request('POST', `${corePath}/secrets`, { metadata: { name: 'approle' }, stringData: { id } });
+  await createIssuer(
+    'approle',
+    { appRole: { path: 'approle', roleId: 'issuer', secretRef: { name: 'approle', key: 'id' } } },
+    'pki/sign-verbatim',
+  );
+  const name = await createCertificate({ dnsNames, subject: { organizations: ['Shop'] } }, 'approle');
+  expect((await waitForCertificate(name)).subject).toBe('O=Shop');
+});
