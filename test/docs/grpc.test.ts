@@ -36,7 +36,7 @@ test('every command of docs/reference/grpc.md does what the page says', { timeou
     LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages/cli/src/main.ts'),
     LOCKSTEP_ADDR: node.files.http,
     LOCKSTEP_TOKEN: node.rootToken,
-    NODE: node.files.grpc,
+    NODE: node.files.grpc.replace('127.0.0.1', 'localhost'),
     CA: join(dirname(dirname(node.files.configFile)), 'ca.pem'),
     PROTOS: join(repositoryRoot, 'protos'),
   };

@@ -73,12 +73,16 @@ async function startCertManager(): Promise<void> {
 }
 
 async function configurePki(): Promise<void> {
-  for (const mount of ['root', 'pki'])
+  for (const mount of ['pki-root', 'pki'])
     await write(`sys/mounts/${mount}`, { type: 'pki', config: { max_lease_ttl: '87600h' } });
-  const generated = await write('root/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '87600h' });
+  const generated = await write('pki-root/root/generate/internal', {
+    common_name: 'Root',
+    key_type: 'ec',
+    ttl: '87600h',
+  });
   root = new X509Certificate(getString(generated, 'data', 'certificate'));
   const request = await write('pki/intermediate/generate/internal', { common_name: 'Intermediate', key_type: 'ec' });
-  const signed = await write('root/root/sign-intermediate', {
+  const signed = await write('pki-root/root/sign-intermediate', {
     csr: getString(request, 'data', 'csr'),
     common_name: 'Intermediate',
     ttl: '8760h',
