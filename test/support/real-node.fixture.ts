@@ -81,11 +81,6 @@ export class RealNode {
     return this.#cluster.metricsToken;
   }
 
-  /** Path of the CA certificate of the node's listeners. */
-  get caFile(): string {
-    return this.#cluster.caFile;
-  }
-
   get auditFile(): string {
     return this.config.audit[0]?.path ?? '';
   }
