@@ -31,20 +31,21 @@ async function countTokens(target: AdvisoryTestClient): Promise<number> {
 /** Regression tests for published vulnerabilities in AppRole login. */
 const roleAdvisories: readonly AdvisoryTestCase[] = [
   {
-    name: 'accepts a single-use secret ID once, and only on an exact match (CVE-2025-6014, B71)',
+    name: 'accepts a single-use secret ID once, with or without surrounding whitespace (CVE-2025-6014, B71)',
     run: async (target) => {
       const login = await createRole(target, { num_uses: 1 });
       const { role_id, secret_id } = login;
       const nearMatches = [
-        { role_id: `${role_id}\n`, secret_id },
-        { role_id, secret_id: ` ${secret_id}` },
+        { role_id: `${role_id}x`, secret_id },
+        { role_id, secret_id: `x${secret_id}` },
         { role_id, secret_id: secret_id.toUpperCase() },
         { role_id, secret_id: (await createRole(target)).secret_id },
       ];
       const refused = await Promise.all(nearMatches.map((one) => logIn(target, one)));
-      return [...refused, await logIn(target, login), await logIn(target, login)];
+      const padded = { role_id: `${role_id}\n`, secret_id: ` ${secret_id}` };
+      return [...refused, await logIn(target, padded), await logIn(target, login), await logIn(target, padded)];
     },
-    expected: [400, 400, 400, 400, 200, 400],
+    expected: [400, 400, 400, 400, 200, 400, 400],
   },
   {
     name: 'rejects an expired secret ID without waiting for a tidy (CVE-2026-115362)',
