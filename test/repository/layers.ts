@@ -73,6 +73,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/errors',
     'contract/fields',
     'contract/json',
+    'contract/lockout',
     'contract/plugin-file',
     'contract/secret',
     'contract/vault-fields',
