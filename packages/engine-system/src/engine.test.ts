@@ -48,7 +48,7 @@ test.each([
     pattern: /must not be longer/,
   },
   { name: 'a reserved path', path: 'mounts/sys/x', fields: kv, pattern: /path is already in use at sys\// },
-  { name: 'invalid characters', path: 'mounts/a b', fields: kv, pattern: /mount path may contain/ },
+  { name: 'invalid characters', path: 'mounts/a*b', fields: kv, pattern: /mount path may contain/ },
 ])('rejects $name without creating a mount', async ({ path, fields, pattern }) => {
   const engine = system();
   await expect(engine.request('write', path, fields)).rejects.toMatchObject({
