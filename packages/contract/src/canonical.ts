@@ -20,7 +20,7 @@ export function lowerCaseField(spec: FieldSpec<string>): FieldSpec<string> {
   };
 }
 
-/** Declares a string whose surrounding whitespace is removed, such as the final newline of a token read from a file. */
+/** Declares a string field that is trimmed of surrounding whitespace, such as the final newline of a token file. */
 export function trimmedField<T>(spec: FieldSpec<T>): FieldSpec<T> {
   return {
     ...spec,

@@ -9,8 +9,6 @@ export interface ClusterView {
    * has.
    */
   readonly rollback: () => StateRollback;
-  /**
-   * Looks up an auth mount by accessor. The mount may change before the request commits; such a change is not detected.
-   */
+  /** Looks up an auth mount by accessor. The request is not retried if the mount changes before the request commits. */
   readonly loginMount: (accessor: string) => { readonly path: string; readonly kind: string } | undefined;
 }

@@ -12,15 +12,15 @@ export interface EngineEvent {
   readonly dataPath?: string;
   readonly metadata?: { readonly [name: string]: string };
   /**
-   * Event metadata that is known only after the write is applied, such as a new version number. Maps each metadata name
-   * to a property of the object that `apply` returns for the last fact.
+   * Event metadata that is known only after the write is applied, such as a new version number. Each key is a metadata
+   * name. Each value names the property to copy from the result of the engine's `apply` function.
    */
   readonly fromResult?: { readonly [name: string]: string };
 }
 
 /**
- * Wraps a handler so that it publishes an event for each successful change. If the decision has an effect, the event is
- * published after the effect completes.
+ * Wraps a handler so that it publishes an event for each successful change. If the handler also changes an external
+ * system (`Decision.effect`), the event is published after that change.
  *
  * @param event - Builds the event from the request.
  * @example

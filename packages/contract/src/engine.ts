@@ -36,7 +36,7 @@ export type Expectation =
   /** The counter at `key` (see counter.ts) is below `limit`. */
   | { readonly kind: 'below'; readonly key: string; readonly limit: number };
 
-/** The value at `key`, with the precondition that it is unchanged when the decision is applied. */
+/** A stored value, and a precondition that the value is still the same when the request's writes are applied. */
 export interface ObservedValue {
   readonly value: Uint8Array | undefined;
   readonly unchanged: Expectation;
@@ -70,7 +70,7 @@ export interface Reply {
   readonly raw?: { readonly contentType: string; readonly body: Uint8Array };
   readonly auth?: AuthReply;
   readonly warnings?: readonly string[];
-  /** Set by the host when the decision creates a lease. */
+  /** Set by the server if the handler requested a lease. */
   readonly lease?: { readonly id: string; readonly ttlSeconds: number; readonly isRenewable: boolean };
   /** A custom HTTP status and headers, for protocols such as ACME. gRPC callers don't see them. */
   readonly http?: { readonly status: number; readonly headers: { readonly [name: string]: string } };
@@ -126,9 +126,9 @@ export interface Decision<Fact> {
   readonly effect?: (call: Call) => Promise<Decision<Fact>>;
   /** An error to return after the facts are recorded, such as a failed login that counts toward a lockout. */
   readonly refusal?: LockstepError;
-  /** The authenticated identity. The host issues a token and returns it. */
+  /** The identity that a login authenticated. The server issues a token for it and returns the token to the client. */
   readonly login?: LoginGrant;
-  /** Requests a lease. The host creates it and adds it to the reply. */
+  /** Requests a lease. The server creates it and adds it to the reply. */
   readonly lease?: LeaseGrant;
   /**
    * True if the reply contains a secret that is not written to the Raft log. The reply cannot be replayed, so a retry
@@ -146,7 +146,7 @@ export interface Decision<Fact> {
 export interface LeaseGrant {
   /** Requested TTL; 0 uses the mount's default. */
   readonly ttlSeconds: number;
-  /** The maximum lifetime, including renewals; 0 is the mount's maximum. */
+  /** The maximum lifetime, including renewals; 0 uses the mount's maximum. */
   readonly maxTtlSeconds: number;
   readonly isRenewable: boolean;
   /** The data that `renew` and `revoke` need to identify the credential. Stored encrypted. */
@@ -168,7 +168,7 @@ export interface LoginGrant {
   /** Metadata that appears in token lookups and the audit log. */
   readonly metadata: { readonly [key: string]: string };
   readonly terms: TokenSettings;
-  /** Lets the token renew after its role gains policies. Otherwise the host rejects renewal after any policy change. */
+  /** Allows renewing the token after policies are added to its role. By default, any policy change prevents renewal. */
   readonly allowsAddedPolicies?: boolean;
   /** Opaque data passed to the engine's `renew`. Includes at least the role used to log in. */
   readonly payload: Uint8Array;
@@ -305,7 +305,10 @@ export interface MountView {
   readonly maxLeaseTtlSeconds: number;
   /** User lockout settings of an auth mount. The defaults are Vault's. */
   readonly lockout?: LockoutSettings;
-  /** The token type for roles that specify none. `service` and `batch` override every role. */
+  /**
+   * The mount's token type setting. `service` and `batch` apply to every role; otherwise a role may choose its own
+   * type.
+   */
   readonly tokenKind?: TokenKind;
 }
 
@@ -328,7 +331,7 @@ export interface Route<Fact> {
   readonly needsSudo: boolean;
   /** Requires no token. */
   readonly isPublic: boolean;
-  /** Whether an idempotent retry replays the first reply, or issues a new secret that supersedes the first. */
+  /** How to handle a retry with the same idempotency key: return the first reply again, or replace the first secret. */
   readonly onRepeat: 'replay' | 'supersede';
   /** Receives the raw body (`call.body`) if the content type is not JSON. */
   readonly takesBody: boolean;

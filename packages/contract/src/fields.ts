@@ -24,7 +24,7 @@ export interface FieldSpec<T> {
   readonly canonical?: (text: string) => string;
   /** If true, `parse` returns the value as the client sent it instead of its canonical form. */
   readonly keepsSpelling?: boolean;
-  /** The field that this one is another name for. A policy's constraints on either name apply to both. */
+  /** Name of the field for which this field is an alias. A policy's constraints on either name apply to both. */
   readonly aliasOf?: string;
   /** A string that the handler splits at commas. The ACL checks each element. */
   readonly isCommaSeparated?: boolean;
@@ -33,7 +33,7 @@ export interface FieldSpec<T> {
    * ACL checks each item.
    */
   readonly itemFields?: Fields;
-  /** Receives numbers as they were written. See {@link withExactNumbers}. */
+  /** If true, the handler receives JSON numbers exactly as the client wrote them. See {@link withExactNumbers}. */
   readonly hasExactNumbers?: boolean;
   /** Validates and converts a raw value. Throws `invalid-input`, naming the field and the rule. */
   readonly parse: (name: string, raw: unknown) => T;
@@ -272,7 +272,7 @@ export function mapField(options: MapOptions): FieldSpec<{ readonly [key: string
   });
 }
 
-/** Reports whether `raw` counts as omitted, so that the field's default applies. */
+/** Reports whether `raw` is treated as an omitted value, so that the field's default applies. */
 export function isUnset(spec: FieldSpec<unknown>, raw: unknown): boolean {
   return raw === undefined || raw === null || (raw === '' && spec.takesEmpty === false);
 }

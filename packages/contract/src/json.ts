@@ -25,7 +25,10 @@ declare global {
   }
 }
 
-/** Matches every number that a double might print differently. A match inside a string only costs time. */
+/**
+ * Matches every number that might change if it is parsed as a double and printed again. It may also match inside a
+ * string, which is harmless: the slower, exact parser is then used.
+ */
 const inexactCandidate = /(?:^|[:,[])\s*(?:-0|-?\d+[.eE][\d.eE+-]*|-?\d{16,})\s*(?:[,\]}]|$)/;
 
 /**
@@ -35,7 +38,7 @@ const inexactCandidate = /(?:^|[:,[])\s*(?:-0|-?\d+[.eE][\d.eE+-]*|-?\d{16,})\s*
  * @throws {SyntaxError} If the text is not JSON. The message may quote the text.
  */
 export function parseExactJson(text: string): unknown {
-  // A reviver makes parsing several times slower, and most documents need none.
+  // Skip the exact parser if no number needs it, because a `JSON.parse` reviver is several times slower.
   if (!inexactCandidate.test(text)) return JSON.parse(text);
   return JSON.parse(text, (_key, value, { source }) =>
     typeof value === 'number' && source !== undefined && String(value) !== source ? JSON.rawJSON(source) : value,

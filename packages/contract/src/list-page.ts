@@ -1,4 +1,4 @@
-// Pagination of LIST by `after` and `limit`, as in OpenBao.
+// Paginates list requests with the `after` and `limit` fields, as OpenBao does.
 import { LockstepError } from './errors.ts';
 import { type FieldSpecs, type FieldSpec, integerField, textField } from './fields.ts';
 import type { ReadableState } from './state.ts';

@@ -10,6 +10,6 @@ export interface PluginFile {
   /** Command-line arguments for plugins that use Vault's protocol. `env` has their environment, as `NAME=value`. */
   readonly args?: readonly string[];
   readonly env?: readonly string[];
-  /** Reload counter. The plugin restarts when it changes. */
+  /** Number of times that an operator has reloaded the plugin. The plugin restarts when this number changes. */
   readonly reloads?: number;
 }

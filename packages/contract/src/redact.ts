@@ -52,7 +52,10 @@ function listEncodings(secret: string): readonly string[] {
   ];
 }
 
-/** Returns a secret as written literally and in SQL, JSON and URLs. Includes Go's variants, for plugins. */
+/**
+ * Returns the forms in which a secret may appear: unescaped, and escaped for SQL, JSON and URLs. Includes the escaping
+ * styles of Go, in which many plugins are written.
+ */
 export function listEscapedForms(secret: string): readonly string[] {
   const escaped = [secret, secret.replaceAll('\\', '\\\\')];
   const sql = escaped.flatMap((text) => ["'", '"', '`'].map((quote) => text.replaceAll(quote, quote + quote)));

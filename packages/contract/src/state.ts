@@ -54,8 +54,8 @@ export function memoizeParser<T extends object>(parse: (bytes: Uint8Array) => T)
 }
 
 /**
- * Wraps the state to remember each key's version when a request first reads it. The conflict check at commit uses these
- * versions to detect concurrent writes.
+ * Wraps the state so that it remembers each key's version when a request first reads it. These versions are checked
+ * again at commit, to detect concurrent writes.
  */
 export function trackReadVersions(state: ReadableState): ReadableState {
   const versions = new Map<string, number>();

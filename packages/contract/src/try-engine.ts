@@ -43,7 +43,7 @@ export interface TryEngineOptions {
   readonly from?: Call['from'];
   readonly fetch?: Call['fetch'];
   readonly environment?: Call['environment'];
-  /** Cluster view. The default resolves every accessor to a mount at `auth/<accessor>/`. */
+  /** Cluster information for the engine. By default, every accessor resolves to a mount at `auth/<accessor>/`. */
   readonly cluster?: Call['cluster'];
   readonly databasePlugins?: ReturnType<Call['databasePlugins']>;
   readonly passwordPolicy?: Call['passwordPolicy'];
@@ -62,9 +62,9 @@ export interface EngineHarness {
   readonly state: MemoryState;
   /** Runs a request to completion. Rejects with the LockstepError that a client would receive. */
   readonly request: (operation: Operation, path: string, raw?: { readonly [name: string]: unknown }) => Promise<Reply>;
-  /** Runs a login request and returns its grant. Rejects if the handler grants no login. */
+  /** Runs a login request and returns the authenticated identity. Rejects if the handler authenticates no client. */
   readonly logIn: (path: string, raw: { readonly [name: string]: unknown }) => Promise<LoginGrant>;
-  /** Runs the handler without recording its decision, so that a test can interleave other requests. */
+  /** Runs the handler and returns its result without applying it, so that a test can run other requests in between. */
   readonly decide: (
     operation: Operation,
     path: string,
@@ -72,7 +72,7 @@ export interface EngineHarness {
   ) => Promise<Decision<Uint8Array>>;
   /** Builds a `Call` for invoking a handler directly. */
   readonly call: (overrides?: Partial<Call>) => Call;
-  /** Checks a decision's expectations and applies its facts, without running its effect. */
+  /** Checks the preconditions of a handler's result and applies its facts. Does not call external systems. */
   readonly record: (
     decision: Decision<Uint8Array>,
   ) => { readonly kind: 'applied'; readonly reply: Reply } | { readonly kind: 'conflict' };
@@ -121,7 +121,7 @@ function buildMountView(options: TryEngineOptions): MountView {
   };
 }
 
-/** Reports whether `state` satisfies an expectation. */
+/** Reports whether `state` satisfies the precondition `expect`. */
 export function isExpectationMet(expect: Expectation, state: ReadableState): boolean {
   if (expect.kind === 'unchanged') return state.version(expect.key) === expect.version;
   if (expect.kind === 'absent') return state.get(expect.key) === undefined;
@@ -216,7 +216,7 @@ class EngineRunner {
     return { kind: 'applied', reply: typeof reply === 'function' ? reply(results) : reply };
   }
 
-  /** Records a decision, runs its chain of effects and returns the final reply. */
+  /** Applies a handler's result, runs any follow-up calls to external systems, and returns the final reply. */
   async settle(decision: Decision<Uint8Array>): Promise<Reply> {
     const recorded = this.record(decision);
     if (recorded.kind === 'conflict')

@@ -9,15 +9,16 @@ export interface VaultFieldRule {
   /** Matches the end of the request path. */
   readonly path: RegExp;
   readonly fields: readonly string[];
-  /** Why a value other than the default is rejected. Absent if the fields have no function on this path. */
+  /** Reason for rejecting a non-default value. If absent, the fields are accepted and ignored, as in Vault. */
   readonly rejection?: { readonly reason: string; readonly defaultValue: unknown };
 }
 
 /**
- * Validates the fields of a request that its route does not declare.
+ * Validates the request fields that the route does not declare.
  *
  * @param engine - Engine kind, or `sys`.
- * @returns The names that Vault does not know either. They deserve a warning, because they may be misspelled.
+ * @returns The field names that are also unknown to Vault. They may be misspelled, so the caller should warn about
+ * them.
  * @throws {LockstepError} `invalid-input` if a field asks for a Vault feature that Lockstep lacks.
  */
 export function validateUndeclaredFields(
@@ -52,7 +53,7 @@ const noReplication = 'Lockstep does not replicate between clusters';
 /** The rules for all engines. The first rule that matches a field applies. */
 // biome-ignore format: one row for each rule
 export const vaultFieldRules: readonly VaultFieldRule[] = [
-  // OpenBao declares these for another operation or a similar path, and does not use them here.
+  // OpenBao ignores these fields on these paths. It declares them only for another operation or a similar path.
   accept('approle secret-id', 'after limit'),
   accept('kv data/.+', 'version'),
   accept('kv metadata/.+', 'after limit'),
@@ -62,9 +63,10 @@ export const vaultFieldRules: readonly VaultFieldRule[] = [
   accept('pki (issue|sign|sign-verbatim)/*', 'issuer_ref'),
   accept('pki sign-verbatim(/*)?', 'alt_names common_name exclude_cn_from_sans ip_sans serial_number uri_sans user_ids'),
   accept('pki intermediate/(cross-sign|generate/*)|generate/intermediate/*', 'exported not_after not_before not_before_duration ttl'),
-  // Identity providers add this to an error response.
+  // OIDC providers add `error_uri` to the callback when a login fails.
   accept('jwt,oidc oidc/callback', 'error_uri'),
-  // Clients send a read response back. Only the path selects the record, because policies restrict only the path.
+  // Clients often write back an object that they read, including its identifying fields. Ignore those fields: only the
+  // path may select the record, because policies check only the path.
   accept('identity (entity|group)/name/*', 'id'),
 
   reject('jwt,oidc oidc/callback', 'id_token', 'tokens never pass through the browser'),

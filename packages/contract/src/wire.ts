@@ -370,7 +370,7 @@ export function message<S extends MessageShape>(shape: S): MessageCodec<MessageV
 type FactTable = { readonly [name: string]: readonly [number, MessageCodec<never> | AnyMessage] };
 // oxlint-disable-next-line typescript/no-explicit-any -- as above: `FactUnion` restores the type of each variant.
 type AnyMessage = MessageCodec<any>;
-/** The discriminated union for a fact table. Each variant has its message's fields, and its name as `type`. */
+/** The union type of all facts in the table `T`. Each variant has its message's fields and its name as `type`. */
 export type FactUnion<T extends FactTable> = {
   readonly [K in keyof T & string]: T[K] extends readonly [number, MessageCodec<infer V>]
     ? { readonly type: K } & V

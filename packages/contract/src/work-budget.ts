@@ -53,13 +53,13 @@ export function withWorkBudgetSync<T>(work: () => T): T {
   }
 }
 
-/** Runs `work` outside any budget that the calling context inherited. */
+/** Runs `work` without a CPU budget, even if the caller has one. */
 export function withoutWorkBudget<T>(work: () => T): T {
   return current.run(undefined, work);
 }
 
 /**
- * Charges work to the current budget. Does nothing outside a budget.
+ * Charges CPU time to the current request's budget. Does nothing if there is no budget.
  *
  * @param activity - Names the work in the error, for example `matching glob patterns`.
  * @param nanoseconds - Estimated CPU time.
@@ -93,7 +93,7 @@ export async function mapYielding<T, R>(items: Iterable<T>, map: (item: T) => R 
   return results;
 }
 
-/** Filters `items`, and yields as `mapYielding` does. */
+/** Filters `items`, yielding to the event loop every few milliseconds. */
 export async function filterYielding<T>(items: readonly T[], predicate: (item: T) => boolean): Promise<readonly T[]> {
   const matches = await mapYielding(items, predicate);
   return items.filter((_, at) => matches[at] === true);

@@ -32,7 +32,9 @@ export const idempotencyKeyLengthMax = 255;
 export const clientDisconnectCheckDelayMs = 25;
 /** Maximum size of a reply stored in an idempotency record, to keep the log small. */
 export const idempotencyReplyBytesMax: number = 64 * 1024;
-/** The state is fsynced at least this often while it changes, so that compaction can proceed. */
+/**
+ * Maximum interval between fsyncs of a changing state database. The Raft log is compacted only up to the synced state.
+ */
 export const stateFsyncIntervalMs = 1_000;
 /** Maximum number of tasks, such as RSA key generation, that may wait for a worker thread. */
 export const workerTaskQueueMax = 512;
@@ -59,13 +61,15 @@ export const stepsPerExternalOperationMax = 8;
 /** Maximum concurrent scheduled jobs that call external systems. */
 export const concurrentExternalJobsMax = 1_024;
 /**
- * Number of job slots shared by all external systems. When all are in use, only a system with no running job may start
- * one. This stops an unresponsive system from starving the others.
+ * Number of concurrent jobs that any external system may use. Beyond it, a job starts only if its system has no running
+ * job. This stops an unresponsive system from starving the others.
  */
 export const sharedJobSlotsMax = 64;
 /** Maximum concurrent scheduled jobs per external system, such as one database connection. */
 export const jobsPerExternalSystemMax = 16;
-/** Maximum concurrent scheduled jobs that call no external system. They can share one log entry and fsync. */
+/**
+ * Maximum concurrent scheduled jobs that call no external system. Concurrent jobs can share one log entry and fsync.
+ */
 export const concurrentInternalJobsMax = 512;
 /** Maximum number of scheduled jobs read from storage in one scan. */
 export const scheduledJobsPerScanMax = 1_024;
@@ -155,7 +159,7 @@ export const rootKeyWrapTimeoutMs = 8_000;
 /** Interval at which the leader checks whether the keyring needs rotating. Vault checks every five minutes. */
 export const keyRotationCheckIntervalMs = 10_000;
 
-/** Maximum time requests wait for an audit device to open. A slower device misses the first lines. */
+/** Maximum time that requests wait for an audit device to open. A device that opens later misses their audit lines. */
 export const auditDeviceOpenTimeoutMs = 2_000;
 /** Delay between attempts to open an audit device. */
 export const auditDeviceOpenRetryMs = 10_000;

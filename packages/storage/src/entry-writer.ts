@@ -38,7 +38,7 @@ export class EntryWriter {
     this.#load = load;
   }
 
-  /** Begins a transaction; the one before must have ended. */
+  /** Begins a transaction. The previous transaction must have ended. */
   begin(): void {
     assert(this.#savepoint === undefined, 'the previous transaction is still open');
     this.#savepoint = this.#undo.length;
@@ -95,7 +95,9 @@ export class EntryWriter {
     return cell;
   }
 
-  /** Returns the log entry's final writes, by storage key including the namespace and mount prefix. */
+  /**
+   * Returns the last write that this log entry made to each key. The map's keys include the namespace and mount prefix.
+   */
   writes(): ReadonlyMap<string, BufferedWrite> {
     assert(this.#savepoint === undefined, 'the entry has an unfinished transaction');
     return this.#writes;

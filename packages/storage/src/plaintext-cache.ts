@@ -24,7 +24,7 @@ export class PlaintextCache {
     return this.#youngBytes + this.#oldBytes;
   }
 
-  /** Returns the cached value. Its array keeps the same identity until the value changes or is evicted. */
+  /** Returns the cached value. The same array object is returned until the value changes or is evicted. */
   get(fullKey: string): VersionedValue | undefined {
     const young = this.#young.get(fullKey);
     if (young !== undefined) return young;
@@ -86,6 +86,6 @@ function estimateBytes(fullKey: string, cell: VersionedValue): number {
 function compact(cell: VersionedValue): VersionedValue {
   const { value, version } = cell;
   if (value.buffer.byteLength - value.length <= wastedBytesPerCachedValueMax) return cell;
-  // Buffer.slice() returns a view, and Buffer.from() allocates from a shared pool.
+  // Copy with `new Uint8Array`, because `Buffer.slice` returns a view and `Buffer.from` allocates from a shared pool.
   return { value: new Uint8Array(value), version };
 }

@@ -10,7 +10,10 @@ import { getPrefixUpperBound } from './state-key.ts';
  */
 export async function listKeysInRange(options: {
   readonly database: StateDatabase;
-  /** Queued writes by full key: true for a put, false for a deletion. */
+  /**
+   * Writes that have not reached LevelDB yet. Each key, with its mount prefix, maps to true for a put or false for a
+   * deletion.
+   */
   readonly pending: ReadonlyMap<string, boolean>;
   /** Key prefix of the mount. */
   readonly prefix: string;
@@ -28,7 +31,7 @@ export async function listKeysInRange(options: {
     const key = Buffer.from(fullKey);
     if (isPut && Buffer.compare(key, start) >= 0) added.push(key);
   }
-  // Read extra keys, because each queued deletion may remove one from the result.
+  // Read more keys than the limit, because each queued deletion may remove one from the result.
   const stored = await database
     .keys<Uint8Array>({
       gte: start,

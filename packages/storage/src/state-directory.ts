@@ -138,7 +138,7 @@ export async function openDatabase(path: string): Promise<StateDatabase> {
   const database: StateDatabase = new Level(path, {
     keyEncoding: 'utf8',
     valueEncoding: 'view',
-    // Encrypted values do not compress.
+    // Disable compression, because encrypted values do not compress.
     compression: false,
     writeBufferSize: levelDbWriteBufferBytes,
     cacheSize: levelDbBlockCacheBytes,
@@ -190,7 +190,7 @@ export async function readStateMetadata(
   };
 }
 
-/** Decodes a digest record. Returns undefined unless it was written at index `applied`. */
+/** Decodes the stored state digest. Returns undefined if it is stale, that is, not written at log index `applied`. */
 export function decodeStateDigestIfCurrent(record: Uint8Array | undefined, applied: LogIndex): Uint8Array | undefined {
   const found = record === undefined ? undefined : digestRecordCodec.decode(record);
   return found?.index === applied ? found.digest : undefined;
@@ -225,7 +225,7 @@ export async function syncLogFiles(path: string): Promise<void> {
     try {
       await syncPath(join(path, name));
     } catch (cause) {
-      // LevelDB deletes a log file only after syncing its contents to a table file.
+      // A missing log file is fine: LevelDB deletes one only after syncing its contents to a table file.
       if (!isMissing(cause)) throw cause;
     }
   }
@@ -310,7 +310,7 @@ async function initializeDatabase(
   database: StateDatabase,
   location: { readonly number: number; readonly path: string; readonly clusterId: string },
 ): Promise<StateMetadata> {
-  // Only the first database may be empty. Later ones are fully built before they are activated.
+  // An empty database is corrupt unless it is the node's first. Later ones are filled before they are activated.
   if (location.number !== 1)
     throw new LockstepError('corrupt', `state: the database in ${location.path} is empty, though it was installed`);
   const metadata = createEmptyMetadata();

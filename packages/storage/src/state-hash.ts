@@ -113,7 +113,7 @@ export class StateHash {
     return digest === undefined ? undefined : { index, digest };
   }
 
-  /** Wipes the digest key when the node is sealed. */
+  /** Wipes the secret key used for state digests. Called when the node is sealed. */
   wipeKey(): void {
     this.#hasher?.wipe();
     this.#hasher = undefined;

@@ -101,7 +101,7 @@ export class StateIntegrity {
     this.#marker.clear();
   }
 
-  /** Wipes the digest key when the node is sealed. */
+  /** Wipes the secret key used for state digests. Called when the node is sealed. */
   wipeKey(): void {
     this.#hash.wipeKey();
   }

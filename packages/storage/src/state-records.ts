@@ -29,7 +29,7 @@ export interface LastRestoreRecord {
   /** Log index at which the restore took effect. */
   readonly index: LogIndex;
   readonly savedId: string;
-  /** Lower bound for log timestamps after the restore. */
+  /** Minimum timestamp of the log entries that follow the restore. */
   readonly timeMs: number;
   /** Offset for value versions: a value's version is the log index of its last write plus this offset. */
   readonly versionOffset: number;

@@ -10,13 +10,13 @@ import {
   digestRecordCodec,
 } from './state-records.ts';
 
-/** Encoded values by storage key, including the mount prefix. An undefined value is a deletion. */
+/** Writes to store. Each key includes its mount prefix, and each value is encoded. An undefined value is a deletion. */
 export type StoredWrites = ReadonlyMap<string, Uint8Array | undefined>;
 
 interface Batch {
   readonly writes: Map<string, Uint8Array | undefined>;
   bytes: number;
-  /** Applied index of the database after this batch. */
+  /** Log index of the last entry whose writes are in this batch. */
   applied: LogIndex;
   control: SealConfigRecord | undefined;
   /** State digest at the applied index, if known. */

@@ -18,7 +18,7 @@ export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
       for (const dueKey of fact.dueKeys) deleteIdempotencyRecord(writer, dueKey);
       return undefined;
     case 'keysDropped': {
-      // Never delete the data of a mount that still exists. Mount ids are not reused, so it cannot be a disabled mount.
+      // Only the data of a removed mount may be deleted. Skip the deletion if the mount is still in the mount table.
       if (findMountById(writer.mount(rootNamespaceMounts.system), fact.mount) !== undefined) return undefined;
       const mount = writer.mount(MountId(fact.mount));
       for (const key of fact.keys) mount.delete(key);
@@ -43,7 +43,7 @@ export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
       return undefined;
     }
     case 'eventsPublished':
-      // `NodeStateMachine` stores all events of an entry together.
+      // Nothing to do here: `NodeStateMachine` stores all events of a log entry together.
       return undefined;
     case 'externalCallsAllowed':
       writer

@@ -27,7 +27,7 @@ export type TransactionResult =
         | { readonly kind: 'mount-gone'; readonly mount: MountId }
         | { readonly kind: 'restored' };
     }
-  /** Apply threw and the transaction was rolled back. The mount stays in service. */
+  /** An engine's `apply` function threw an error, and the transaction was rolled back. The mount remains usable. */
   | { readonly kind: 'failed'; readonly mount: MountId; readonly cause: unknown };
 
 /** Returns the engine of a mount. Sees mount changes made earlier in the same log entry. */
@@ -78,7 +78,8 @@ export function applyTransaction(
     }
     try {
       results.push(engine.apply(writer.mount(record.mount), record.fact, { ...at, factVersion: record.factVersion }));
-      // A fact of the system mount may raise the cluster's log format version. Check that this build still supports it.
+      // A write to the system mount may have raised the log format version. Check that this build supports that
+      // version.
       if (record.mount === rootNamespaceMounts.system)
         requireSupportedFactVersion(
           readFactVersion(writer.mount(rootNamespaceMounts.system)),
@@ -110,7 +111,9 @@ export function requireSupportedFactVersion(factVersion: number, mount: MountId)
     throw new OutdatedBuild(`mount ${mount} uses fact version ${factVersion}, not ${newestFactVersion}`);
 }
 
-/** Returns an engine-like adapter that applies the server's own facts, which may write to several mounts. */
+/**
+ * Returns an object with an engine's `apply` interface for the server's own facts, which may write to several mounts.
+ */
 function createHostEngine(
   writer: EntryWriter,
   output: { readonly results: readonly FactResult[]; readonly events: EventRecord[] },

@@ -52,7 +52,7 @@ export function decodeControlEntry(input: Uint8Array): ControlEntry {
   return { seal: keepsSeal ? undefined : decodeSealConfiguration(seal), bootstrap, restore, recovery };
 }
 
-/** Decodes the seal configuration from the copy of the latest control entry that the state database stores. */
+/** Decodes the active seal configuration from the record in the state database that holds it. */
 export function decodeActiveSealConfiguration(record: Uint8Array): SealConfiguration {
   const { seal } = decodeControlEntry(record);
   if (seal === undefined) throw new LockstepError('failed-precondition', 'state: its control record names no seal');

@@ -4,10 +4,7 @@ import { hostFacts, type NamedText } from './facts.generated.ts';
 import type { FactRecord } from './transaction.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
 
-/**
- * Converts a request's events to facts. The caller must place them directly after the request's other facts in the
- * transaction.
- */
+/** Converts a request's events to facts. In the transaction, they must directly follow the request's other facts. */
 export function buildEventFacts(
   { path: mountPath, accessor }: Pick<MountView, 'path' | 'accessor'>,
   events: readonly EngineEvent[] | undefined,

@@ -16,7 +16,7 @@ export interface LastSnapshotRestore {
   readonly restoredMs: number;
 }
 
-/** The position in the event history after the `count`th event of the log entry at `index`. */
+/** A position in the event history: just after event number `count` of the log entry at `index`. */
 export interface EventPosition {
   readonly index: number;
   readonly count: number;
@@ -71,7 +71,7 @@ function dropFirst(state: Pick<WritableState, 'get' | 'delete'>, bounds: EventBl
   return { ...rest, droppedIndex: index, droppedCount: events.length };
 }
 
-/** Adds the values that are known only after apply (`fromResult`) to an event's metadata. */
+/** Completes an event's metadata with values from the result of the write, such as a new version number. */
 export function resolveEventMetadata(record: EventRecord, result: JsonObject | undefined): EventRecord {
   if (record.fromResult.length === 0) return record;
   const resolved = record.fromResult.map(({ name, text }) => {
@@ -81,7 +81,7 @@ export function resolveEventMetadata(record: EventRecord, result: JsonObject | u
   return { ...record, metadata: [...record.metadata, ...resolved], fromResult: [] };
 }
 
-/** Reads the bounds of the stored event history. Events from before the last snapshot restore count as dropped. */
+/** Reads the range of events that are still stored. Events from before the last snapshot restore are excluded. */
 export function readEventHistoryBounds(
   state: PointState,
   { restoredIndex, restoredMs }: LastSnapshotRestore,
@@ -109,8 +109,8 @@ function requireBlock(state: PointState, number: number): EventBlock {
 }
 
 /**
- * Returns the first block with events after `position`, if any. Throws `failed-precondition` if events after it were
- * dropped.
+ * Returns the first stored block of events after `position`, if any. Throws `failed-precondition` if some events after
+ * `position` are no longer stored.
  */
 export function findEventBlockAfter(
   state: PointState,

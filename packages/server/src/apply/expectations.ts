@@ -10,7 +10,9 @@ export interface MountStorageReader {
   readonly version: (mount: MountId, key: string) => number;
 }
 
-/** Returns true if the expectation holds in `state` at log time `timeMs`. */
+/**
+ * Returns true if the precondition holds in `state`. `timeMs` is the cluster time, for preconditions with a deadline.
+ */
 export function isExpectationMet(state: MountStorageReader, expect: TransactionExpectation, timeMs: number): boolean {
   switch (expect.kind) {
     case 'unchanged':

@@ -39,7 +39,7 @@ export function idempotencyRecordStorageKey(scope: {
     );
   }
   const components = [idempotencyKey, scope.tokenId, scope.path, scope.body];
-  // The prefix separates this hash from token hashes, which use the same salt.
+  // Add a prefix so that this hash can never equal a token's hash, which uses the same salt.
   const hash = createHmac('sha256', scope.salt).update('once\0');
   for (const part of components) hash.update(`${Buffer.byteLength(part)}:`).update(part);
   return `once/${hash.digest('base64url')}`;
@@ -88,7 +88,7 @@ export function idempotencyExpiryStorageKey(timeMs: number, key: string): string
   return `${expiryPrefix}${String(timeMs).padStart(15, '0')}/${key}`;
 }
 
-/** Returns up to `limit` expiry index keys of records that have expired at `nowMs`. */
+/** Returns the expiry index keys of up to `limit` idempotency records that have expired at `nowMs`. */
 export async function listExpiredIdempotencyKeys(
   state: ReadableState,
   nowMs: number,
@@ -99,7 +99,7 @@ export async function listExpiredIdempotencyKeys(
 }
 
 /**
- * Deletes an expired idempotency record, given its `key` in the expiry index. If a later request has replaced the
+ * Deletes an expired idempotency record and its entry `key` in the expiry index. If a later request has replaced the
  * record, deletes only the index entry.
  */
 export function deleteIdempotencyRecord(writer: EntryWriter, key: string): void {

@@ -4,7 +4,9 @@ import { version } from '../version.ts';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from './transaction.ts';
 
-/** Returns the fact that adds this build to the version history, unless it is already listed. */
+/**
+ * Returns a fact that records this Lockstep version in the cluster's version history, or none if it is already there.
+ */
 export function buildVersionHistoryFacts(
   system: Pick<ReadableState, 'get'>,
   factVersion: number,

@@ -7,7 +7,7 @@ import { DeadlineTracker } from './wait.ts';
 /** The outcome of a proposed transaction, as known to this node. */
 export type WriteOutcome =
   | TransactionResult
-  /** Definitely not applied: nothing was appended, or another entry was committed at the index. */
+  /** The transaction was not applied: it never reached the log, or another entry was committed in its place. */
   | { readonly kind: 'not-appended'; readonly reason: string }
   | { readonly kind: 'unknown'; readonly reason: string };
 
@@ -22,7 +22,10 @@ interface AppliedEntry {
   readonly results: readonly TransactionResult[];
 }
 
-/** Delivers apply results to waiting requests, by the log position that the leader assigned to each transaction. */
+/**
+ * Tracks requests that wait for their transaction to be applied, and gives each its result. A transaction is identified
+ * by the log position that the leader assigned to it.
+ */
 export class PendingWrites {
   /** Notifies subscribers of newly applied events. */
   readonly events: EventNotifier = new EventNotifier();

@@ -71,7 +71,10 @@ export class SealController {
     return this.#configuration;
   }
 
-  /** Whether the node cannot decrypt its state: it has no keys, or only the keys of a snapshot that is not installed yet. */
+  /**
+   * Whether the node cannot decrypt its state. This is also true if its keys belong to a snapshot that is not installed
+   * yet.
+   */
   get isSealed(): boolean {
     return !this.hasKeys || this.#isForcedRestorePending();
   }
@@ -99,7 +102,7 @@ export class SealController {
     };
   }
 
-  /** Returns whether this seal configuration took effect. False if a concurrent change with the same version won. */
+  /** Returns whether this seal configuration took effect. False if a concurrent change was committed first. */
   hasAdopted(configuration: SealConfiguration): boolean {
     return this.#adopted.get(configuration.version)?.equals(hashConfiguration(configuration)) === true;
   }
@@ -117,7 +120,7 @@ export class SealController {
     this.#updateBarrier(configuration);
   }
 
-  /** Passes a configuration to the barrier, which seals itself if it has missed a root key rotation. */
+  /** Passes a seal configuration to the encryption barrier. The barrier seals itself if its root key is out of date. */
   #updateBarrier(configuration: SealConfiguration): void {
     const hadKeys = this.hasKeys;
     this.barrier.adopt(configuration);

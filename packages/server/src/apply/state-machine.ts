@@ -139,7 +139,7 @@ export class NodeStateMachine implements StateMachine {
     if (seal !== undefined) this.#sealController.adopt(seal);
   }
 
-  /** Completes the restore at `index`, so that later entries can be applied. */
+  /** Marks the snapshot restore at `index` as complete, so that later log entries can be applied. */
   restored({ index }: PendingRestore): void {
     this.#applyDeferredControl();
     if (!this.#sealController.isSealed) this.restoreTime();
@@ -178,7 +178,7 @@ export class NodeStateMachine implements StateMachine {
     try {
       for (const entry of entries) {
         if (entry.index >= (pending?.index ?? Number.POSITIVE_INFINITY)) break;
-        // Skip redelivered entries that are already applied or covered by a restore.
+        // Skip entries that were already applied before a restart, or whose changes a snapshot restore has replaced.
         if (entry.index <= this.#state.appliedIndex) continue;
         if (this.#resumeRestore(entry)) return false;
         this.#applyEntry(entry);

@@ -66,7 +66,7 @@ function fromWire(wire: ExpectWire): TransactionExpectation {
     case 'before':
       return { kind: 'before', timeMs: wire.number };
     case undefined:
-      // An unknown expectation must never be treated as met.
+      // Stop the node instead of ignoring a precondition that this build cannot check.
       throw new OutdatedBuild(`a transaction has an expectation of the unknown kind ${wire.kind}`);
     default:
       return kind satisfies never;

@@ -9,13 +9,13 @@ type Settle<T> = (resolve: (value: T) => void, reject: (error: Error) => void) =
 
 /** Applies deadlines to callback-based operations. A stopping node can shorten all of them. */
 export class DeadlineTracker {
-  /** Callbacks that reset the timer of each pending wait. */
+  /** One callback per pending wait. Calling it recomputes that wait's timeout. */
   readonly #open = new Set<() => void>();
   #waitMsMax = Number.POSITIVE_INFINITY;
 
   /**
-   * Runs `start`, and runs `onTimeout` if it has not settled by `deadline` (monotonic clock, ms). A later result is
-   * ignored.
+   * Starts an operation with `start`. Calls `onTimeout` instead of waiting past `deadline` (milliseconds on the
+   * monotonic clock). A result that arrives later is ignored.
    */
   until<T>(deadline: number, start: Settle<T>, onTimeout: Settle<T>): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -43,7 +43,7 @@ export class DeadlineTracker {
     });
   }
 
-  /** Limits pending waits to `ms` from now, and future waits to `ms` from their start. */
+  /** Shortens all timeouts: pending waits end within `ms` from now, and later waits within `ms` of their start. */
   shorten(ms: number): void {
     this.#waitMsMax = ms;
     for (const arm of this.#open) arm();

@@ -15,7 +15,7 @@ import { syncDirectory } from '@lockstep/core/log/sync-directory';
 // - `identity/NODE`: a copy of `NODE`, so that a node's private key cannot be restored from a backup without its log.
 
 const identityFileName = 'NODE';
-/** Pointer files whose presence shows that the log (LevelDB) or the state has been created. */
+/** Names of the files whose presence shows that the Raft log and the state database have been created. */
 const [logPointer, statePointer] = ['CURRENT', 'current'];
 
 /**
@@ -72,7 +72,7 @@ export class DataDirectory {
     return statSync(join(path, identityFileName)).uid;
   }
 
-  /** Throws if the state is missing. Used by a single node, which has no peer to fetch it from. */
+  /** Throws if the state database is missing. Used in a single-node cluster, where no peer can supply a copy. */
   requireState(): void {
     if (this.isStateMissing) throw this.#incompleteError('its state is gone');
   }
@@ -80,8 +80,8 @@ export class DataDirectory {
   /** Returns whether a new log may be created. Throws if `state` shows that a log existed and was lost. */
   canCreateLog(state: { readonly appliedIndex: number; readonly controlIndex: number }): boolean {
     if (this.hasLog) return false;
-    // A non-empty state database proves that the Raft log was lost. An empty one can result from an interrupted first
-    // start.
+    // If the state database has data but there is no Raft log, the log was lost. An empty state database is harmless:
+    // it can be left by an interrupted first start.
     if (state.appliedIndex > 0 || state.controlIndex > 0) throw this.#incompleteError('its log is gone');
     return true;
   }

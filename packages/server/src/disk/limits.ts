@@ -4,14 +4,14 @@ const MiB = 1024 * 1024;
 export const defaultLowDiskWarningBytes: number = 1024 * MiB;
 
 /**
- * Default free disk space below which client writes are rejected. Covers LevelDB's write buffers for the log and the
- * state (96 MiB), one compaction, and one second of writes at the peak rate.
+ * Default disk-full threshold: client writes are rejected if less space is free. It leaves room for LevelDB's write
+ * buffers (96 MiB), one compaction, and one second of writes at the peak rate.
  */
 export const defaultDiskFullThresholdBytes: number = 256 * MiB;
 
 /**
- * Lowest allowed setting for the free disk space below which client writes are rejected. Internal writes continue until
- * a quarter of that space remains. LevelDB needs the remainder for compaction.
+ * Lowest allowed value of the disk-full threshold, the free space below which client writes are rejected. The node's
+ * own writes stop at a quarter of the threshold, which leaves LevelDB room for compaction.
  */
 export const diskFullThresholdBytesMin: number = 64 * MiB;
 
@@ -28,8 +28,8 @@ export const ballastFileBytesMax: number = 64 * 1024 * MiB;
 export const ballastFileChunkBytes: number = 1 * MiB;
 
 /**
- * Safety margin that keeps the ballast file from filling the disk. To create the file, free space must exceed the
- * warning threshold by this factor times the file size.
+ * The ballast file is created only if free space exceeds the warning threshold by this many times the file's size. This
+ * keeps the file from filling the disk.
  */
 export const ballastHeadroomFactor = 2;
 
@@ -39,5 +39,5 @@ export const ballastHeadroomFactor = 2;
  */
 export const highWaterMarkFlushIntervalMs = 5_000;
 
-/** Maximum size of the high-water mark file, far above the needs of any cluster. */
+/** Maximum size of the file that stores each peer's highest log position. Far more than any cluster needs. */
 export const highWaterMarkFileBytesMax: number = 1 * MiB;

@@ -1,8 +1,8 @@
 import { bodyChunksMax, bodyBytesPerExtraChunk } from './limits.ts';
 
 /**
- * Counts the chunks of a request body. Each has a fixed CPU cost, so millions of one-byte chunks would block a node for
- * seconds.
+ * Counts the chunks of a request body so that they can be limited. Each chunk has a fixed CPU cost, so millions of
+ * one-byte chunks would block a node for seconds.
  */
 export class ChunkCounter {
   #count = 0;

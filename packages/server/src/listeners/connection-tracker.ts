@@ -38,9 +38,11 @@ export interface MemoryReservation extends Disposable {
 
 interface TrackedConnection {
   readonly socket: Socket;
-  /** The TCP peer or the address in its PROXY header, and whether that address may send `X-Forwarded-For`. */
+  /**
+   * The connection's source address (from TCP or a PROXY header), and whether it is trusted to send `X-Forwarded-For`.
+   */
   source: { readonly address: string; readonly isTrustedProxy: boolean };
-  /** Client of the latest request. */
+  /** Address of the client that sent the latest request on this connection. */
   clientAddress: string;
   kind: 'unauthenticated' | 'authenticated' | 'closed';
   heldBytes: number;
@@ -100,7 +102,8 @@ export class ConnectionTracker {
   resolveOrigin(remote: string, headerValues: (name: string) => readonly string[]): RequestOrigin {
     const { protocol, forwardedFor } = this.#proxy;
     const connection = this.#connections.get(remote);
-    // After a connection has closed, its PROXY header is unknown. The proxy's address must not replace the client's.
+    // If the connection has closed, its PROXY header is no longer known. Do not report the proxy's address as the
+    // client's.
     const source =
       connection?.source ??
       this.#describeSource(protocol === undefined ? normalizeRemoteAddress(remote.replace(/:\d+$/, '')) : '');
@@ -110,7 +113,7 @@ export class ConnectionTracker {
     return origin;
   }
 
-  /** Records activity on a connection, which makes its eviction less likely. */
+  /** Records activity on a connection. If there are too many connections, idle ones are closed first. */
   markActive(remote: string): void {
     this.#unauthenticated.touch(remote);
   }
@@ -120,8 +123,8 @@ export class ConnectionTracker {
   }
 
   /**
-   * Returns whether the connection is authenticated or the token is valid. A valid token moves the connection to the
-   * authenticated pool, unless that is full.
+   * Returns true if the connection is already authenticated or the token is valid. A valid token marks the connection
+   * as authenticated, unless the limit on authenticated connections is reached.
    */
   authenticate(remote: string, token: Secret | undefined): boolean {
     const connection = this.#connections.get(remote);
@@ -205,7 +208,8 @@ export class ConnectionTracker {
 
   #admit(socket: Socket, address: string): TrackedConnection {
     const remote = formatRemoteAddress(socket);
-    // Connections to different local addresses can share a remote port. They must not share a PROXY header.
+    // Two connections to different local addresses can have the same remote address and port. Close the older one, so
+    // that its PROXY header is not applied to the other.
     if (this.#proxy.protocol !== undefined) this.close(remote);
     const connection: TrackedConnection = {
       socket,

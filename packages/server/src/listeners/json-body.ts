@@ -61,9 +61,9 @@ export interface JsonScanCost {
 interface JsonScan {
   /** Whether any string could be a prototype-polluting key. */
   readonly isSuspicious: boolean;
-  /** Whether a double would change the value or the spelling of any number. */
+  /** Whether any number would change, in value or in format, if it were parsed as a double and printed again. */
   readonly hasInexactNumbers: boolean;
-  /** The numbers whose value a double would change. */
+  /** Positions of the numbers that a double cannot represent exactly. */
   readonly roundedNumbers: readonly ByteRange[];
 }
 

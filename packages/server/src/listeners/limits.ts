@@ -25,14 +25,11 @@ export const unauthenticatedInFlightBytesMax: number = 32 * MiB;
  */
 export const bodyDrainBytesMax: number = 16 * MiB;
 /**
- * Base limit on the number of HTTP chunks or frames in a request body. The limit grows with the body's size. It bounds
- * the CPU time spent on tiny chunks.
+ * Number of HTTP chunks or frames that any request body may have. Larger bodies may have more (see
+ * `bodyBytesPerExtraChunk`). The limit bounds the CPU time spent on tiny chunks.
  */
 export const bodyChunksMax: number = 2 * KiB;
-/**
- * Number of bytes that a request body must contain for each chunk beyond `bodyChunksMax`. Prevents floods of tiny
- * chunks.
- */
+/** Each additional block of this many bytes allows a request body one more chunk, in addition to `bodyChunksMax`. */
 export const bodyBytesPerExtraChunk = 64;
 /** Maximum total header size. Service meshes send 20 KiB or more, which exceeds Node's default of 16 KiB. */
 export const headerBytesMax: number = 64 * KiB;
@@ -54,7 +51,10 @@ export const headerValueBytesMax = 512;
 export const jsonDepthMax = 64;
 /** Maximum number of JSON tokens in a request body. It limits parsing time to about 3 ms. */
 export const jsonTokensMax: number = 32 * KiB;
-/** Maximum count of numbers such as `1.10` in a request body. Preserving one costs as much as parsing 20 tokens. */
+/**
+ * Maximum count of numbers in a request body whose format must be preserved, such as `1.10`. Each costs as much to
+ * parse as 20 ordinary JSON tokens.
+ */
 export const jsonInexactNumbersMax: number = 4 * KiB;
 
 /** Maximum number of times the JSON scan reads each byte, which keeps its cost linear. Enforced by tests. */

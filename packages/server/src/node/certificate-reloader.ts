@@ -57,7 +57,8 @@ export class CertificateReloader implements Disposable {
     this.#pending ??= this.#load()
       .catch((error: unknown) => (error instanceof Error ? error.message : String(error)))
       .then((problem) => {
-        // The certificate and the key are often replaced one after the other, so a problem must last for two checks.
+        // Report a problem only if two checks in a row see it, because the certificate and key are often replaced
+        // separately.
         const isConfirmed = problem === undefined || problem === this.#lastProblem;
         this.#lastProblem = problem;
         this.#pending = undefined;

@@ -12,7 +12,7 @@ import { createBootstrapCaReader } from './open-members.ts';
 /**
  * Periodically renews the certificate that the cluster CA issued to this node. The listeners reload it from its file.
  *
- * @returns A function that checks for a due renewal at once. It never rejects.
+ * @returns A function that renews the certificate immediately if it needs renewal. It never rejects.
  */
 export function startCertificateRenewal(node: NodeContext, opened: AsyncDisposableStack): () => Promise<void> {
   let pending: Promise<void> | undefined;
@@ -50,7 +50,7 @@ async function renewIfDue({ config, sealController, stateCorruption, host, log, 
     });
     return;
   }
-  // The key stays the same, because peers pin it.
+  // Keep the same key, because peers identify this node by the hash of its public key.
   const { publicKey, names: hosts } = current;
   const renewed = issueNodeCertificate(ca, { publicKey, hosts, name: config.node.name, nowMs, random: randomBytes });
   await store.writeCertificate(encodePem('CERTIFICATE', renewed));

@@ -66,7 +66,7 @@ function parseYaml(file: string, text: string): unknown {
   if (error !== undefined)
     throw createError(`${error.code.toLowerCase().replaceAll('_', ' ')} in line ${error.linePos?.[0].line}`);
   try {
-    // The round trip rejects circular aliases.
+    // Convert to JSON and back, which throws if the YAML has circular aliases.
     return JSON.parse(JSON.stringify(document.toJS()));
   } catch {
     throw createError('an alias is undefined, circular or too large; quote text that starts with *');

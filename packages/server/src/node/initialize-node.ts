@@ -60,7 +60,7 @@ async function commitInitialization(
     signal: AbortSignal.timeout(requestDeadlineMs),
   });
   await commitControlEntry(node, initialized.controlEntry, 'the initialization');
-  // A concurrent initialization committed first, so these keys are useless.
+  // Another request initialized the cluster first, so the keys generated here must be discarded.
   if (!node.sealController.hasAdopted(initialized.configuration))
     throw new LockstepError('failed-precondition', 'Vault is already initialized');
   node.log.info('cluster-initialized', { seals: initialized.configuration.seals.map(({ name }) => name).join(',') });

@@ -119,14 +119,14 @@ async function dispatch(node: NodeContext, request: ApiRequest, trace: RequestTr
     validateRequestOptions(request);
     const local = matchNodeRoute(request);
     if (local !== undefined) {
-      // Quotas need a readable state, but routes such as unseal must work without one.
+      // Skip the rate limit quota if the state is unreadable, because routes such as unseal must still work.
       if (!node.sealController.isSealed && node.stateCorruption() === undefined)
         chargeRateLimitQuota(node.host, request);
       const reply = await local(node, request);
       await node.host.audit.getLocalWriter(request)?.response(toAuditReply(reply));
       return reply;
     }
-    // A node that is installing a forced restore has keys but no readable state. Wait for the installation.
+    // A node that is installing a forced restore has the new keys but not yet the new state. Wait until it has both.
     if (node.sealController.isSealed && node.sealController.hasKeys)
       await node.host.confirmRead(getRequestDeadline(request, performance.now()));
     requireReadableState(node);

@@ -220,7 +220,8 @@ async function openMachine(
 ): Promise<StateComponents> {
   const { config, log, onFatal, freeBytes, metrics, opened, wallMs } = dependencies;
   const barrier = new Barrier({ clusterId: config.clusterId, random: createPooledRandom() });
-  // Until a forced restore is installed, the barrier's keys do not match the state, and reads would report corruption.
+  // Provide no keys until a forced restore is installed. The new keys cannot decrypt the old state, which would appear
+  // corrupt.
   const keys: StateKeys = {
     values: () => (sealController.isSealed ? undefined : barrier.values()),
     stateHashKey: () => barrier.stateHashKey(),

@@ -18,8 +18,8 @@ import { requireCapability } from '../request/require-capability.ts';
 export function buildSealStatus(node: NodeContext): JsonObject {
   const { config, sealController } = node;
   const { threshold, shares, given: input, nonce } = sealController.progress;
-  // Before initialization, report the configured seals, so that clients know whether to request unseal or recovery
-  // keys.
+  // Before initialization, report the seals in the node's configuration. Clients use the seal type to choose between
+  // unseal keys and recovery keys.
   const kinds = sealController.configuration?.seals.map(({ kind }) => kind) ?? config.seals.map(({ type }) => type);
   const autoKind = kinds.find((kind) => kind !== shamirSealType);
   return {

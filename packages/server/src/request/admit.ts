@@ -31,7 +31,7 @@ export interface AdmittedRequest {
   readonly call: Call;
   readonly unknownFields: readonly string[];
   readonly expects: readonly TransactionExpectation[];
-  /** Log index of the last snapshot restore when the request was authorized, or 0. */
+  /** Log index of the last snapshot restore at the time that the request was authorized, or 0 if there was none. */
   readonly restoredIndex: number;
   /** Precondition that the mount table is unchanged. Needed when issuing a lease, whose id contains the mount path. */
   readonly mountsUnchanged: TransactionExpectation;
@@ -159,7 +159,7 @@ function tryParseFields(
   }
 }
 
-/** Returns the capabilities of which the caller needs at least one. */
+/** Returns the capabilities that allow the request. The caller needs any one of them. */
 function getRequiredCapabilities(
   route: Route<Uint8Array>,
   call: Call,

@@ -16,8 +16,7 @@ import { type VersionedIdentity, listPolicyStorageKeys } from './caller-acl.ts';
 import type { Host } from './host.ts';
 
 /**
- * An authenticated caller: its token, its permissions and the expectations that must still hold when its transaction is
- * applied.
+ * An authenticated caller: its token, its permissions, and preconditions that they still hold when its write commits.
  */
 export interface Principal extends Permissions {
   readonly token: Token;
@@ -58,8 +57,7 @@ export function findValidToken(host: Host, presented: Secret, nowMs: number): To
 }
 
 /**
- * Returns true if the token's auth method is disabled. That invalidates the token immediately, before the sweeper
- * revokes it.
+ * Returns true if the token's auth method is disabled. Such a token is invalid at once, although it is deleted later.
  */
 function isAuthMethodDisabled(host: Host, { loginMount }: Token): boolean {
   if (loginMount === '') return false;

@@ -5,12 +5,12 @@ import type { TemplateAlias, TemplateIdentity } from '@lockstep/contract/identit
 import { policyStorageKey } from '@lockstep/policy/keys';
 import { readPolicies } from '@lockstep/policy/read-policy';
 
-/** Maximum distinct policy sets with a cached ACL. Far more than a cluster has roles. */
+/** Maximum number of cached ACLs, one for each distinct set of policies. Far more than a cluster has roles. */
 const aclsMax = 1_000;
 /** Maximum sum of `Acl.size` over the cache. An ACL takes up to about twenty times its size in memory. */
 const cachedSizeMax = 12 * 1024 * 1024;
 
-/** Maximum entities with a cached expanded ACL, per policy set. */
+/** Maximum number of entities per set of policies whose ACL is cached with its identity templates filled in. */
 const expandedAclsMax = 1_000;
 
 interface CompiledAcl {
@@ -18,7 +18,7 @@ interface CompiledAcl {
   readonly acl: Acl;
 }
 
-/** An identity as read for a request, with the versions of its state keys. */
+/** A caller's entity and groups, with the versions of the storage keys that they were read from. */
 export interface VersionedIdentity {
   readonly identity: Identity;
   readonly versions: readonly number[];

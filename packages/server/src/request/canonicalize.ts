@@ -46,7 +46,7 @@ export function getUnnormalizedRequestTarget(request: Requested): CanonicalReque
   return { path: policyPath(request), fields: {}, pathParameters: {} };
 }
 
-/** Canonicalizes a path without an operation, for capability queries and explanations. A trailing slash means a list. */
+/** Normalizes a path for a capability query or a policy explanation. A trailing slash means a list request. */
 export function canonicalizePath(host: Host, path: string): PolicyPath {
   // Skip the expensive route lookup for a path that is too long to be requested.
   if (path.length > requestPathBytesMax + 1 || path.split('/').length > requestPathSegmentsMax + 1) return { path };

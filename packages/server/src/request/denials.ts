@@ -11,13 +11,12 @@ export interface Denial {
   readonly accessor: string;
   readonly displayName: string;
   /**
-   * The caller's policy names. Empty if they are too long to encode in the denial id, in which case the token's current
-   * policies are used.
+   * The caller's policy names. Empty if they do not fit in the denial id; the token's current policies are then used.
    */
   readonly policies: readonly string[];
   /** The path checked against policies. Empty if it is too long to encode in the denial id. */
   readonly path: string;
-  /** Capabilities of which any one would have allowed the request. */
+  /** The capabilities that would have allowed the request. Any one of them is enough. */
   readonly anyOf: readonly Capability[];
   readonly needsSudo: boolean;
   /** The violated parameter constraint, if any. Parameter values are never included. */
@@ -40,7 +39,7 @@ const denialWire = message({
 const denialPathBytesMax = 320;
 const policyBytesMax = 192;
 const nameBytesMax = 64;
-/** Maximum characters in a denial id, with room for future fields. */
+/** Maximum length of the encrypted id that identifies a denied request. It leaves room for future fields. */
 export const denialIdLengthMax = 2048;
 
 /** Creates and decodes the encrypted ids in permission errors. Only an unsealed node of this cluster can read them. */

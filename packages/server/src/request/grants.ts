@@ -84,14 +84,14 @@ function toTokenFactRecord(host: Host, { fact }: { readonly fact: Uint8Array }):
   return { mount: host.mounts.token, factVersion: host.factVersion, fact };
 }
 
-/** Finds or creates the entity for a login, and returns the facts and expectations to record. */
+/** Finds or creates the entity for a login. Also returns the facts that store it, and their preconditions. */
 export function findOrCreateLoginEntity(
   host: Host,
   { call, mount }: { readonly call: Call; readonly mount: { readonly view: MountView } },
   login: Pick<LoginGrant, 'alias' | 'groups'>,
 ): {
   readonly entityId: string;
-  /** The identity policies after the login's membership changes. */
+  /** Policies of the entity and its groups, after this login has updated its group memberships. */
   readonly policies: readonly string[];
   readonly facts: readonly FactRecord[];
   readonly expects: readonly TransactionExpectation[];
@@ -216,7 +216,7 @@ function markHasDependents(host: Host, tokenId: string): readonly FactRecord[] {
   return [toTokenFactRecord(host, { fact: tokenFacts.encode({ type: 'tokenDependentAdded', id: tokenId }) })];
 }
 
-/** Marks the caller's token as having dependents if the request writes to its cubbyhole. */
+/** If the request writes to the caller's cubbyhole, marks the token so that the cubbyhole is deleted with it. */
 function markCubbyholeOwner(host: Host, { route, caller }: AdmittedRequest): readonly FactRecord[] {
   return route.operation === 'write' && caller !== undefined && !isBatchToken({ id: caller.tokenId })
     ? markHasDependents(host, caller.tokenId)
@@ -285,9 +285,7 @@ export function requireTokensValidAndUnused(
   });
 }
 
-/**
- * Returns true if the results include a token or lease. A retry replaces such credentials instead of replaying them.
- */
+/** Returns true if a request's stored results include a token or lease. A retry must then issue a new one. */
 export function hasIssuedCredentials(results: readonly (JsonObject | undefined)[]): boolean {
   return results.some((result) => result?.['issuedTokenId'] !== undefined || result?.['leaseId'] !== undefined);
 }

@@ -89,7 +89,7 @@ export class Host {
     return readLastRollback(this.state(internalMountId), this.#options.state.restored);
   }
 
-  /** The log time of the last restore from a snapshot, or 0. */
+  /** Timestamp of the log entry that recorded the last snapshot restore, or 0 if there was none. */
   get restoredMs(): number {
     return this.#options.state.restored?.timeMs ?? 0;
   }
@@ -103,7 +103,7 @@ export class Host {
    * Waits until the local state includes every write acknowledged before this call (Raft ReadIndex).
    *
    * @param deadline - Milliseconds on the `performance.now()` clock.
-   * @returns The leader's log time.
+   * @returns The current cluster time, as reported by the leader.
    */
   async confirmRead(deadline: number): Promise<TimeMs> {
     const { consensus, pendingWrites } = this.#options;
@@ -171,7 +171,7 @@ export class Host {
     );
   }
 
-  /** Returns true if all expectations hold in the current local state. */
+  /** Returns true if all of the preconditions hold in the current local state. */
   areExpectationsMet(expects: readonly TransactionExpectation[], now: TimeMs): boolean {
     const reader = {
       get: (mount: MountId, key: string) => this.state(mount).get(key),
@@ -281,7 +281,8 @@ export class Host {
   }
 
   /**
-   * Returns the facts and expectations that consume one use of a limited-use token. Both are empty for other tokens.
+   * Returns the facts that consume one use of a limited-use token, and their preconditions. Both are empty if the token
+   * has no use limit.
    */
   buildTokenUse(token: Token | undefined): {
     readonly facts: readonly FactRecord[];

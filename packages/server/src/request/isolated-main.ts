@@ -17,7 +17,7 @@ const watchdogSource = `
 const busy = new Int32Array(new SharedArrayBuffer(4));
 const watchdog = new Worker(watchdogSource, { eval: true, workerData: { busy, bytesMax: Number(process.argv[2]) } });
 await once(watchdog, 'message');
-// The process exits when the node closes the channel.
+// Unreference the watchdog thread, so that the process exits when the node closes the IPC channel.
 watchdog.unref();
 
 process.on('message', (call: ModuleFunctionCall) => {

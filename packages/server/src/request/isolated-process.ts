@@ -17,7 +17,7 @@ interface Job {
   readonly reject: (error: Error) => void;
 }
 
-/** `residentBytes` is the memory that the process holds after the job. */
+/** A job's result. `residentBytes` is the memory that the child process still uses after the job. */
 export type IsolatedResponse = OffloadResult & { readonly residentBytes: number };
 
 /**

@@ -64,8 +64,8 @@ export class WorkerPool {
   }
 
   /**
-   * Runs a slow task. Slow tasks share one worker, round-robin between clients. If the queue is full, the client with
-   * the most queued tasks loses its newest task.
+   * Runs a slow task. Slow tasks share one worker, and clients take turns. If the queue is full, the newest task of the
+   * client with the most queued tasks is rejected.
    */
   runSlow<R>(work: OffloadTask, client: string, signal: AbortSignal): Promise<R> {
     if (work.isIsolated === true) return this.#isolated.run(work, client, signal);

@@ -62,5 +62,5 @@ export function getStringField(data: Fields, name: string): string {
   return typeof value === 'string' ? value : '';
 }
 
-/** Id prefix of tokens issued by the Vault server being migrated from. */
+/** Prefix of the local ids of tokens that were issued by the Vault server being migrated from. */
 export const sourceVaultTokenIdPrefix = 'batch/old/';

@@ -93,7 +93,7 @@ export class RequestAuditor {
 
   /** Returns the HMAC that represents `text` in the audit log. */
   fingerprint(text: string): string {
-    // Bypass the cache, because the input is client-controlled.
+    // Do not cache this hash, because a client could fill the cache with arbitrary input.
     return this.#currentFingerprints().hashBytes(Buffer.from(text));
   }
 
@@ -210,7 +210,7 @@ export class RequestAuditor {
   #currentFingerprints(): AuditHasher {
     const { state } = this.#sealController.barrier;
     if (state.state === 'sealed') throw new LockstepError('sealed', 'Vault is sealed');
-    // The HMAC key always derives from the first key version, so values remain searchable after a rotation.
+    // Always derive the HMAC key from the first key version, so that audit logs remain searchable after a key rotation.
     if (this.#fingerprints?.keyring !== state.keyring)
       this.#fingerprints = {
         keyring: state.keyring,

@@ -31,8 +31,13 @@ import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
 
 /**
- * Handles a request that needs the state: readIndex → token → policy → audit → handle → record → audit → reply. Never
- * throws: errors are returned as replies, and are audited when auditing is available.
+ * Handles a request that needs the replicated state. The steps are:
+ * 1. Wait until the local state is up to date.
+ * 2. Check the token and its policies, and audit the request.
+ * 3. Run the handler and commit its writes.
+ * 4. Audit the response.
+ *
+ * Never throws: errors are returned as replies, and are audited when auditing is available.
  */
 export async function handleRequest(host: Host, request: ApiRequest, trace?: RequestTrace): Promise<ApiResponse> {
   const deadline = getRequestDeadline(request, performance.now());
@@ -202,7 +207,7 @@ function resolveReply(decision: Decision<Uint8Array>, results: readonly FactResu
   return typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;
 }
 
-/** The state key, version and stored outcome for a request's idempotency key. */
+/** The stored outcome for a request's idempotency key, with its storage key and version. */
 interface IdempotencyRecord {
   readonly key: string;
   readonly version: number;
@@ -240,7 +245,7 @@ interface TransactionInput {
   readonly admitted: AdmittedRequest;
   readonly decision: Decision<Uint8Array>;
   readonly idempotency: IdempotencyRecord | undefined;
-  /** Facts and expectations that the server adds to those returned by the engine. */
+  /** Facts and preconditions that the server adds to those returned by the engine. */
   readonly hostChanges: {
     readonly facts: readonly FactRecord[];
     readonly expects: readonly TransactionExpectation[];
@@ -312,7 +317,8 @@ function buildIdempotencyWrite(
 
 function withWarnings(reply: Reply, admitted: AdmittedRequest, { data }: ApiRequest): Reply {
   if (admitted.unknownFields.length === 0) return reply;
-  // A warning turns 204 into 200, which Vault never does. Accept that difference only if a value would be lost.
+  // Adding a warning to an empty reply changes its status from 204 to 200, unlike in Vault. Do so only if the client
+  // sent a value that was ignored.
   const hasBody = reply.data !== undefined || reply.auth !== undefined;
   if (!hasBody && admitted.unknownFields.every((name) => isEmptyValue(data[name]))) return reply;
   const warning = `Endpoint ignored these unrecognized parameters: [${[...admitted.unknownFields].sort().join(' ')}]`;

@@ -14,7 +14,7 @@ import { type CanonicalRequestTarget, getUnnormalizedRequestTarget } from './can
 export interface AccessCheck {
   readonly acl: Acl;
   readonly now: TimeMs;
-  /** Capabilities of which the caller needs at least one. */
+  /** The capabilities that allow the request. The caller needs any one of them. */
   readonly anyOf: readonly Capability[];
   readonly needsSudo: boolean;
   /** Path and fields to check against the ACL. Defaults to the request's unnormalized path and no fields. */

@@ -8,8 +8,8 @@ import type { Host } from './host.ts';
 import { type RequestContext, revalidateRequest } from './finalize-response.ts';
 
 /**
- * Runs a decision's calls to external systems after its facts are committed. Then checks that the token and lease are
- * still valid, so that no client receives a revoked credential. Revokes the lease on any failure.
+ * Makes the calls to external systems that a handler requested, after its facts are committed. Then checks that the
+ * token and lease are still valid, so that no client receives a revoked credential. Revokes the lease on any failure.
  */
 export async function runEffects(
   host: Host,

@@ -1,6 +1,6 @@
 import type { OffloadResult } from './offload.ts';
 
-/** Offloaded work, as it is sent to a worker thread or process. `module` is a URL. */
+/** A function call that is sent to a worker thread or child process. `module` is a URL. */
 export interface ModuleFunctionCall {
   readonly module: string;
   readonly exportName: string;

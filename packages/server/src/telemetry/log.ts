@@ -21,7 +21,8 @@ export function createLogger(options: {
       timestamp: () => `,"time":"${new Date(wallMs()).toISOString()}"`,
       formatters: { level: (level) => ({ level }) },
     },
-    // pino's default destination retries a full pipe synchronously, which would block the event loop.
+    // Use a custom writer. pino's default writer retries synchronously if the pipe is full, which blocks the event
+    // loop.
     { write },
   );
   return {

@@ -15,8 +15,8 @@ export const takeSnapshotRetryMs = 250;
 export const takeSnapshotTimeoutMs = 60_000;
 
 /**
- * Bytes by which a decompressed archive may exceed the ratio limit. This allows for the header and tar padding, which
- * compress well.
+ * Bytes that a decompressed archive may have beyond `decompressionRatioMax` times its compressed size. This allows for
+ * the header and tar padding, which compress well.
  */
 export const extraDecompressedBytesMax: number = 2048 * KiB;
 /** Maximum ratio of an archive's decompressed size to its compressed size. */

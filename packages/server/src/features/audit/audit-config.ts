@@ -35,7 +35,7 @@ export interface AuditDeviceConfig {
   readonly description?: string;
   /** Vault-compatible device options, as listed by `sys/audit`. */
   readonly options?: { readonly [name: string]: string };
-  /** Option values loaded from `file://` references. `sys/audit` lists the references, not these values. */
+  /** Option values read from the files that `file://` options name. `sys/audit` shows only the file names. */
   readonly fromFiles?: { readonly [name: string]: string };
   /** Rotation rules of a file device. If undefined, the node does not rotate the file. */
   readonly rotation?: AuditRotationRules | undefined;

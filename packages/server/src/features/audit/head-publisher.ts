@@ -21,7 +21,9 @@ export interface AuditChainHeadPublisherOptions {
  */
 export class AuditChainHeadPublisher {
   readonly #options: AuditChainHeadPublisherOptions;
-  /** Sequence number of the last published audit line, by run id. A new run starts each time a device is opened. */
+  /**
+   * Sequence number of the last audit line whose hash was published, by run id. A run lasts while a device stays open.
+   */
   #published = new Map<string, number>();
   #stopTimer: () => void = () => undefined;
   #inFlight: Promise<void> | undefined;

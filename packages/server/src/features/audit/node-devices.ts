@@ -46,7 +46,7 @@ export class NodeAuditDevices {
   readonly #opener: DeviceOpener;
   readonly #options: NodeAuditDevicesOptions;
   /**
-   * Audit devices that passed their test write. They stay open for reuse once the request that enables them is applied.
+   * Audit devices that were opened for a test write. They stay open, so that they can be reused once they are enabled.
    */
   readonly #probed = new Map<string, { readonly record: DeviceRecord; readonly device: AuditDevice }>();
   #enabled: readonly EnabledDevice[] = [];
@@ -121,7 +121,9 @@ export class NodeAuditDevices {
     await this.#all.close();
   }
 
-  /** Reconciles the open devices with the replicated state. Concurrent callers share one run. */
+  /**
+   * Opens and closes audit devices to match the replicated configuration. Concurrent callers wait for the same update.
+   */
   async #reconcile(): Promise<void> {
     this.#reconciling ??= this.#applyRecords().finally(() => {
       this.#reconciling = undefined;

@@ -8,7 +8,7 @@ export interface AuditSearch {
 }
 
 /**
- * Result of an audit search. Errors are returned as data, because only the message of a thrown error crosses threads.
+ * Result of an audit search. Errors are returned as values, because a worker thread passes on only an error's message.
  */
 export type AuditSearchResult =
   | { readonly kind: 'page'; readonly page: AuditActionsPage }

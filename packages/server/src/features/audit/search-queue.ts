@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { queuedAuditSearchesMax } from '../../limits.ts';
 
-/** Runs one audit search at a time, because password hashing shares the same few worker threads. */
+/** Runs one audit search at a time, so that searches leave worker threads free for password hashing. */
 export class AuditSearchQueue {
   #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;

@@ -11,17 +11,20 @@ import { sweepMountsBeingDisabled, sweepTokenDependents, sweepDetachedMounts } f
 import { buildVersionHistoryFacts } from '../../apply/leader-version.ts';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../../apply/transaction.ts';
 
-/** Deletions that fit in one transaction. */
+/** A batch of cleanup facts for one transaction, and their preconditions. */
 interface ConditionalBatch {
   readonly facts: readonly FactRecord[];
   readonly expects: readonly TransactionExpectation[];
   readonly keys: number;
 }
 
-/** The sweeper's scan positions. They are held in memory, so a leader change or a restore restarts the scans. */
+/**
+ * Positions at which the next cleanup round resumes its scans. They are held only in memory, so the scans restart after
+ * a leader change or a snapshot restore.
+ */
 export interface SweepCursor {
   restoredIndex: number;
-  /** Position in the token expiry index. Avoids a slow scan over keys that are already deleted. */
+  /** Position in the token expiry index. Resuming here avoids LevelDB's slow iteration over deleted keys. */
   expired: string;
   /** Position in the scan of all tokens. */
   allTokens: string;
@@ -36,10 +39,10 @@ export function newSweepCursor(): SweepCursor {
 }
 
 /**
- * Runs one round of garbage collection. Removes a limited number of expired idempotency records and invalid tokens, and
- * cleans up after revoked tokens and disabled mounts. Also adds this build to the version history if it is missing.
+ * Runs one cleanup round. Removes a limited number of expired idempotency records and invalid tokens, and cleans up
+ * after revoked tokens and disabled mounts. Also adds this build to the version history if it is missing.
  *
- * @returns The number of storage keys swept, and whether more remain.
+ * @returns The number of storage keys cleaned up, and whether more remain.
  * @throws {LockstepError} If no leader is available.
  */
 export async function sweepExpiredRecords(
@@ -77,7 +80,7 @@ export async function sweepExpiredRecords(
       passed: () => undefined,
     },
   ];
-  // Tokens missed in this scan are found by the next one.
+  // Advance even if this batch later fails. The next full scan finds any tokens that were missed.
   cursor.allTokens = dead.next;
   let keys = 0;
   for (const { facts, expects, keys: swept, passed } of batches) {
@@ -92,7 +95,7 @@ export async function sweepExpiredRecords(
     keys += swept;
     passed();
   }
-  // Request another round if this one worked on a mount that is being disabled. The mount's data still has to be
+  // Request another round if this one cleaned up a mount that is being disabled, because its data must still be
   // deleted.
   return {
     keys,

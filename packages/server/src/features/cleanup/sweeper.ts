@@ -23,7 +23,7 @@ export class ExpirySweeper {
     this.#schedule(cleanupIntervalMs);
   }
 
-  /** Number of keys swept since process start. */
+  /** Number of storage keys cleaned up since process start. */
   get keysSwept(): number {
     return this.#keysSwept;
   }

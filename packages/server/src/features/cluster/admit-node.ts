@@ -25,10 +25,7 @@ export interface AdmitNodeDependencies {
   readonly failedJoins: JoinRateLimiter;
   readonly clusterId: string;
   readonly consensus: Consensus;
-  /**
-   * Records facts immediately and resolves once they are applied locally. Rejects without changes if an expectation
-   * fails.
-   */
+  /** Commits facts and resolves once this node has applied them. Rejects, changing nothing, if a precondition fails. */
   readonly record: (facts: readonly SystemFact[], expects: readonly Expectation[]) => Promise<void>;
 }
 
@@ -135,7 +132,7 @@ async function addLearner(consensus: Consensus, member: Member): Promise<void> {
   const { membership } = await fetchMembers(consensus);
   const existing = findMemberById(membership, member.node);
   if (existing !== undefined && listMemberIds(membership).includes(member.node)) {
-    // The node is retrying because the first response was lost.
+    // The node is already a member. It is retrying because it did not receive the first response.
     if (existing.pin === member.pin && existing.incarnation === member.incarnation) return;
     throw new LockstepError('failed-precondition', `node ${member.node} is a member already, with another key or disk`);
   }

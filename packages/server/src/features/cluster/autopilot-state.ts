@@ -75,7 +75,7 @@ function buildServerReply(
     last_term: isLeader ? view.term : term,
     last_index: isLeader ? view.lastIndex : (health?.match ?? 0),
     healthy: unhealthyReason === '',
-    // An unstable server is reported with Go's zero time.
+    // If the server is not stable yet, report Go's zero time, as Vault does.
     stable_since: stableMs === undefined ? '0001-01-01T00:00:00Z' : new Date(now - stableMs).toISOString(),
     unhealthy_reason: unhealthyReason,
   };

@@ -82,8 +82,8 @@ export async function readInvitesAndCheckLimit(call: Call): Promise<readonly Sto
 }
 
 /**
- * Builds the facts and expectations that store an invitation. For the first invitation, they also store the cluster CA.
- * The result includes the hash of the CA's public key.
+ * Builds the facts that store an invitation, and their preconditions. The first invitation also stores the cluster CA.
+ * Also returns the hash of the CA's public key.
  */
 export async function buildInviteFacts(
   call: Call,
@@ -101,7 +101,7 @@ export async function buildInviteFacts(
       ...buildPruneFacts(selectInvitesToPrune(invites, call.now)),
       { type: 'inviteCreated', ...invitation },
     ],
-    // Concurrent invitations must not create two CAs.
+    // These preconditions stop two concurrent invitations from each creating a cluster CA.
     expects: [
       expectUnchanged(call.state, clusterCaStorageKey),
       expectUnchanged(call.state, inviteStorageKey(invitation.id)),
@@ -110,7 +110,7 @@ export async function buildInviteFacts(
   };
 }
 
-/** Returns the ids of used or expired invitations to delete, earliest expiry first, to make room for one more. */
+/** Returns the ids of used or expired invitations to delete so that a new one fits. The earliest to expire go first. */
 export function selectInvitesToPrune(invites: readonly StoredInvite[], nowMs: number): readonly string[] {
   const surplus = Math.max(0, invites.length + 1 - storedInvitesMax);
   return invites
@@ -169,7 +169,7 @@ function listJoinAddresses({ view, rules }: InviteDependencies): readonly string
   return addresses.slice(0, joinTokenAddressesMax);
 }
 
-/** Describes the quorum after a new node joins as a learner, and after it has caught up. */
+/** Describes how a new node would affect the quorum, both right after it joins and once it has caught up. */
 function planInvitation({ view, rules }: InviteDependencies, fields: InviteFields): JsonObject {
   const node = generateNodeId();
   const plan = planMembershipChange(view, { steps: [{ kind: 'add-learner', node }], members: [] }, rules);

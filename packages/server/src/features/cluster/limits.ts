@@ -24,7 +24,9 @@ export const joinTokenLengthMax = 8_192;
 /** Validity of the cluster CA and node certificates. Long enough to outlast the hardware and any extended shutdown. */
 export const clusterCaValidityYears = 30;
 export const nodeCertificateValidityYears = 20;
-/** Interval between checks for a due renewal of the node certificate. It bounds the delay after an unseal. */
+/**
+ * Interval between checks of whether the node's certificate needs renewal. It also limits the delay after an unseal.
+ */
 export const certificateRenewalIntervalMs = 60_000;
 
 /** Amount by which certificates are backdated to tolerate clock skew. */

@@ -2,7 +2,7 @@ import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { LeaderRefusalReason } from '@lockstep/core/peers/leader-messages';
 
-/** Converts the leader's rejection to a client error. Nothing was changed, and `reason` names the violated rule. */
+/** Converts the leader's rejection of a membership change to a client error. `reason` names the violated rule. */
 export function toLeaderRejectionError(
   refusal: { readonly reason: LeaderRefusalReason; readonly text: string },
   details: JsonObject = {},

@@ -42,7 +42,7 @@ export function matchSubscribeRoute({
 }
 
 async function subscribe(node: SubscribeContext, request: ApiRequest): Promise<ApiResponse> {
-  // The capability check also waits until the local state includes every acknowledged write.
+  // This check also waits until the local state includes every acknowledged write, so no separate read is needed.
   const now = await requireCapability(node, request, ['read']);
   requireFactVersion(node.host, 3, 'a subscription to events');
   const { values, unknown } = parseFields(fields, request.data);

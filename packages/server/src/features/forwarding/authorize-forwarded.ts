@@ -71,9 +71,10 @@ export function isForwardedLogin({ path }: ApiRequest, { mount }: ForwardingDest
 }
 
 /**
- * Returns whether to forward the request without a token. This applies to logins, and to OCSP requests, because
- * policies cannot inspect a binary body. It also applies to reads of public PKI or SSH data if the client lacks `read`
- * on the path.
+ * Returns whether to forward the request without a token. This is true for:
+ * - logins;
+ * - OCSP requests, whose binary body policies cannot inspect;
+ * - reads of public PKI or SSH data by a client that lacks `read` on the path.
  */
 function isAnonymous(request: ApiRequest, to: ForwardingDestination, { acl }: Principal): boolean {
   const { operation, path, rawBody } = request;
@@ -82,7 +83,7 @@ function isAnonymous(request: ApiRequest, to: ForwardingDestination, { acl }: Pr
   return isPublic && acl.findEffectiveRule(path)?.capabilities.has('read') !== true;
 }
 
-/** Returns true for the root-protected paths of the token store and the PKI engine. */
+/** Returns true for the token and PKI paths on which Vault requires the `sudo` capability. */
 function needsSudo({ operation, path }: ApiRequest, { mount }: ForwardingDestination): boolean {
   if (path === 'auth/token/revoke-orphan') return true;
   return path.endsWith('/sign-self-issued') || (operation === 'delete' && path === `${mount?.path}root`);

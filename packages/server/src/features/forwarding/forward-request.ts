@@ -137,7 +137,7 @@ function requireForwardable(request: ApiRequest): void {
 }
 
 /**
- * Placeholder identity in the audit log for callers that are authenticated by the source Vault. Their token's HMAC is
+ * Placeholder caller in the audit log for clients that only the source Vault can identify. The HMAC of their token is
  * still logged.
  */
 const oldCaller = { accessor: '', displayName: 'known to the old Vault', policies: [] };
@@ -169,7 +169,7 @@ function isJournaled(status: number, { isKnown }: ForwardingClient): boolean {
   return status < 300 || (status >= 500 && isKnown);
 }
 
-/** Delays a write until its mount's migration finishes, then determines again which server should handle it. */
+/** Delays a write until its mount's migration finishes. Then decides again whether Vault or this cluster handles it. */
 async function waitForSwitch(
   forwarding: ForwardingState,
   request: ApiRequest,

@@ -50,7 +50,7 @@ export function forwardingRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): E
     facts: forwardingFacts,
     routes: [...vaultRoutes(host), ...mountRoutes(), ...migrationJournalRoutes()],
     due: expireHold,
-    // The scheduled jobs change no external system, so they may also run after a restore.
+    // These routes schedule no jobs that change external systems, so the jobs need not pause after a snapshot restore.
     isSelfContained: true,
     apply: () => {
       throw new Error('forwarding facts are applied by the forwarding engine, not by its routes');

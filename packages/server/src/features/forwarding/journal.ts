@@ -94,7 +94,9 @@ export function requireNoWritesAfterCursor(state: ReadableState, mount: string, 
     throw new LockstepError('failed-precondition', `${mount} was written after this cursor`);
 }
 
-/** Throws `failed-precondition` if the journal can't list every write after the cursor. */
+/**
+ * Reads the migration journal after a cursor. Throws `failed-precondition` if some of those writes are missing from it.
+ */
 function readAfter(
   state: ReadableState,
   mount: string,

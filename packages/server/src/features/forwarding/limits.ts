@@ -19,7 +19,7 @@ export const forwardedResponseBytesMax: number = 16 * 1024 * 1024;
 /** Lifetime of a cached token lookup. A token that is revoked at the source Vault may still work here for this long. */
 export const tokenLookupCacheTtlMs = 3_000;
 /**
- * How long a token counts as recently valid after the source Vault accepts it. During this time, its client is exempt
+ * How long a token is remembered as valid after the source Vault accepts it. During this time, its client is exempt
  * from the limits on unauthenticated clients.
  */
 export const recentlyValidTokenTtlMs: number = 10 * 60_000;

@@ -28,7 +28,7 @@ import {
 interface CachedLookup {
   readonly token: SourceVaultToken | undefined;
   readonly atMs: number;
-  /** If true, every request repeats the lookup, which consumes one of the token's uses. */
+  /** True if the token has a use limit. Its lookup is then never cached, so that each request consumes one use. */
   readonly hasUseLimit: boolean;
 }
 
@@ -110,7 +110,7 @@ export class SourceVaultTokenCache {
     credential: { readonly presented: Secret; readonly key: string },
     context: LookupContext,
   ): Promise<CachedLookup> {
-    // The lookup is shared, so it must not use the first caller's abort signal.
+    // Several requests may wait for this lookup, so it must not use the first request's abort signal.
     const signal = AbortSignal.timeout(vault.timeoutSeconds * 1000);
     const result = this.#lookUp(vault, credential, { ...context, signal }).finally(() =>
       this.#inFlight.delete(credential.key),
@@ -151,7 +151,7 @@ export class SourceVaultTokenCache {
       },
     );
     this.#cache.delete(key);
-    // Do not cache a denial: it may depend on the source address.
+    // Do not cache a rejected token, because Vault may accept it from another address.
     if (found.token === undefined) return found;
     this.#putBounded(this.#cache, key, found);
     this.#putBounded(this.#lastValidMs, key, found.atMs);

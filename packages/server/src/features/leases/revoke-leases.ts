@@ -56,7 +56,7 @@ export async function revokeLeasesByPrefix(
 ): Promise<Reply> {
   const prefix = options.prefix.endsWith('/') ? options.prefix : `${options.prefix}/`;
   if (prefix === '/') throw new LockstepError('invalid-input', 'prefix must be specified');
-  // As in Vault, the prefix may be a whole lease id.
+  // As in Vault, the prefix may also be the complete id of a single lease.
   if (options.isForced && readLease(host.state(host.mounts.lease), options.prefix) !== undefined)
     await record(host, [{ type: 'leasesDeleted', ids: [options.prefix] }]);
   else await revokeLease(host, { ...options, id: options.prefix });

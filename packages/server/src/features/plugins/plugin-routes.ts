@@ -205,7 +205,7 @@ function listEntries(call: Call, plugins: PluginCatalog, type: PluginType): read
   if (type !== 'database')
     return (
       Object.values(engines)
-        // Version 1 of kv has no name of its own in Vault's catalog.
+        // Vault's catalog has one `kv` entry for both versions of the engine, so omit version 1.
         .filter((engine) => engine.class === type && engine.kind !== 'kv-v1')
         .map(({ kind }) => buildBuiltInEntry(type, kind))
     );

@@ -8,7 +8,7 @@ export interface QueuedJob {
 
 export interface FairQueueBounds {
   readonly runningMax: number;
-  /** Once this many jobs run, only a group with no running job may start one. */
+  /** When this many jobs are running, a new job starts only if its group has no running job. */
   readonly sharedMax: number;
   readonly runningPerGroupMax: number;
   readonly waitingPerGroupMax: number;
@@ -62,14 +62,16 @@ export class FairQueue {
       const group = this.#leastBusyGroup(this.#running < sharedMax ? runningPerGroupMax : 1);
       const job = group?.waiting.shift();
       if (group === undefined || job === undefined) return;
-      // Moving the group to the end breaks ties in round-robin order.
+      // Move the group to the end of the map, so that equally busy groups take turns.
       this.#groups.delete(job.group);
       this.#groups.set(job.group, group);
       this.#start(job, group);
     }
   }
 
-  /** Returns the group with waiting jobs that has the fewest running jobs, if it has fewer than `limit`. */
+  /**
+   * Returns the group with the fewest running jobs among those that have waiting jobs and fewer than `limit` running.
+   */
   #leastBusyGroup(limit: number): Group | undefined {
     let best: Group | undefined;
     for (const group of this.#groups.values())

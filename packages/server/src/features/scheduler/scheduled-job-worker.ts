@@ -185,8 +185,8 @@ export class ScheduledJobWorker {
   }
 
   /**
-   * Records the facts only if `expect` holds, and returns false otherwise. This detects a concurrent lease renewal
-   * before the credential is revoked in the external system.
+   * Records the facts if the precondition `expect` holds, and returns false otherwise. Used to detect a concurrent
+   * lease renewal before the credential is revoked in the external system.
    */
   async #recordIf(
     expect: TransactionExpectation,

@@ -94,7 +94,10 @@ function getProofPath(dataDirectory: string, key: string): string {
   return join(dataDirectory, `break-glass-${hashKey(key)}`);
 }
 
-/** Binds the ciphertext to one request, and separates it from wrapped root keys. */
+/**
+ * Returns the encryption context for the token. It ties the ciphertext to one request, and differs from the context
+ * used for root keys.
+ */
 function buildSealContext(key: string): Buffer {
   return Buffer.from(`lockstep break-glass token 1\0${hashKey(key)}`);
 }

@@ -30,7 +30,7 @@ const enveloped: ResponseFormatter = (request, data) => ({
 export const keyCeremonyRoutes: { readonly [operationAndPath: string]: Route } = {
   ...rekeyRoutes('sys/rekey', () => undefined),
   ...rekeyRoutes('sys/rekey-recovery-key', requireRecoveryKeys),
-  // OpenBao's aliases for rekey, which use the response envelope.
+  // OpenBao's alternative paths for rekey. Their responses wrap the fields in `data`.
   ...rekeyRoutes('sys/rotate/root', () => undefined, enveloped),
   ...rekeyRoutes('sys/rotate/recovery', requireRecoveryKeys, enveloped),
   'read sys/generate-root/attempt': generateRootRoute('read', generationRead, (node) =>

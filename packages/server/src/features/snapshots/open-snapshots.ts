@@ -49,7 +49,7 @@ export async function openRestoreServices(options: {
   return { restores, folder };
 }
 
-/** Creates the source from which peers download Raft snapshots and restore files. */
+/** Creates the service from which peers download Raft snapshots and the snapshot files that operators restore. */
 export function createSnapshotSource(options: {
   readonly machine: NodeStateMachine;
   readonly restores: RestoreInstaller;

@@ -165,7 +165,7 @@ async function* encryptChunks(options: {
   const { keyVersion } = options;
   for (let number = 0; number < count; number++) {
     const plain = await readExactly(file, Math.min(savedSnapshotChunkBytes, bytes - number * savedSnapshotChunkBytes));
-    // Get the sealer for each chunk, because the node may be sealed at any time.
+    // Get the cipher again for each chunk, because the node may be sealed at any time.
     const sealer = sealController.barrier.snapshots();
     if (sealer === undefined) throw new LockstepError('sealed', 'Vault is sealed');
     const sealed = sealer

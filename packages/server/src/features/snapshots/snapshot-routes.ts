@@ -17,7 +17,7 @@ interface SnapshotContext extends AuthContext {
  * node.
  */
 export async function handleSnapshotSave(node: SnapshotContext, request: ApiRequest): Promise<ApiResponse> {
-  // The capability check also waits until the local state includes every acknowledged write.
+  // This check also waits until the local state, and therefore the snapshot, includes every acknowledged write.
   await requireCapability(node, request, ['read', 'sudo']);
   const { saved, close, ...file } = await node.saver.save();
   const { bytes, chunks } = createSnapshotArchive(file);

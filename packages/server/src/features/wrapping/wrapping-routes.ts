@@ -29,7 +29,7 @@ const token = textField({
 });
 const route = createRouteFactory<TokenFact>();
 
-/** Returns the `sys/wrapping` routes. They use the token mount, because unwrapping revokes a token. */
+/** Returns the `sys/wrapping` routes. They write to the token store's state, because unwrapping revokes a token. */
 export function wrappingRoutes(host: Host): Engine {
   return defineEngine<TokenFact>({
     kind: 'wrapping',

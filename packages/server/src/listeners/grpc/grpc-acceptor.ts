@@ -8,7 +8,7 @@ import type { ConnectionTracker } from '../connection-tracker.ts';
 
 const secureContextOptions: SecureContextOptions = {
   minVersion: 'TLSv1.3',
-  // A resumed session would allow a certificate login without the private key.
+  // Disable session tickets, because resuming a session would allow a certificate login without the private key.
   secureOptions: constants.SSL_OP_NO_TICKET,
 };
 

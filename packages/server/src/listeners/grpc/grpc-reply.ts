@@ -6,8 +6,8 @@ import type { GrpcMessage } from './grpc-request.ts';
 type SuccessResponse = Exclude<UnaryResponse, { kind: 'error' }>;
 
 /**
- * Returns a function that maps a reply to a typed RPC's response by field name. Fields that the message lacks are
- * dropped on encoding.
+ * Returns a function that copies a reply's fields into an RPC's response message. Fields that the message lacks are
+ * dropped.
  */
 export function createTypedResponseMapper(
   dataField: string | undefined,

@@ -12,7 +12,7 @@ import type { PathTemplate } from './path-template.ts';
 export type GrpcMessage = { readonly [field: string]: unknown };
 export type RouteRequest = Pick<ApiRequest, 'operation' | 'path'> & RequestFields;
 
-/** Returns a function that converts a typed RPC's message to an operation, path and data. */
+/** Returns a function that converts an RPC's request message to an operation, path and data. */
 export function createTypedRequestParser(
   operation: ApiRequest['operation'],
   fill: PathTemplate,

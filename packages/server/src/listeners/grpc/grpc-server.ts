@@ -130,7 +130,9 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
   };
 }
 
-/** Returns the server's limits. By default grpc-js limits neither streams nor session memory (CVE-2024-37168). */
+/**
+ * Returns the gRPC server's resource limits. By default, grpc-js limits neither streams nor memory (CVE-2024-37168).
+ */
 export function buildGrpcServerOptions(messageBytesMax: number): ServerOptions {
   return {
     'grpc.max_receive_message_length': messageBytesMax,
@@ -253,7 +255,7 @@ async function serve(
   try {
     const context = parseCallContext(call, listener);
     if (call.request instanceof UndecodableMessage) throw call.request.error;
-    // Typed responses have no wrap info field, so the wrapping token would be lost.
+    // Only the response of `SysService.Call` has a field for a wrapping token, so other RPCs reject response wrapping.
     if (method.isTyped && context.wrapTtl !== undefined)
       throw new LockstepError('invalid-input', 'only SysService.Call supports response wrapping (x-vault-wrap-ttl)');
     target = method.target(call.request);

@@ -122,7 +122,8 @@ async function readNextMessage(
   } catch (cause) {
     throw endedEarly(cause);
   }
-  // A reset stream first ends normally, and is marked as cancelled slightly later.
+  // If the client resets the stream, grpc-js reports a normal end first and the cancellation slightly later. Wait for
+  // it.
   if (next.done === true) await new Promise((resolve) => setImmediate(resolve));
   if (call.cancelled) throw endedEarly();
   if (next.value instanceof UndecodableMessage) throw next.value.error;

@@ -17,8 +17,8 @@ import { tryParseToken } from './grpc-request.ts';
 import { getPeerAuthContext } from './peer-certificate.ts';
 
 /**
- * Creates an interceptor that charges incoming bytes to their connection, rejects large unauthenticated messages and
- * times out incomplete ones. grpc-js limits only the size of a single message.
+ * Creates an interceptor that counts incoming bytes against the connection's memory limit, rejects large
+ * unauthenticated messages and times out incomplete ones. grpc-js itself limits only the size of a single message.
  */
 export function createMessageLimitInterceptor(connections: ConnectionTracker): ServerInterceptor {
   return ({ requestStream }, call) => {
@@ -58,7 +58,7 @@ class IncomingMessage {
   readonly #chunkCounter = new ChunkCounter();
   #isAuthenticated: boolean;
   #bytes = 0;
-  /** The network read buffer that the last chunk keeps alive. */
+  /** The network read buffer that contains the last chunk, and that cannot be freed while the chunk is held. */
   #pinned: ArrayBufferLike | undefined;
 
   constructor(

@@ -1,9 +1,13 @@
 import type { Operation } from '@lockstep/contract/engine';
 
 /**
- * Maps a typed RPC to a route. `path` is a template filled from the message's fields: `{role}` is one segment,
- * `{path*}` is one or more, `{mount=pki}` is one or more with a default, and `{path?}` may be empty. All other fields
- * are passed to the route under the same names.
+ * Maps an RPC to a route. `path` is a template that is filled from the request message's fields:
+ * - `{role}` is one segment.
+ * - `{path*}` is one or more segments.
+ * - `{mount=pki}` is one or more segments, with a default.
+ * - `{path?}` may be empty.
+ *
+ * All other fields are passed to the route under the same names.
  */
 export interface RpcRoute {
   readonly operation: Operation;
@@ -22,7 +26,7 @@ const database = (operation: Operation, path: string): RpcRoute => ({
   path: `{mount=database}/${path}/{role}`,
 });
 
-/** The route of every typed RPC. `SysService.Call`, streaming RPCs and the health service are handled separately. */
+/** The route of each RPC. `SysService.Call`, streaming RPCs and the health service are handled separately. */
 export const rpcTable: { readonly [service: string]: { readonly [method: string]: RpcRoute } } = {
   'lockstep.sys.v1.SysService': {
     Health: { operation: 'read', path: 'sys/health' },

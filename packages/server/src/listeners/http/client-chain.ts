@@ -2,9 +2,7 @@ import type { Socket } from 'node:net';
 import { type DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { clientIntermediateCertificatesMax } from '../limits.ts';
 
-/**
- * Cached chains by socket. Reading a long chain costs as much as the handshake, and a connection's chain never changes.
- */
+/** Client certificate chains, cached by socket. Reading a long chain is as slow as the TLS handshake. */
 const chains = new WeakMap<Socket, readonly Uint8Array[]>();
 
 /**
@@ -19,9 +17,9 @@ export function getClientCertificateChain(socket: Socket): readonly Uint8Array[]
 
 function readChain(socket: TLSSocket): readonly Uint8Array[] {
   const chain: Uint8Array[] = [];
-  // Not `getPeerX509Certificate`: in Node 24 it removes the issuers from the connection and never frees them.
+  // Do not use `getPeerX509Certificate`. In Node 24, it removes the CA certificates from the connection and leaks them.
   let next: Partial<DetailedPeerCertificate> | undefined = socket.getPeerCertificate(true);
-  // A self-signed certificate is its own issuer.
+  // Stop at a self-signed certificate, which Node reports as its own issuer.
   while (next?.raw !== undefined && next.raw !== chain.at(-1) && chain.length <= clientIntermediateCertificatesMax) {
     chain.push(next.raw);
     next = next.issuerCertificate;

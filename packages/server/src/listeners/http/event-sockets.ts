@@ -43,7 +43,7 @@ export class EventWebSocketServer {
     noServer: true,
     maxPayload: subscriberMessageBytesMax,
     perMessageDeflate: false,
-    // Automatic pongs would accumulate for a client that pings but never reads.
+    // Disable automatic pongs, which would pile up in memory if a client sends pings but never reads.
     autoPong: false,
   });
   readonly #pendingUpgrades = new WeakMap<ServerResponse, PendingUpgrade>();

@@ -62,7 +62,7 @@ function buildErrorReply(response: ErrorReply): HttpReply {
   if (response.retryAfterSeconds !== undefined)
     headers.push('Retry-After', String(Math.ceil(response.retryAfterSeconds)));
   const status = errorTable[response.code].http;
-  // Join the messages: HashiCorp's client concatenates several without a separator, and others show only the first.
+  // Join the messages into one. HashiCorp's client prints several without a separator, and others show only the first.
   const errors = response.messages.length === 0 ? [] : [response.messages.join('\n* ')];
   if (response.body === undefined) return buildJsonReply(status, { errors }, headers);
   // Clients parse a deleted secret's 404 as a normal response with the metadata in `data`.

@@ -15,7 +15,7 @@ import { requestPathBytesMax } from '../../limits.ts';
 
 /** The parsed request line and headers. */
 export interface RequestHead {
-  /** The properties of the `ApiRequest` that do not depend on the body. */
+  /** The properties of the `ApiRequest` that are known before the body is read. */
   readonly known: Omit<ApiRequest, 'data' | 'requestId' | 'signal'>;
   readonly query: { readonly [name: string]: string | readonly string[] };
   /** Whether the fields come from the body. As in Vault, reads, lists and deletes use the query and ignore the body. */

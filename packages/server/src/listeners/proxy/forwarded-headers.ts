@@ -53,7 +53,9 @@ export function resolveRequestOrigin(
   }
 }
 
-/** Counts from the end of the list, because the client controls its start. */
+/**
+ * Selects the client's address from `X-Forwarded-For`, counting from the end. The client can forge the first entries.
+ */
 function selectHop(hops: readonly string[], skips: number): string {
   const hop =
     hops.at(-1 - skips)?.trim() ??
@@ -66,7 +68,8 @@ function selectHop(hops: readonly string[], skips: number): string {
 function decodeChain(value: string, config: ForwardedForConfig): readonly Uint8Array[] {
   if (value === '') return [];
   const header = `header ${config.certificateHeader}`;
-  // A proxy that appends to the header would pass on a certificate whose key the client need not have.
+  // Reject multiple values. If the proxy appends to the header, the first value is a certificate that the client chose
+  // without proving that it has the key.
   if (value.includes(',')) reject(`${header} must have one value; configure the proxy to replace it`);
   let parts: readonly Buffer[] = [Buffer.from(value, 'latin1')];
   for (const decoder of config.certificateDecoders) {
@@ -81,7 +84,8 @@ function decodeChain(value: string, config: ForwardedForConfig): readonly Uint8A
 function decode(decoder: CertificateDecoder, text: string, field: string): readonly Buffer[] {
   switch (decoder) {
     case 'URL':
-      // A plus sign is a space only in a PEM label. Some proxies leave it unescaped in base64.
+      // Decode a plus sign as a space only in the PEM label. Elsewhere it is a base64 character that the proxy left
+      // unescaped.
       return [Buffer.from(unescape(text.replaceAll('+CERTIFICATE-', ' CERTIFICATE-')))];
     case 'BASE64':
       return /^[A-Za-z0-9+/]+={0,2}$/.test(text) ? [Buffer.from(text, 'base64')] : [];

@@ -75,7 +75,7 @@ export async function handleAutoJoinRequest(
   return { facts, expects, reply: buildReply(pin, invitation.expiresMs) };
 }
 
-/** Calls `open`, and counts a decryption failure against the client's rate limit. */
+/** Calls `open` to decrypt a request. A failure counts against the client's limit on failed join attempts. */
 function countFailures(call: Call, failedJoins: JoinRateLimiter, open: () => AutoJoinRequest): AutoJoinRequest {
   try {
     return open();

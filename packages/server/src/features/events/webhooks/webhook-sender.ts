@@ -17,14 +17,13 @@ export class WebhookSender {
   constructor(parts: Omit<WebhookDeliveryContext, 'signal'>, onFault: (error: unknown) => void) {
     this.#parts = { ...parts, signal: this.#closing.signal };
     this.#onFault = (error) => {
-      // Expected errors (no quorum, sealed, concurrent change) are ignored: the next round starts from the recorded
-      // position.
+      // Ignore expected errors, such as a lost quorum or a sealed node. The next round resumes from the saved position.
       if (!(error instanceof LockstepError)) onFault(error);
     };
     this.#timer = setInterval(() => this.#check(), webhookPollIntervalMs);
   }
 
-  /** Aborts the requests in flight. The next leader repeats them. */
+  /** Aborts the webhook requests in flight. The next leader sends them again. */
   async close(): Promise<void> {
     clearInterval(this.#timer);
     this.#closing.abort();

@@ -61,8 +61,8 @@ export function writeWebhook(host: Host, call: Call, values: Values): Decision<W
   requireFactVersion(call, 3, 'a webhook');
   const { state, caller } = call;
   assert(caller !== undefined, 'a route that needs sudo has a caller');
-  // Reject tokens issued by the source Vault of a migration. This cluster lacks their identity entities, so it could
-  // not enforce deny rules that use identity templates.
+  // Reject tokens issued by the Vault server being migrated from. Their entities do not exist in this cluster, so deny
+  // rules with identity templates could not be enforced.
   if (caller.tokenId.startsWith(sourceVaultTokenIdPrefix))
     throw new LockstepError('invalid-input', "a token of the old Vault can't write a webhook: log in to this cluster");
   const { name } = values;

@@ -24,9 +24,10 @@ export interface MembershipCarryoverOptions {
 }
 
 /**
- * Preserves the cluster CA and the members' desired roles across a restore, which keeps the members but replaces the state.
+ * Preserves the cluster CA and each member's desired role (voter or learner) across a snapshot restore. A restore keeps
+ * the members but replaces the state that holds this data.
  *
- * The leader saves these records in a file before the restore, and records them again afterwards. The file is not
+ * The leader saves the data to a file before the restore, and writes it back to the state afterwards. The file is not
  * encrypted: a forced restore discards the current keys, and the snapshot's keys may be unavailable until an unseal.
  */
 export class MembershipCarryover {
@@ -36,20 +37,20 @@ export class MembershipCarryover {
   #attempt: Promise<void>;
   #isClosed = false;
 
-  /** Resumes a carryover that a restart interrupted. */
+  /** If a restart interrupted a restore, resumes writing the saved membership data back to the state. */
   constructor(options: MembershipCarryoverOptions) {
     this.#options = options;
     this.#file = join(options.dataDirectory, 'membership-carryover');
     this.#attempt = this.#tryFinish();
   }
 
-  /** Runs `restore`, then records the saved records, in the background if the node is sealed. */
+  /** Saves the membership data, runs `restore`, and writes the data back. On a sealed node, the write happens later. */
   async preserveAcross<T>(restore: () => Promise<T>): Promise<T> {
     await this.#attempt;
     this.#stopTimer();
     try {
       await rm(`${this.#file}${partialSuffix}`, { force: true });
-      // A remaining file predates an earlier restore, so it is more accurate than the state.
+      // Keep an existing file. It was saved before an earlier restore, so it is more accurate than the current state.
       if (!existsSync(this.#file)) await writeNewFileAtomically(this.#file, (write) => write(this.#encodeRecords()));
       return await restore();
     } finally {
@@ -105,7 +106,9 @@ export class MembershipCarryover {
     await rm(this.#file);
   }
 
-  /** Returns true for the role of a member that an operator promoted or demoted after the restore. */
+  /**
+   * Returns true if this saved role is outdated, because an operator promoted or demoted the member after the restore.
+   */
   #isSuperseded(fact: SystemFact): boolean {
     const { host } = this.#options;
     if (fact.type !== 'memberIntentSet') return false;

@@ -16,7 +16,7 @@ import type { RestoreFileStore } from './restore-file-store.ts';
 export interface RestoreInstallerOptions {
   readonly folder: RestoreFileStore;
   readonly state: StateDb;
-  /** Returns the sealer that decrypts saved snapshots, or undefined while the node is sealed. */
+  /** Returns the cipher that decrypts snapshot files, or undefined while the node is sealed. */
   readonly sealer: () => RecordSealer | undefined;
   /** Called after the snapshot has replaced the state. */
   readonly onRestored: (restored: PendingRestore) => void;
@@ -74,7 +74,7 @@ export class RestoreInstaller {
    * installed.
    */
   begin(pending: PendingRestore): void {
-    // The keys of a superseded forced restore remain in effect.
+    // If this restore replaces a pending forced restore, keep the encryption keys that the forced restore introduced.
     this.#pending = { ...pending, seal: pending.seal ?? this.#pending?.seal };
     this.wake();
   }

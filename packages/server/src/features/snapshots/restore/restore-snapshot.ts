@@ -282,7 +282,10 @@ export class SnapshotRestorer {
     );
   }
 
-  /** Returns an offset that keeps the versions of later writes above all versions in the snapshot. */
+  /**
+   * Returns an offset for storage versions, so that writes after the restore get higher versions than any in the
+   * snapshot.
+   */
   #versionOffset(saved: SavedSnapshot): number {
     const { state, consensus } = this.#deps;
     const currentOffset = state.restored?.versionOffset ?? 0;
