@@ -9,9 +9,9 @@ import { pathToFileURL } from 'node:url';
 
 const port = Number(process.argv[2]);
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-postgresql-'));
-// Under root, PostgreSQL runs as another user, which needs access to this directory.
+// If this script runs as root, PostgreSQL runs as another user, which needs access to this directory.
 chmodSync(folder, 0o755);
-// That user may be unable to read the checkout, so load the package with the binaries from a copy.
+// PostgreSQL's user may be unable to read the checkout, so copy the package with its binaries and load the copy.
 if (process.getuid?.() === 0)
   registerHooks({
     resolve: (specifier, context, next) => {

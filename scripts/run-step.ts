@@ -13,7 +13,7 @@ export interface CommandStep {
   readonly args: readonly string[];
   readonly timeoutMs: number;
   readonly env: NodeJS.ProcessEnv;
-  /** `live` shows lines as they come, `onFailure` only when the step fails. */
+  /** When to print the step's output: `live` as it arrives, or `onFailure` only if the step fails. */
   readonly output: 'live' | 'onFailure';
 }
 

@@ -72,7 +72,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   console: ['test/console'],
   harnesses: ['benchmarks', 'test/faults', 'test/simulator'],
   install: ['test/install'],
-  // Too slow for CI, which runs only the login test, as part of `external`.
+  // These tests are too slow for CI. It runs only the Kubernetes login test, as part of the `external` suite.
   kubernetes: ['test/kubernetes'],
 };
 

@@ -137,7 +137,7 @@ const vitest = await startVitest('test', paths, {
   watch: false,
   coverage: { enabled: values.coverage },
   reporters: [createReporter(resultFile)],
-  // Use one extra worker, because tests often wait for elections or disk I/O.
+  // Use one more worker than there are cores, because tests often wait for elections or disk I/O.
   maxWorkers: availableParallelism() + 1,
 });
 await vitest.close();

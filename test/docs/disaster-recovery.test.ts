@@ -106,7 +106,7 @@ test('an administrator who lost the admin policy regains access', { timeout }, a
   const cluster = await createCluster('old', /```yaml\n(.*?)```/s.exec(readPage('cluster-file.md'))?.[1] ?? '');
   cluster.growTo(1);
   await cluster.waitForEvent('first-start-done');
-  // The invitation stores this cluster's CA in the state, and therefore in the snapshot.
+  // Create an invitation, which stores this cluster's CA in the state and therefore in the snapshot.
   await cluster.run(`${login}; lockstep cluster invite; lockstep policy delete admin; ! lockstep policy list`);
   await cluster.run(extractShellScript(readPage('break-glass.md')));
   await cluster.run('lockstep snapshot save monday.snapshot');
@@ -120,9 +120,10 @@ test('a new cluster restores the snapshot, grows and stops without false errors'
   await cluster.waitForEvent('first-start-done');
   await cluster.waitForEvent('unsealed', 3);
   const blocks = [...readPage('snapshots.md').matchAll(/```bash\n(.*?)```/gs)].map(([, block]) => block);
-  // Each request reads the state, which must not look corrupt while the nodes switch to the snapshot's keys.
+  // Keep sending health checks. Each reads the state, which must not look corrupt while the nodes switch to the
+  // snapshot's keys.
   const stopProbing = cluster.startProbing();
-  // A restore is refused, without effect, if it coincides with the promotion of a node.
+  // Retry the restore, because it is refused, without effect, while a node is being promoted.
   const restore = (): Promise<string> =>
     cluster.run(blocks.join('')).catch((error: unknown) => {
       if (String(error).includes('membership is being changed')) return restore();

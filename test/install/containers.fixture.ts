@@ -61,7 +61,7 @@ function preparePods(manifest: string): readonly Container[] {
     name,
     host: `${name}.${spec.serviceName}.vault.svc`,
     command: container.command,
-    // The only variable without a value is the pod's name.
+    // A variable without a value takes the pod's name, as in the manifest.
     environment: container.env.map((one: { name: string; value?: string }) => [one.name, one.value ?? name]),
     mounts: container.volumeMounts.map((one: { name: string; mountPath: string }) => mount(name, one)),
     probes: { ready: probe(container.readinessProbe.httpGet), live: probe(container.livenessProbe.httpGet) },

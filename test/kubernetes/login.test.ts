@@ -19,7 +19,10 @@ const rbacPath = '/apis/rbac.authorization.k8s.io/v1';
 let started: ControlPlane | undefined;
 let plane: ControlPlane;
 let node: RealNode;
-/** Tokens of accounts with no permissions, with system:auth-delegator, and with read access as well. */
+/**
+ * Tokens of three service accounts: one without permissions, one with system:auth-delegator, and one with read access
+ * too.
+ */
 let tokens: { readonly web: string; readonly delegator: string; readonly reviewer: string };
 
 beforeAll(async () => {
@@ -40,7 +43,7 @@ beforeAll(async () => {
   await bindRole('system:auth-delegator', 'system:serviceaccount:shop:delegator');
   await bindRole('system:auth-delegator', reviewer);
   await bindRole('reader', reviewer);
-  // The authorizer observes bindings asynchronously, but in order.
+  // Wait only for the last role binding. The API server's authorizer sees bindings asynchronously, but in order.
   await plane.waitFor('the last binding', async () => {
     const spec = { user: reviewer, resourceAttributes: { verb: 'get', resource: 'namespaces' } };
     const review = await plane.request('POST', '/apis/authorization.k8s.io/v1/subjectaccessreviews', { spec });
@@ -197,7 +200,7 @@ async function createLegacyToken(account: string, name: string): Promise<string>
   const read = async (): Promise<string> =>
     atob(getString(await plane.request('GET', `${path}/${name}`), 'data', 'token'));
   await plane.waitFor('the token controller', async () => (await read()) !== '');
-  // The API server validates the token against its cache of Secrets.
+  // Wait until the token is accepted, because the API server validates it against a cache of Secrets.
   const spec = { token: await read() };
   await plane.waitFor('the Secret to be cached', async () => {
     const review = await plane.request('POST', '/apis/authentication.k8s.io/v1/tokenreviews', { spec });

@@ -5,7 +5,7 @@ import { mutants } from './mutants/mutants.ts';
 
 const root: string = new URL('../..', import.meta.url).href;
 
-/** Returns the named mutant. Throws `invalid-input` if it does not exist. */
+/** Returns the mutant (a deliberate bug) with this name. Throws `invalid-input` if it does not exist. */
 export function getMutant(name: string): Mutant {
   const mutant = mutants.find((candidate) => candidate.name === name);
   if (mutant !== undefined) return mutant;
@@ -14,7 +14,8 @@ export function getMutant(name: string): Mutant {
 }
 
 /**
- * Registers a module hook that applies the mutant's edits in this thread. Call it before importing the affected files.
+ * Registers a module hook that applies a mutant's source edits (a deliberate bug) in this thread. Call it before
+ * importing the affected files.
  */
 export function loadMutant(mutant: Mutant): void {
   registerHooks({

@@ -114,7 +114,8 @@ export class SimulatedOperators {
 
   #remove(target: SimulatedNode, { voters, learners }: VotingConfig): void {
     const { random } = this.#options;
-    // Usually keep at least three voters, so that the cluster tolerates a failure.
+    // Choose whether to remove a voter or a learner. Usually keep at least three voters, so that the cluster tolerates
+    // a failure.
     const isVoter = learners.length === 0 || random.chance(0.5);
     if (isVoter && voters.length <= 3 && !random.chance(0.1)) return;
     this.#requestChange(target, { steps: [step('remove', random.pick(isVoter ? voters : learners))], members: [] });

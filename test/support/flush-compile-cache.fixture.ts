@@ -1,5 +1,5 @@
 import { flushCompileCache } from 'node:module';
 import { afterAll } from 'vitest';
 
-// Node writes its compile cache on a normal exit, but Vitest stops its workers with a signal.
+// Write the compile cache explicitly. Node writes it only on a normal exit, and Vitest stops its workers with a signal.
 afterAll(() => flushCompileCache());

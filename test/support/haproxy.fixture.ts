@@ -21,14 +21,17 @@ export interface ListenerAddresses {
 
 interface HaproxyOptions {
   readonly mode: HaproxyMode;
-  /** Replaces /etc/haproxy. It must hold `ca.pem`, and for termination `site.pem` and `clients.pem`. */
+  /**
+   * Directory to use instead of /etc/haproxy. It must hold `ca.pem`, and for TLS termination `site.pem` and
+   * `clients.pem`.
+   */
   readonly directory: string;
-  /** May include nodes that start later. */
+  /** Addresses of the nodes to balance across. They may include nodes that start later. */
   readonly nodes: readonly ListenerAddresses[];
   readonly editConfig?: (config: string) => string;
 }
 
-/** Undefined if HAProxy is not installed. */
+/** The `haproxy` executable, or undefined if it is not installed. */
 export const haproxyProgram: string | undefined = ['haproxy', '/usr/sbin/haproxy'].find(
   (program) => spawnSync(program, ['-v']).status === 0,
 );

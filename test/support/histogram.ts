@@ -1,4 +1,4 @@
-/** Buckets grow by this factor: a quantile is off by at most 1 %. */
+/** Each bucket is this much wider than the previous one, so a quantile is off by at most 1%. */
 const growth = 1.02;
 const logOfGrowth = Math.log(growth);
 const minMs = 0.001;

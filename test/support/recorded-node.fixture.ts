@@ -298,7 +298,7 @@ async function openFileAudit(
   const trail = new AuditTrail({ sink, wallMs: options.wallMs, run: randomUUID() });
   const lines = new AuditBroker([{ name: 'file', form: defaultLineFormat, trail }]);
   const audit = new RequestAuditor({ lines, sealController: options.sealController });
-  // Audit devices that the scenario enables are never opened.
+  // Use a stub, so that the audit devices that the scenario enables are never opened.
   const devices = { try: () => Promise.resolve() };
   const fingerprintOf = (text: string): string => audit.fingerprint(text);
   return {

@@ -82,7 +82,7 @@ async function measure(
   const usages = await cluster.usages();
   const sum = (get: (usage: BenchNodeStats) => number): number =>
     usages.reduce((total, usage) => total + get(usage), 0);
-  // Exclude the initial election.
+  // Subtract the initial election from the count.
   const elections = sum(({ electionsStarted }) => electionsStarted) - 1;
   const lostToDisk = sum(({ stallsThatCostLeadership }) => stallsThatCostLeadership);
   return {

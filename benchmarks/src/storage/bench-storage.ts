@@ -29,7 +29,9 @@ const kinds: readonly WritePattern[] = [
   { entries: 512, bytes: 256 },
   { entries: 1, bytes: 16 * 1024 },
 ];
-/** Write pattern that decides whether the benchmark passes. `gainMin` is the required CPU saving over the baseline. */
+/**
+ * The write pattern whose result decides whether the benchmark passes. `gainMin` is the CPU saving that it must show.
+ */
 const targetKind = formatPattern({ entries: 64, bytes: 256 });
 const gainMin = 0.3;
 

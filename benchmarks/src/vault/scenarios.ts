@@ -96,7 +96,7 @@ async function setUpKv(admin: AdminClient, token: string): Promise<RequestFactor
   await admin.request('POST', mounts.kv, { type: 'kv', options: { version: '2' } });
   for (let n = 0; n < secretCount; n++) {
     const { method, path, data } = writeSecret(`read-${n}`, n, token);
-    // Vault rejects requests briefly while a new KV mount upgrades to version 2.
+    // Retry, because Vault briefly rejects requests while a new KV mount upgrades to version 2.
     await admin.requestWithRetry(method, path, data);
   }
   return (n) => ({ method: 'GET', path: `${namePrefix}-kv/data/read-${n % secretCount}`, token });
@@ -165,7 +165,7 @@ async function setUpKubernetes(admin: AdminClient, reviews: TokenReviewServer): 
 
 type Single = Exclude<Scenario, 'mixed'>;
 
-/** Composition of the mixed scenario, per 20 requests. Reads dominate, as in typical applications. */
+/** Number of requests of each kind in every 20 of the mixed scenario. Most are reads, as in typical applications. */
 const mixedWeights: readonly (readonly [Single, number])[] = [
   ['kv-read', 10],
   ['kv-write', 3],

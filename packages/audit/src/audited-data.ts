@@ -92,7 +92,7 @@ class DataWriter {
     return this.#quote(this.#fingerprints.hashText(stringify(value)));
   }
 
-  /** Quotes a fingerprint, which never needs JSON escaping. */
+  /** Puts an HMAC string in quotes. It never needs JSON escaping. */
   #quote(fingerprint: string): string {
     this.#values++;
     return `"${fingerprint}"`;

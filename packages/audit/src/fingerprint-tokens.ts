@@ -11,7 +11,7 @@ const tokenPathPattern = /(?<=auth\/token\/(?:lookup|renew|revoke|revoke-orphan)
 /** Replaces every token in a path or error message with its fingerprint (HMAC). */
 export function fingerprintTokens(fingerprints: AuditHasher, text: string): string {
   const hashToken = (token: string): string => fingerprints.hashBytes(Buffer.from(token));
-  // Most paths contain no token, and a substring check is cheaper than a regular expression.
+  // Check for the substring first. Most paths contain no token, and this check is cheaper than the regular expression.
   const result = text.includes('auth/token/') ? text.replace(tokenPathPattern, hashToken) : text;
   return result.includes('.') ? result.replace(tokenPattern, hashToken) : result;
 }

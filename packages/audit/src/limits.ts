@@ -58,7 +58,9 @@ export const unauthenticatedLineBurstMax = 500;
 export const unauthenticatedLinesPerSecond = 10;
 /** Interval between summary lines for unauthenticated requests that were not logged individually. */
 export const unauthenticatedSummaryIntervalMs = 1_000;
-/** Maximum client addresses listed in a summary line. Further addresses share one counter. */
+/**
+ * Maximum client addresses listed in one summary of unauthenticated requests. Further addresses are counted together.
+ */
 export const addressesPerSummaryLineMax = 20;
 
 /**

@@ -24,7 +24,7 @@ const commonFields = {
   skip_test: booleanField({ description: 'Enable the device without a successful test write', default: false }),
 } as const;
 
-/** Parses the options common to all device types, and returns the type-specific ones unparsed in `own`. */
+/** Parses the options common to all device types. The remaining options are returned, unparsed, in `own`. */
 export function parseDeviceOptions(options: { readonly [name: string]: string }): {
   readonly form: AuditLineFormat;
   readonly prefix: string;

@@ -26,7 +26,7 @@ export interface AuditPageQuery extends AuditQuery {
  * request line is used instead.
  */
 export interface AuditActionsPage {
-  /** Matching actions, newest first. */
+  /** Matching requests with their outcomes, newest first. */
   readonly actions: readonly AuditedAction[];
   /**
    * Cursor for the next page, or undefined at the end of the log. Even a short or empty page has a cursor if the search
@@ -47,7 +47,7 @@ interface Position {
 }
 
 /**
- * Returns one page of matching actions from an audit file and its rotated files, newest first.
+ * Returns one page of matching requests from an audit file and its rotated files, newest first.
  *
  * @throws {LockstepError} `invalid-input` if the cursor is malformed or its file was deleted.
  */
@@ -89,7 +89,9 @@ interface Block {
   readonly end: number;
 }
 
-/** Returns the search block that ends at the given position. A compressed file is a single block. */
+/**
+ * Returns the next byte range to search, which ends at the given position. A compressed file is searched as one range.
+ */
 async function findPreviousBlock(files: readonly string[], { file, end }: Position): Promise<Omit<Block, 'end'>> {
   const { bytes = 0 } = await resolveAuditFile(files[file] ?? '');
   return { file, from: Math.max(0, Math.min(end, bytes) - auditSearchBlockBytes) };

@@ -33,7 +33,7 @@ export interface AuditedAction {
   readonly error: string;
 }
 
-/** Converts an action to the field names used by the API and the CLI. */
+/** Formats an audited request with the field names that the API and the CLI use. */
 export function formatAuditedAction(action: AuditedAction): { readonly [name: string]: string } {
   return {
     time: action.time,

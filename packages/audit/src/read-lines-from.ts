@@ -83,8 +83,8 @@ async function* readChunks(name: string, start: number | undefined): AsyncGenera
     for await (const chunk of bytes) if (Buffer.isBuffer(chunk)) yield chunk;
   } catch (cause) {
     const isCorrupt = cause instanceof Error && 'code' in cause && String(cause.code).startsWith('Z_');
-    // Stop silently at corrupt gzip data. The earlier lines were returned, and `lockstep audit verify` reports the
-    // corruption.
+    // Stop without an error at corrupt gzip data. The lines before it are usable, and `lockstep audit verify` reports
+    // the corruption.
     if (!isCorrupt) throw new LockstepError('unavailable', `an audit file can't be read`, { cause });
   }
 }

@@ -105,7 +105,7 @@ async function openStream(file: string): Promise<Readable> {
   const isCompressed = await isGzip(file);
   const bytes = createReadStream(file, { highWaterMark: readBytes });
   if (!isCompressed) return bytes;
-  // Errors reach the reader through the returned stream.
+  // The callback can ignore errors, because the returned stream also emits them.
   return pipeline(bytes, createGunzip({ chunkSize: readBytes }), () => undefined);
 }
 

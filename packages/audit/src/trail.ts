@@ -53,7 +53,9 @@ interface PendingLine {
   readonly reject: (error: LockstepError) => void;
 }
 
-/** Writes one device's audit lines to its sink in order, with a hash chain and a deadline per line. */
+/**
+ * Writes one device's audit lines in order. Adds each line to the hash chain, and fails a write that takes too long.
+ */
 export class AuditTrail {
   readonly #options: AuditTrailOptions;
   /** Pending lines, ordered by deadline. */

@@ -7,7 +7,7 @@ import {
 
 export interface UnauthenticatedAuditLimiterOptions {
   readonly nowMs: () => number;
-  /** Writes one audit line with the given JSON members. */
+  /** Writes one audit line. `members` is its JSON content, without the outer braces. */
   readonly record: (members: string) => Promise<void>;
   /** Schedules a callback and returns a function that cancels it. */
   readonly after: (ms: number, run: () => void) => () => void;

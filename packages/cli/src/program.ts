@@ -44,7 +44,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
     exitCode = code;
   });
   try {
-    // `--version` is not a global option, because Commander would also match it in `kv get --version 2`.
+    // Handle `--version` here. As a global option, it would also be matched in `kv get --version 2`.
     if (/^--?version$/.test(args[0] ?? '')) return await run(['version'], terminal);
     await program.parseAsync(args.map(normalizeLongOption), { from: 'user' });
     return exitCode;

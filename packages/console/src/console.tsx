@@ -65,7 +65,7 @@ function createSession(
       try {
         return await callApi(path, { ...options, token }, setWaiting);
       } catch (error) {
-        // A 403 means either an invalid token or a missing permission. A self-lookup distinguishes them.
+        // A 403 means either an invalid token or a missing permission. Look up the token to find out which.
         if (error instanceof ApiError && error.status === 403 && !(await isTokenValid(token)))
           end('Your token has expired or was revoked. Log in again.');
         throw error;

@@ -61,7 +61,7 @@ export const idempotencyRequestCodec: wire.MessageCodec<IdempotencyRequest> = wi
 
 /** The changes made by one request, applied atomically. */
 export interface Transaction {
-  /** Preconditions, checked against the state after all earlier transactions. */
+  /** Preconditions. They are checked against the state that results from all earlier transactions. */
   readonly expects: readonly Expect[];
   readonly facts: readonly FactRecord[];
   /** Idempotency record. Absent if the request had no idempotency key. */
@@ -270,8 +270,8 @@ export interface SavedSnapshot {
   readonly index: number;
   readonly term: number;
   /**
-   * Log timestamp of the snapshot, in Unix milliseconds. The next field is the wall-clock time on the node that saved
-   * it.
+   * Timestamp of the last log entry in the snapshot, in Unix milliseconds. The next field is the wall-clock time on the
+   * node that saved it.
    */
   readonly logTimeMs: number;
   readonly savedMs: number;
@@ -413,7 +413,7 @@ export const snapshotHeaderCodec: wire.MessageCodec<SnapshotHeader> = wire.messa
 
 /** The stored outcome of a request with an idempotency key, used to respond to retries. */
 export interface IdempotencyRecord {
-  /** Log timestamp of the request, in Unix milliseconds. */
+  /** Timestamp of the log entry that recorded the request, in Unix milliseconds. */
   readonly atMs: number;
   /** JSON array with the result of each fact, or null for facts without a result. */
   readonly results: string;

@@ -34,7 +34,9 @@ export const queuedFollowerReadsMax = 1024;
 /** Maximum incoming messages per loop iteration. The excess is dropped, and Raft retransmits as needed. */
 export const inboxMessagesMax = 65_536;
 
-/** Maximum `Ready` batches per loop iteration, so that timers and sockets are not starved. */
+/**
+ * Maximum batches of Raft output (`Ready`) processed per loop iteration, so that timers and sockets are not starved.
+ */
 export const raftReadyBatchesPerLoopMax = 16;
 
 /**

@@ -91,7 +91,7 @@ export interface ConsensusNode extends Consensus {
    * on a follower.
    */
   readonly transferLeader: (to?: NodeId) => void;
-  /** Returns the term of a committed entry, or undefined if it was compacted. */
+  /** Returns the term of a committed entry, or undefined if log compaction has removed the entry. */
   readonly termAt: (index: LogIndex) => Term | undefined;
   readonly status: () => NodeStatusWithMetrics;
   readonly load: () => RaftNodeLoad;

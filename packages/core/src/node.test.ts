@@ -323,7 +323,7 @@ test('compaction never passes the last log index, even if the state is ahead', (
     swapState = swap;
   };
   while (swapState === undefined) nodes.time.pass(1);
-  // The snapshot cannot be delivered to the Raft core while there is no leader.
+  // Partition the node so that it has no leader. The installed snapshot then cannot be passed to Raft.
   nodes.partitioned.add(behind.id);
   while (behind.node.status().raft.leader !== 0) nodes.time.pass(10);
   swapState();

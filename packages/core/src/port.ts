@@ -35,11 +35,13 @@ export interface Consensus {
    */
   readonly proposeControl: (data: Uint8Array, done: (outcome: ProposeOutcome) => void) => void;
   /**
-   * Obtains a read index from a quorum; concurrent calls are batched. Once `index` is applied locally, the state
-   * includes every write acknowledged before this call. `timeMs` is the leader's log time.
+   * Asks a quorum for the current commit index (Raft ReadIndex); concurrent calls are batched. Once `index` is applied
+   * locally, the state includes every write acknowledged before this call. `timeMs` is the cluster time on the leader.
    */
   readonly readIndex: (done: (outcome: ReadOutcome) => void) => void;
-  /** Reports the index through which the state machine is durable. Compaction never passes it. */
+  /**
+   * Reports that the state machine has synced all entries through `index` to disk. Only those entries may be compacted.
+   */
   readonly stateSynced: (index: LogIndex) => void;
   readonly status: () => NodeStatus;
   /**
@@ -71,8 +73,8 @@ export interface Consensus {
    */
   readonly callLeaderHost: (request: Uint8Array, done: (outcome: ApplicationRequestOutcome) => void) => void;
   /**
-   * Compacts the log up to the durable state, retaining no tail, so lagging followers will need a snapshot. Intended
-   * for operators and tests.
+   * Removes every log entry that the state machine has synced to disk. Lagging followers will then need a snapshot.
+   * Intended for operators and tests.
    */
   readonly compactNow: () => LogIndex;
   /** Starts replacing a corrupt state with a peer's snapshot, through `installSnapshot`. */
@@ -221,7 +223,7 @@ export interface StateMachine {
    * replaces it.
    */
   readonly isCorrupt?: () => boolean;
-  /** Returns the cluster version that every member must support, or 0 if it is unknown. */
+  /** Returns the log format version that every member must support, or 0 if it is unknown. */
   readonly neededVersion?: () => number;
   /** Returns the state digest at a recent index, for comparison between nodes. Called for each status report. */
   readonly checkpoint?: () => StateDigestAtIndex | undefined;

@@ -52,7 +52,9 @@ export interface ExtendUserParams {
  */
 export interface DropUserParams {
   readonly username: string;
-  /** The result of {@link DatabaseKind.findAccountHosts} when the account was created. */
+  /**
+   * The host parts of a `user@host` account, as {@link DatabaseKind.findAccountHosts} returned them at its creation.
+   */
   readonly hosts?: readonly string[];
   readonly statements: readonly string[];
 }

@@ -30,7 +30,7 @@ export function lockFolder(directory: string): () => void {
 }
 
 function isRunning(pid: number): boolean {
-  // PID 0 would address this process's group.
+  // Reject invalid PIDs. Signaling PID 0 would reach this process's own group.
   if (!Number.isSafeInteger(pid) || pid < 1) return false;
   try {
     process.kill(pid, 0);

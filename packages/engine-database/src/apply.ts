@@ -94,7 +94,7 @@ function removeLeasedUser(state: WritableState, fact: DatabaseFact & { readonly 
   state.delete(leasedUserStorageKey(resolveUsername(state, fact.username)));
   state.delete(leasedUserStorageKey(fact.username));
   if (fact.sweepAtMs > 0) state.wake(oneTimeOrphanScanJobKey(fact.connection, fact.sweepAtMs), fact.sweepAtMs);
-  // Two nodes may record the same revocation.
+  // Update the lease count only once per user, because two nodes may record the same revocation.
   if (state.get(countedUserStorageKey(fact.username)) === undefined) return;
   state.delete(countedUserStorageKey(fact.username));
   const countKey = leaseCountStorageKey(fact.connection);
@@ -161,7 +161,8 @@ function scheduleRotation(
   state.wake(key, dueMs === 0 ? undefined : dueMs);
 }
 
-// A rotation can finish after its connection or role was deleted, so these updates ignore missing records.
+// Updates a stored connection. Does nothing if it is missing, because a rotation can finish after the connection is
+// deleted.
 
 function updateConnection(
   state: WritableState,
@@ -184,8 +185,8 @@ function updateStaticRole(
 }
 
 /**
- * Makes the pending root password current. Ignores a rotation that was already completed or superseded by a new
- * configuration.
+ * Makes the pending root password the current one. Ignores a rotation that was already completed or that a new
+ * configuration has replaced.
  */
 function applyRootPasswordChange(
   before: Connection,
@@ -200,7 +201,9 @@ function bytesEqual(one: Uint8Array, other: Uint8Array): boolean {
   return one.length === other.length && one.every((byte, index) => byte === other[index]);
 }
 
-/** Makes the pending credential current. Ignores a duplicate, because two nodes may finish the same rotation. */
+/**
+ * Makes the pending credential the current one. Ignores a duplicate, because two nodes may finish the same rotation.
+ */
 function applyCredentialChange(
   before: StaticRole,
   fact: DatabaseFact & { readonly type: 'staticCredentialChanged' },

@@ -15,7 +15,7 @@ export interface Connection {
   readonly passwordPolicy: string;
   /** Number of times that a connection reset was requested. */
   readonly resets: number;
-  /** New root password during a rotation, when either password may be the valid one. */
+  /** The new root password while a rotation is in progress. During that time, the database may have either password. */
   readonly nextPassword: Uint8Array | undefined;
   /** Period of automatic root password rotation. A cron schedule can be used instead. */
   readonly rotationPeriodSeconds: number;
@@ -45,7 +45,10 @@ export const connectionCodec: wire.MessageCodec<Connection> = wire.message({
 
 export interface ConnectionDeleted {
   readonly name: string;
-  /** Latest time until which the settings are retained to revoke remaining leases. 0 discards them now. */
+  /**
+   * Time until which the deleted connection's settings are kept in order to revoke its leases. If 0, they are discarded
+   * now.
+   */
   readonly retainUntilMs: number;
 }
 export const connectionDeletedCodec: wire.MessageCodec<ConnectionDeleted> = wire.message({
@@ -246,7 +249,7 @@ export const markerKeyGeneratedCodec: wire.MessageCodec<MarkerKeyGenerated> = wi
 /** Records a dynamic user with its lease, before the user is created in the database. */
 export interface UserLeased {
   readonly username: string;
-  /** Empty before fact version 4. */
+  /** Name of the user's connection. Empty in facts written before log format version 4. */
   readonly connection: string;
 }
 export const userLeasedCodec: wire.MessageCodec<UserLeased> = wire.message({
@@ -259,8 +262,8 @@ export interface UserDropped {
   readonly username: string;
   readonly connection: string;
   /**
-   * Time of an extra scan for orphaned database users, or 0 for none. A delayed statement could still create this user
-   * after the drop.
+   * Time of an additional scan for database users that have no lease, or 0 for none. It is needed if a delayed
+   * statement could still create this user after the drop.
    */
   readonly sweepAtMs: number;
 }
@@ -343,7 +346,7 @@ export const databaseFacts: wire.Codec<DatabaseFact> = wire.facts({
   userRenamed: [19, userRenamedCodec],
 });
 
-/** The lease payload. Sufficient to drop the account even if its role has been deleted. */
+/** The data stored with a lease. It is enough to drop the account even if its role has been deleted. */
 export interface LeasedUser {
   readonly connection: string;
   readonly username: string;

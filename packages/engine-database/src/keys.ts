@@ -8,8 +8,8 @@ export const staticRoleStoragePrefix = 'static-role/';
 export const orphanScanJobPrefix = 'sweep/';
 
 /**
- * Returns the job key of a one-time scan for orphaned accounts. Scans of one connection with the same `atMs` share a
- * job.
+ * Returns the job key of a one-time scan for accounts that have no lease. Scans of the same connection at the same time
+ * `atMs` share one job.
  */
 export function oneTimeOrphanScanJobKey(connection: string, atMs: number): string {
   return `${orphanScanJobPrefix}${connection}/${atMs}`;
@@ -23,8 +23,8 @@ export function getConnectionNameFromJobKey(key: string): string {
 export const hmacSecretStorageKey = 'mark';
 
 /**
- * Returns the storage key that marks a username as leased. All connections use the same key, because they may point to
- * the same database server.
+ * Returns the storage key that marks a username as leased. It does not include the connection's name, because several
+ * connections may point to the same database server.
  */
 export function leasedUserStorageKey(username: string): string {
   return `user/${username}`;

@@ -108,7 +108,7 @@ export const unversionedSecretWrittenCodec: wire.MessageCodec<UnversionedSecretW
 export interface ImportedVersion {
   readonly version: number;
   readonly createdMs: number;
-  /** Time from which the version counts as deleted, or 0 for never. */
+  /** Time at which the version is or was soft-deleted, or 0 for never. */
   readonly deletionMs: number;
   readonly isDestroyed: boolean;
   /** A JSON object in UTF-8. Empty if the version was destroyed. */
@@ -164,7 +164,7 @@ export const kvFacts: wire.Codec<KvFact> = wire.facts({
 export interface SecretVersion {
   readonly version: number;
   readonly createdMs: number;
-  /** Time from which the version counts as deleted, or 0 for never. */
+  /** Time at which the version is or was soft-deleted, or 0 for never. */
   readonly deletionMs: number;
   readonly isDestroyed: boolean;
 }

@@ -55,7 +55,7 @@ export function decodeSecret(json: Uint8Array): JsonObject {
 
 /** Applies a JSON merge patch (RFC 7396): objects are merged, null removes a member, and other values replace it. */
 export function mergePatch(target: JsonObject, patch: JsonObject): JsonObject {
-  // A null prototype makes `__proto__` an ordinary key.
+  // Use an object without a prototype, so that `__proto__` is an ordinary key.
   const merged: { [key: string]: Json | undefined } = Object.assign(Object.create(null), target);
   for (const key of Object.keys(patch)) {
     const change = patch[key];

@@ -68,7 +68,7 @@ function buildMetadataFact(
   request: MetadataRequest,
   customMetadata: readonly MetadataPair[] | undefined,
 ): KvFact {
-  // These fields request a conditional write, so ignoring them would be unsafe.
+  // Reject these unsupported fields instead of ignoring them, because they request a conditional write.
   if (request.metadata_cas !== undefined || request.metadata_cas_required === true)
     throw new LockstepError('invalid-input', 'metadata_cas and metadata_cas_required are not supported yet');
   return {

@@ -36,7 +36,7 @@ const buildNested = (levels: number): JsonObject => {
 };
 const buildWithKeys = (count: number, width = 1): JsonObject =>
   Object.fromEntries(Array.from({ length: count }, (_, i) => [String(i).padStart(width, '0'), '']));
-// The JSON around the value takes eight bytes.
+// Subtract the eight bytes of JSON that surround the value.
 const buildWithSize = (bytes: number): JsonObject => ({ a: 'x'.repeat(bytes - 8) });
 const casMismatch = 'check-and-set parameter did not match the current version';
 

@@ -223,7 +223,7 @@ export interface CertificateIssued {
   readonly notAfterSeconds: number;
   /** DER-encoded certificate. */
   readonly certificate: Uint8Array;
-  /** Issuing role, or "-" for none. Empty in facts that predate the certificate inventory. */
+  /** Role that issued the certificate, or "-" for none. Empty in facts written before certificate search was added. */
   readonly role: string;
   /** Common name and alternative names as text. */
   readonly names: readonly string[];
@@ -279,7 +279,7 @@ export interface CrlSettings {
   readonly isDisabled: boolean;
   readonly isOcspDisabled: boolean;
   readonly ocspExpirySeconds: number;
-  /** Rebuilds the complete CRL only before it expires, instead of after each revocation. */
+  /** Whether to rebuild the complete CRL only shortly before it expires, instead of after each revocation. */
   readonly autoRebuild: boolean;
   readonly graceSeconds: number;
   readonly hasDeltas: boolean;
@@ -813,7 +813,7 @@ export interface Certificate {
   readonly certificate: Uint8Array;
   readonly issuerId: string;
   readonly notAfterSeconds: number;
-  /** Log timestamp of the revocation. Absent if the certificate is not revoked. */
+  /** Timestamp of the log entry that revoked the certificate. Absent if the certificate is not revoked. */
   readonly revokedAtMs: number | undefined;
   /** Sequence number among the issuer's revocations, starting at 1. */
   readonly revocation: number;

@@ -35,7 +35,7 @@ export const expiryMetricWindowHoursMax = 720;
 export const certificatesScannedPerSearchMax = 5_000;
 /** Number of index keys that a search reads at once. */
 export const certificateIndexPageSize = 256;
-/** Minimum number of cached CRL entries before expired ones are compacted away. */
+/** Minimum number of cached CRL entries before the entries of expired certificates are removed from the cache. */
 export const crlCompactionEntriesMin = 10_000;
 
 /** Maximum entries per CRL, about 40 MB of DER. Beyond it, reads fail rather than omit a revoked certificate. */
@@ -82,8 +82,8 @@ export const crlGraceSecondsDefault: number = 12 * 3600;
 export const deltaCrlIntervalSecondsDefault: number = 15 * 60;
 
 /**
- * Default number of certificates that tidy deletes per transaction. Each adds 40 bytes to the fact and about 20 µs to
- * apply.
+ * Default number of certificates that tidy deletes per transaction. Each adds 40 bytes to the log entry and about 20 µs
+ * to applying it.
  */
 export const tidyPageSizeDefault = 1_000;
 export const tidyPageSizeMax = 5_000;

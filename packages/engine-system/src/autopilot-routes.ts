@@ -77,7 +77,7 @@ function configure(call: Call, given: SettingsRequest): Decision<SystemFact> {
   if (Object.values(given).every((value) => value === undefined)) return { reply: {} };
   return {
     facts: [{ type: 'autopilotConfigured', ...after }],
-    // Prevents lost updates when different settings are changed concurrently.
+    // Require unchanged settings at commit, so that concurrent updates to different fields do not overwrite each other.
     expects: [expectUnchanged(call.state, autopilotConfigStorageKey)],
     reply: {},
   };

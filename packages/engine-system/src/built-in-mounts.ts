@@ -49,7 +49,10 @@ export const tokenMountRecord: MountRecord = {
   uuid: '00000000-0000-4000-8000-000000000002',
 };
 
-/** Returns the mounts that every cluster has. They appear in listings, as in Vault, but not in the mount table. */
+/**
+ * Returns the mounts that every cluster has. They are not stored in the mount table, but appear in listings, as in
+ * Vault.
+ */
 export function listBuiltInMounts(state: Pick<ReadableState, 'get'>): readonly MountRecord[] {
   return [cubbyholeRecord, identityRecord, systemMountRecord, readTokenMount(state)];
 }

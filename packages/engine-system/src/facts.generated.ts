@@ -466,7 +466,7 @@ export const storedMountsCodec: wire.MessageCodec<StoredMounts> = wire.message({
   mounts: wire.repeatedEmbed(1, mountRecordCodec),
 });
 
-/** A recently unmounted mount. */
+/** A mount that was recently disabled, kept so that its last credentials can still be revoked. */
 export interface StoredDetachedMount {
   readonly mount: MountRecord | undefined;
   readonly detachedMs: number;

@@ -16,7 +16,7 @@ export function requireMountPath(path: string): string {
   if (trimmed === '') return refuse('must not be empty');
   if (trimmed.length > mountPathLengthMax) return refuse(`must be at most ${mountPathLengthMax} characters long`);
   const segments = trimmed.split('/');
-  // `+` and `*` are wildcards in policies, so no rule could name a mount that contains them.
+  // The allowed characters exclude `+` and `*`. They are wildcards in policies, so no rule could name such a mount.
   if (!segments.every((segment) => /^[\w .~:@=,!$&'()-]+$/.test(segment) && segment === segment.trim()))
     return refuse("may contain only ascii letters, digits, inner spaces, single slashes and any of ._~:@=,!$&'()-");
   if (segments.some((segment) => segment === '.' || segment === '..')) return refuse('must not have dot segments');

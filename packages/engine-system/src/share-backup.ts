@@ -5,7 +5,10 @@ import { keyShareBackupStorageKey } from './keys.ts';
 
 const route = createRouteFactory<SystemFact>();
 
-/** Vault's and OpenBao's backup paths. Lockstep has one set of shares, so they all refer to the same backup. */
+/**
+ * The paths of the key share backup in Vault and OpenBao. Lockstep has one set of shares, so all refer to the same
+ * backup.
+ */
 const backupPaths = ['rekey/backup', 'rekey/recovery-key-backup', 'rotate/root/backup', 'rotate/recovery/backup'];
 
 export const shareBackupRoutes: readonly Route<SystemFact>[] = backupPaths.flatMap((path) => [

@@ -2,7 +2,7 @@
 export const totpNameLengthMax = 128;
 /** Maximum length of an `otpauth://` URL. */
 export const otpauthUrlLengthMax = 2_048;
-/** Maximum size of a generated key: the largest HMAC block size. Longer keys would be hashed first. */
+/** Maximum size of a generated key, equal to the largest HMAC block size. HMAC would hash a longer key first. */
 export const totpSecretBytesMax = 128;
 /** Maximum validity period of a TOTP code. A longer one would defeat the purpose of a one-time password. */
 export const totpPeriodSecondsMax = 3_600;
@@ -14,5 +14,5 @@ export const keysPerListResponseMax = 20_000;
 export const failedAttemptsBeforeLockout = 5;
 /** Duration of the first lockout after too many wrong codes. Each further wrong code doubles it. */
 export const initialLockoutMs = 30_000;
-/** Longest lockout. It leaves an attacker 24 guesses a day. */
+/** Maximum duration of a lockout. It limits an attacker to 24 guesses a day. */
 export const lockoutMsMax = 3_600_000;

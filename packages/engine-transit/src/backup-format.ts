@@ -63,7 +63,7 @@ export async function encodeBackup(signal: AbortSignal, { name, settings, versio
     allow_plaintext_backup: settings.allowsBackup,
     version_template: '',
     storage_prefix: '',
-    // Go's durations are nanoseconds.
+    // Convert to nanoseconds, the unit of Go's durations.
     auto_rotate_period: settings.autoRotateSeconds * 1e9,
     Imported: settings.isImported,
     AllowImportedKeyRotation: settings.mayRotateImported,

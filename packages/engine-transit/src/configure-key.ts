@@ -22,7 +22,7 @@ export function requireKey(call: Call, name: string, notFoundMessage: string): F
   return { name, settings, expects: [expectUnchanged(call.state, keySettingsStorageKey(name))] };
 }
 
-/** Records the new settings and responds with the updated key metadata. */
+/** Stores the key's new settings and responds with the updated key metadata. */
 async function updateSettings(
   call: Call,
   { name, expects }: FoundKey,

@@ -70,7 +70,7 @@ function computeSharedSecret(keys: { readonly privateKey: KeyObject; readonly pu
   try {
     return diffieHellman(keys);
   } catch (cause) {
-    // A point of small order would give a secret of all zeros (RFC 7748 §6).
+    // Reject a low-order public key, which would make the shared secret all zeros (RFC 7748 §6).
     throw new LockstepError('invalid-input', 'peer_public_key is not valid for key agreement', { cause });
   }
 }

@@ -210,7 +210,7 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
     path: 'encrypt/:name',
     summary: 'Encrypt data, creating the key if it does not exist',
     fields: encryptFields,
-    // The existence check prevents a caller without the `create` capability from creating a key.
+    // Report whether the key exists, so that a caller needs the `create` capability to create one implicitly.
     exists: (call, { name }) => readKeySettings(call.state, name) !== undefined,
     handle: encrypt,
   }),

@@ -175,7 +175,7 @@ export const mountSettingsCodec: wire.MessageCodec<MountSettings> = wire.message
   disableUpsert: wire.bool(1),
 });
 
-/** Records the private half of the key pair with which clients encrypt key material for import. */
+/** Records the private key that decrypts imported key material. Clients encrypt that material with its public key. */
 export interface WrappingKeyGenerated {
   readonly pkcs8: Uint8Array;
 }
@@ -217,7 +217,7 @@ export interface KeySettings {
   readonly autoRotateSeconds: number;
   readonly isImported: boolean;
   readonly mayRotateImported: boolean;
-  /** The key is retained, but cannot be used until it is restored. */
+  /** Whether the key is soft-deleted: it is still stored, but cannot be used until it is restored. */
   readonly isSoftDeleted: boolean;
   /** Key size in bytes, for keys of type `hmac`. */
   readonly hmacKeyBytes: number;

@@ -11,8 +11,8 @@ export function makeSignature(work: SignatureJob): Uint8Array | undefined {
   try {
     const signature = work.isPrehashed ? signDigest(work) : sign(work.hash, work.input, toNodeKeyOptions(work));
     if (signature === undefined) return undefined;
-    // OpenSSL signs with an SLH-DSA key even if its public and private parts do not match. Verification detects this
-    // cheaply.
+    // Verify the signature just made, because OpenSSL signs with an SLH-DSA key even if its public and private parts do
+    // not match.
     if (isSlhDsa(work.key.asymmetricKeyType) && !checkSignature({ ...work, signature })) return undefined;
     return work.key.asymmetricKeyDetails?.namedCurve === 'secp256k1' ? normalizeLowS(work, signature) : signature;
   } catch {

@@ -10,7 +10,7 @@ interface Traits {
   readonly number: number;
   /** Name reported for each version when the key is read. */
   readonly label: string;
-  /** Minimum cluster format version required for this key type. Older nodes could store such a key but not use it. */
+  /** Log format version that the cluster needs for this key type. Older nodes could store such a key but not use it. */
   readonly since?: number;
 }
 

@@ -33,7 +33,9 @@ export async function runCryptoOperation<N extends keyof CryptoOperations>(
   });
 }
 
-/** SLH-DSA takes up to seconds to generate a key or to sign, but only milliseconds to verify. */
+/**
+ * Returns true for SLH-DSA key generation and signing, which can take seconds. Verification takes only milliseconds.
+ */
 function isSlow(
   name: keyof CryptoOperations,
   argument: Parameters<CryptoOperations[keyof CryptoOperations]>[0],

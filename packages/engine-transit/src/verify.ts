@@ -95,7 +95,7 @@ function createSignatureVerifier(call: Call, key: UsableKey, request: SignatureS
     const { version } = selectDecryptionVersion(key, parsed.version, 'signature');
     const signature = decodeSignature(key, parsed, scheme);
     const work = { ...scheme, key: getVerificationKey(key, version, context), input, signature };
-    // RSA verification is fast, whereas elliptic curve verification costs about as much as signing.
+    // Estimate the cost: RSA verification is fast, but elliptic curve verification costs about as much as signing.
     return await runCryptoOperation(
       call,
       'checkSignature',

@@ -2,8 +2,8 @@ import type { Socket } from 'node:net';
 import { parseAsIpv6 } from './ip-address.ts';
 
 /**
- * A size-limited set of connections, keyed by remote address. When full, it closes the least recently active connection
- * of the largest group, so that one source cannot lock out the others.
+ * A size-limited set of connections, grouped by source. When the set is full, it closes the least recently active
+ * connection of the largest group, so that one source cannot lock out the others.
  */
 export class BoundedConnections<Group> {
   readonly #max: number;

@@ -55,7 +55,7 @@ export class HttpClient {
     const UndiciClient = loadClient();
     const client = new UndiciClient(origin, {
       allowH2: false,
-      // The request's signal is the only deadline.
+      // Disable undici's own timeouts, so that only the request's abort signal sets a deadline.
       connectTimeout: 0,
       headersTimeout: 0,
       bodyTimeout: 0,
@@ -182,9 +182,9 @@ function buildHeaders({ username, password }: URL, given: HttpHeaders): Map<stri
     headers.set('authorization', ['Authorization', `Basic ${credentials}`]);
   }
   for (const [name, value] of Object.entries(given)) {
-    // undici accepts Host and Connection only as strings.
+    // Unwrap single-element arrays, because undici accepts the Host and Connection headers only as strings.
     const single = Array.isArray(value) && value.length === 1 ? value[0] : value;
-    // A token that was read from a file often ends with a newline.
+    // Trim the value, because a token that was read from a file often ends with a newline.
     headers.set(name.toLowerCase(), [name, typeof single === 'string' ? single.trim() : single]);
   }
   return new Map(headers.values());

@@ -58,7 +58,9 @@ const cachedContextsMax = 64;
 export class SecureContextCache {
   readonly #contexts = new Map<string, SecureContext>();
 
-  /** Returns the context for the normalized `options`. PEM from a request must have passed x509/untrusted-key. */
+  /**
+   * Returns the TLS context for `options`. Any PEM text from a client must first be checked with x509/untrusted-key.ts.
+   */
   get(options: SecureContextOptions): SecureContext {
     const key = JSON.stringify(options);
     const context = this.#contexts.get(key) ?? createSecureContext(normalizeTlsOptions(options));

@@ -290,8 +290,8 @@ it('lookup time grows sublinearly from ten to ten thousand rules', () => {
     for (let at = 0; at < 1_000; at++) acl.allows(`secret/data/app-${at % 10}/a/x`, 'read', given);
     return performance.now() - startedMs;
   };
-  // Alternate the runs and keep the fastest, so that machine load affects both equally. A linear scan would be 1,000
-  // times slower.
+  // Alternate between the two ACLs and keep each one's fastest time, so that machine load affects both equally. A
+  // linear scan of the rules would be 1,000 times slower.
   for (let round = 0; round < 50; round++) {
     fastest.few = Math.min(fastest.few, measure(few));
     fastest.many = Math.min(fastest.many, measure(many));

@@ -194,7 +194,7 @@ function findEffectiveRule(tables: readonly RuleTable[], path: string, isList: b
 
 function matchIgnoringCase(tables: readonly RuleTable[], path: string): Rule | undefined {
   const lowerCase = path.toLowerCase();
-  // Everything is already in lower case, so this would repeat the case-sensitive lookup.
+  // Skip the case-insensitive lookup if the path and all rules are lower case, because it would find the same rule.
   if (lowerCase === path && !tables.some((table) => table.hasUpperCase)) return undefined;
   return selectMostSpecific(
     tables.map((table) => table.folded.matchExact(lowerCase) ?? table.folded.matchWildcard(lowerCase)),
@@ -240,7 +240,7 @@ class RuleTable {
   readonly matcher: RuleMatcher;
   readonly hasDeny: boolean;
   readonly hasUpperCase: boolean;
-  /** Marks a table of `deny` rules that override even more specific grants. */
+  /** True if this table holds `deny` rules that override even more specific grants. */
   readonly overrides: boolean;
   /** Maps each capability to the paths on which it is denied. This overrides grants in other rule tables. */
   readonly withheld: ReadonlyMap<Capability, RuleTable> | undefined;

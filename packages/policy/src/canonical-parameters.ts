@@ -112,7 +112,7 @@ function isDenied({ spec, values }: SuppliedValues, listed: readonly Json[]): bo
   });
 }
 
-/** Each element of a list must be allowed: the pattern `web-*` must not admit `web-a,admin`. */
+/** Reports whether every element of a list value is allowed. For example, `web-*` must not allow `web-a,admin`. */
 function isAllowed({ spec, values }: SuppliedValues, listed: readonly Json[]): boolean {
   const entries = listed.map((one) => toCanonicalElements(spec, one));
   const patterns = [...entries.flat(), ...listed];

@@ -23,7 +23,10 @@ export interface RuleConstraints {
 /** The parts of a request that rule constraints are checked against. */
 export interface AclRequestInput {
   readonly parameters: { readonly [name: string]: unknown };
-  /** The route's fields. Without them, as in an offline policy test, values are compared only literally. */
+  /**
+   * The route's field definitions. If they are absent, as in an offline policy test, values are not normalized before
+   * comparison.
+   */
   readonly fields?: Fields;
   readonly pathParameters?: { readonly [name: string]: string };
   /** Requested wrapping TTL, or undefined if the response is not wrapped. */

@@ -32,7 +32,7 @@ export interface MatchedRule {
   /** The rule's path as written in the policy. */
   readonly path: string;
   readonly capabilities: readonly (Capability | 'deny')[];
-  /** Whether this rule determines the outcome. Less specific matches have no effect. */
+  /** Whether this rule determines the outcome. Less specific matching rules have no effect. */
   readonly decides: boolean;
 }
 
@@ -173,7 +173,7 @@ function suggestRule(
   },
 ): string | undefined {
   const { acl, missing, policies, identity } = context;
-  // Wildcard and template characters cannot be escaped, so no rule can match only this path.
+  // Suggest nothing if the path contains wildcard or template characters. They cannot be escaped in a rule.
   if (/[*+]|\{\{|\}\}/.test(required.path)) return undefined;
   const rule = findDecidingRule(acl, required);
   const hasExactRule = rule?.pattern.text === required.path;

@@ -40,8 +40,8 @@ export class RuleMatcher {
   }
 
   /**
-   * Finds the best rule among those with a `+` wildcard. The later a pattern's first `+`, the more specific it is, so
-   * the search starts at the longest literal prefix.
+   * Finds the most specific matching rule with a `+` wildcard. A pattern is more specific the later its first `+`
+   * appears, so the search starts at the longest literal prefix.
    */
   #matchSegments(path: string): Rule | undefined {
     if (this.#root.isLeaf) return undefined;
@@ -73,7 +73,7 @@ class TrieNode {
   literal: Map<string, TrieNode> | undefined;
   plus: TrieNode | undefined;
   #exact: Rule | undefined;
-  /** Rules that have only one segment left, such as `web-*`. Each is paired with the text before its `*`. */
+  /** Rules whose last segment, such as `web-*`, follows this node. Each is paired with the text before its `*`. */
   #prefixRules: (readonly [string, Rule])[] | undefined;
   #prefixTable: PrefixTable<Rule> | undefined;
 

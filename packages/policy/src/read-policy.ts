@@ -29,7 +29,7 @@ export function readPolicy(state: Pick<ReadableState, 'get'>, name: string): Com
 }
 
 /**
- * Reads a token's policies, and omits those that do not exist. `root` makes the others irrelevant.
+ * Reads a token's policies, and omits those that do not exist. If `root` is among them, the others are ignored.
  *
  * @throws {LockstepError} `denied` as soon as they exceed `aclSizeMax`, without compiling the rest.
  */

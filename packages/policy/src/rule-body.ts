@@ -49,7 +49,9 @@ interface Body {
   readonly constraints: { -readonly [K in keyof RuleConstraints]: RuleConstraints[K] };
 }
 
-/** Parses the body of a path rule. A rule without capabilities grants nothing, and shadows less specific rules. */
+/**
+ * Parses the body of a path rule. A rule without capabilities grants nothing, and still overrides less specific rules.
+ */
 export function parsePermissions(text: string, block: HclBlock): Permissions {
   const body: Body = {
     granted: [],

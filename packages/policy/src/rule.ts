@@ -33,7 +33,7 @@ export interface PathPattern {
   /** The pattern without its trailing `*`. */
   readonly stem: string;
   readonly isPrefix: boolean;
-  /** The stem's segments, or undefined if none of them is `+`. */
+  /** The segments of `stem`, or undefined if none of them is `+`. */
   readonly segments: readonly string[] | undefined;
   /** Offset of the first `+` or `*`, or Infinity for an exact path. */
   readonly firstWildcardAt: number;

@@ -133,7 +133,7 @@ export class RecordOpener {
   }
 
   /**
-   * Decrypts a record that was sealed for this context and location.
+   * Decrypts a record that was encrypted for this context and location.
    *
    * @throws {LockstepError} `unavailable` if the key version is not in the keyring, or `internal` if the record was
    * truncated, modified or moved, or belongs to another cluster, purpose or key.

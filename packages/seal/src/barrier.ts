@@ -88,7 +88,7 @@ export class Barrier {
       this.#rootKey.wipe();
       this.#rootKey = newRootKey;
     }
-    // Update the sealers in place, because callers may hold references to them.
+    // Update the existing cipher objects instead of replacing them, because callers may hold references to them.
     const { log, values, snapshots, members } = sealers;
     for (const sealer of [log, values, snapshots, members]) sealer.setKeyring(keyring);
     this.#state = { ...sealers, configuration, keyring };
@@ -123,14 +123,14 @@ export class Barrier {
   }
 
   /**
-   * Returns a configuration to propose, with the seals that `buildSeals` creates for the root key. Throws `sealed` if
-   * the barrier is sealed.
+   * Returns a new seal configuration with the seals that `buildSeals` creates for the root key. The caller must commit
+   * it through Raft. Throws `sealed` if the barrier is sealed.
    */
   async prepareSealChange(
     buildSeals: (rootKey: Secret, current: SealConfiguration) => Promise<readonly WrappedRootKey[]>,
   ): Promise<SealConfiguration> {
     const { configuration } = this.#requireUnsealed();
-    // Copy the key, because the node may be sealed, wiping the original, while a seal call is in flight.
+    // Copy the key. The original is wiped if the node is sealed while the key service is being called.
     const rootKey = this.#requireRootKey().copy();
     try {
       return { ...nextConfiguration(configuration), seals: await buildSeals(rootKey, configuration) };
@@ -160,7 +160,8 @@ export class Barrier {
   }
 
   /**
-   * Returns a configuration to propose, with a new automatic rotation policy. Throws `sealed` if the barrier is sealed.
+   * Returns a new seal configuration with this automatic rotation policy. The caller must commit it through Raft.
+   * Throws `sealed` if the barrier is sealed.
    */
   withRotation(rotation: KeyRotationPolicy): SealConfiguration {
     return { ...nextConfiguration(this.#requireUnsealed().configuration), rotation };
@@ -171,7 +172,7 @@ export class Barrier {
     return this.#state.state === 'unsealed' ? this.#encoder : undefined;
   }
 
-  /** Returns the sealer for messages between cluster members, or undefined while sealed. */
+  /** Returns the cipher for messages between cluster members, or undefined while sealed. */
   memberSealer(): PeerMessageCipher | undefined {
     return this.#state.state === 'unsealed' ? this.#state.members : undefined;
   }
@@ -181,12 +182,12 @@ export class Barrier {
     return openEntry(this.#requireUnsealed().log, entry);
   }
 
-  /** Returns the sealer for state values, or undefined while sealed. */
+  /** Returns the cipher for stored values, or undefined while sealed. */
   values(): RecordSealer | undefined {
     return this.#state.state === 'unsealed' ? this.#state.values : undefined;
   }
 
-  /** Returns the sealer for exported snapshots, or undefined while sealed. */
+  /** Returns the cipher for snapshot files, or undefined while sealed. */
   snapshots(): RecordSealer | undefined {
     return this.#state.state === 'unsealed' ? this.#state.snapshots : undefined;
   }
@@ -215,7 +216,7 @@ export class Barrier {
 
   #openKeyring(configuration: SealConfiguration, rootKey: Secret): Keyring {
     const localClusterId = this.#clusterId;
-    // Records stay bound to their original cluster ID, even after a restore into another cluster.
+    // Use the cluster ID in the seal configuration. Data restored from another cluster is still encrypted with that ID.
     const { clusterId } = configuration;
     if (clusterId !== localClusterId && configuration.restoredInto !== localClusterId)
       throw new LockstepError(

@@ -197,7 +197,10 @@ function decodeVersions(bytes: Buffer): readonly KeyVersion[] {
   });
 }
 
-/** Derives a purpose key with HKDF-SHA256. The cluster ID is the salt, so two clusters never derive the same key. */
+/**
+ * Derives the key for one purpose with HKDF-SHA256. The cluster ID is the salt, so two clusters never derive the same
+ * key.
+ */
 export function deriveKeyForPurpose(
   from: Secret,
   { clusterId, use }: { readonly clusterId: string; readonly use: string },

@@ -9,7 +9,10 @@ export const recordsPerDerivedKeyMax: number = 2 ** 20;
 /** Maximum plaintext size of a record: twice the largest log entry. */
 export const recordBytesMax: number = 8 * MiB;
 
-/** Maximum size of the location (state key or log position) that a record is bound to. Sizes a preallocated buffer. */
+/**
+ * Maximum size of the storage key or log position that is authenticated with a record. It sets the size of a reused
+ * buffer.
+ */
 export const recordLocationBytesMax: number = 4 * KiB;
 
 /** Maximum size of a cluster ID or record purpose. Each has a one-byte length prefix in the AAD. */

@@ -29,7 +29,7 @@ export class RecordSealer {
     this.#keyring = keyring;
   }
 
-  /** Returns a sealer for one batch of records. Uses the active key version by default. */
+  /** Returns a cipher that encrypts one batch of records. It uses the active key version by default. */
   startBatch(version: number = this.#keyring.activeVersion): BatchSealer {
     const useKey = this.#keyring.getPurposeKey(this.#use, version);
     assert(useKey !== undefined, 'the key version must exist in the keyring');

@@ -29,7 +29,10 @@ export function getCommonName(name: Uint8Array, what: string): string {
   return found === undefined ? '' : (decodeAsn1String(found) ?? '');
 }
 
-/** Formats the attributes of the DER name `requested` that `issued` lacks, ignoring order, string type and empty values. */
+/**
+ * Lists the attributes that are in the DER name `requested` but not in `issued`. Ignores order, string type and empty
+ * values.
+ */
 export function listMissingAttributes(requested: Uint8Array, issued: Uint8Array): readonly string[] {
   const identify = (one: Attribute): string => `${decodeOid(one.type)}=${decodeAsn1String(one)}`;
   const present = new Set(parseNameAttributes(issued, 'subject').flat().map(identify));

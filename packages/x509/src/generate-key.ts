@@ -27,7 +27,7 @@ const rsaSizes: readonly number[] = [2048, 3072, 4096];
 /** Validates a key size and applies the type's default. Throws `invalid-input` for unsupported `key_bits`. */
 export function resolveKeySpec(type: KeyType, bits: number): KeySpec {
   const allowed = type === 'rsa' ? rsaSizes : type === 'ec' ? curves.map((curve) => curve.bits) : [];
-  // Ed25519 keys have a fixed size. Terraform sends key_bits=2048 by default for every key type.
+  // Ignore the size for Ed25519, where it is fixed. Terraform sends key_bits=2048 by default for every key type.
   if (type === 'ed25519') return { type, bits: 0 };
   const size = bits === 0 ? (allowed[0] ?? 0) : bits;
   if (!allowed.includes(size))

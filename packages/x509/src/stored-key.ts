@@ -1,4 +1,5 @@
-// Keys that this cluster generated, or validated before it stored them. Input from a request goes to untrusted-key.ts instead.
+// Loads keys that this cluster generated or has already validated. For keys from a request, use untrusted-key.ts
+// instead.
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 
 /** Loads a trusted private key from PKCS #8 DER, without checks. */

@@ -66,7 +66,10 @@ export const post = (path: string, body: Fields = {}, options?: Options): ApiReq
   ...options,
 });
 
-/** Defines an operation that picks one value from each list in `choices`. Values shrink towards the start of their list. */
+/**
+ * Defines an operation that picks one value from each list in `choices`. When a failure is minimized, values earlier in
+ * a list are preferred.
+ */
 export function defineOperation<const T extends readonly unknown[]>(
   name: string,
   weight: number,

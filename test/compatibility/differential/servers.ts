@@ -13,7 +13,10 @@ export interface DifferentialTestServers {
   readonly issuer: FakeJwtIssuer;
 }
 
-/** Starts OpenBao, one Lockstep node and the issuer on loopback, and stops them when `use` settles. Throws if `bao` is missing. */
+/**
+ * Starts OpenBao, one Lockstep node and a fake JWT issuer on loopback, and stops them when `use` settles. Throws if
+ * `bao` is missing.
+ */
 export async function withServers<T>(
   nodeArguments: readonly string[],
   use: (servers: DifferentialTestServers) => Promise<T>,

@@ -6,7 +6,7 @@ import { CertificateLedger } from './ledger.ts';
 /** Outcome of one logical request, which may have been sent several times with the same idempotency key. */
 interface Issuance {
   readonly commonName: string;
-  /** Acknowledged serial numbers. Each retry supersedes the previous certificate. */
+  /** Serial numbers that the cluster acknowledged. Each retry revokes and replaces the previous certificate. */
   readonly serials: readonly string[];
   /**
    * Whether any attempt had an unknown outcome. Such an attempt may have issued a certificate that replaced all those

@@ -19,7 +19,7 @@ export interface FaultTally {
   readonly unavailable: string | undefined;
 }
 
-/** Injects faults in shuffled rounds, each fault once per round, and waits for the cluster to recover after each. */
+/** Injects every fault once per round, in random order, and waits for the cluster to recover after each. */
 export class FaultScheduler {
   readonly violations: string[] = [];
   readonly tallies: readonly FaultTally[];
@@ -46,7 +46,7 @@ export class FaultScheduler {
       for (const fault of shuffle(this.#faults, this.#arena.random)) {
         if (!shouldContinue()) return;
         await this.#injectUntilObserved(fault);
-        // Further faults are pointless if the cluster did not recover.
+        // Stop at the first violation, because further faults test nothing if the cluster did not recover.
         if (this.violations.length > 0) return;
       }
     }

@@ -30,7 +30,7 @@ function dialFrom(source: string): void {
   // oxlint-disable-next-line typescript/unbound-method -- it is called with the socket that it was called on
   const connect = Socket.prototype.connect;
   Socket.prototype.connect = function connectFrom(this: Socket, ...args: never[]): Socket {
-    // net.connect() passes its own arguments on as one array.
+    // `net.connect()` passes its arguments to this method as one array, so unpack them.
     const [first]: readonly unknown[] = args;
     const options: unknown = Array.isArray(first) ? first[0] : first;
     if (isTarget(options) && options.host.startsWith('127.')) options.localAddress = source;

@@ -106,7 +106,7 @@ export class KvRegisterWorkload {
       const verdict = checkLinearizable(history, versionedRegisterModel, linearizabilityCheckStepsMax);
       if (verdict.kind === 'violation')
         violations.push(`${path} is not linearizable: ${JSON.stringify(verdict.stuckAt)} cannot be ordered`);
-      // An inconclusive check must not count as a pass.
+      // Report an inconclusive check as a violation, so that it does not count as a pass.
       if (verdict.kind === 'undecided')
         violations.push(`${path} could not be checked in ${linearizabilityCheckStepsMax} steps`);
     }
@@ -172,7 +172,7 @@ export class KvRegisterWorkload {
           history.push({ calledAt, returnedAt, operation: { kind: 'mismatch', expected } });
           return true;
         }
-        // A refused write was not applied, so the history must be linearizable without it.
+        // Leave a refused write out of the history. It had no effect, so the history must be linearizable without it.
         this.counts.refused++;
         return false;
       default:

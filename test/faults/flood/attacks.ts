@@ -5,7 +5,7 @@ import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 export type NodeAddresses = Pick<DevNode, 'http' | 'grpc' | 'peer'>;
 
-/** Abuses one unauthenticated connection, and resolves when it closes. */
+/** Sends abusive traffic on one unauthenticated connection, and resolves when the connection closes. */
 export type Attack = (node: NodeAddresses) => Promise<void>;
 
 /** Attacks that each attacker runs concurrently. */
@@ -20,8 +20,8 @@ export const floodAttacks: readonly Attack[] = [
 ];
 
 /**
- * Source IP address of the attackers. It must differ from the test clients' addresses, because nodes admit addresses
- * that have sent a valid token. 127.0.0.3 is available only on Linux.
+ * Source IP address of the attackers. It must differ from the test clients' addresses, because nodes relax their limits
+ * for an address that has sent a valid token. 127.0.0.3 is available only on Linux.
  */
 const source = process.platform === 'linux' ? { localAddress: '127.0.0.3' } : {};
 

@@ -13,7 +13,7 @@ export interface FuzzOptions {
   readonly nodes: number;
   readonly seconds: number;
   readonly seed: number;
-  /** Range of exchange numbers to send, for reproducing a failure. */
+  /** Range of fuzz inputs to send, by number. Used to reproduce a failure. */
   readonly turns: { readonly from: number; readonly to: number };
   readonly basePort: number;
 }

@@ -34,7 +34,7 @@ export function sendFuzzExchange(
       resolve();
     };
     const timeout = setTimeout(finish, exchangeTimeoutMs);
-    // Node.js may emit these events on only one of the TCP and TLS sockets.
+    // Listen on both the TCP and the TLS socket, because Node.js may emit these events on only one of them.
     for (const one of new Set([network, socket])) one.on('error', finish).once('close', finish);
     void writePackets({ network, socket }, exchange);
   });

@@ -88,7 +88,7 @@ export class ExpectedLifetime {
   /** Compares an observed state with the expected lifetime. */
   judge({ requestedMs, respondedMs: answeredMs }: RequestTimeSpan, isAlive: boolean): LifetimeCheckResult {
     if (!isAlive) return answeredMs < this.earliestEndMs - clockToleranceMs ? 'died early' : 'ok';
-    // Revocation is immediate, so no clock tolerance applies.
+    // Apply no clock tolerance after a revocation, because it takes effect immediately.
     const slack = this.#isRevokedAt(requestedMs) ? 0 : clockToleranceMs;
     return requestedMs > this.latestEndMs + slack ? 'lives too long' : 'ok';
   }

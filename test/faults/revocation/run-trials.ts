@@ -115,7 +115,7 @@ async function prepare(proxied: ProxiedCluster): Promise<AccessProbe> {
   }
 }
 
-/** Plans a trial. Revocation methods and faults rotate, while nodes and timing are random. */
+/** Plans one test run. It takes the next revocation method and fault in turn, and picks nodes and timing at random. */
 function planTrial(
   proxied: ProxiedCluster,
   { trial, leader, random }: { readonly trial: number; readonly leader: DevNode; readonly random: () => number },

@@ -29,7 +29,7 @@ export interface TrialContext {
   readonly decoy: AccessProbe;
 }
 
-/** Result of a probe, with its node, transport and timing. */
+/** Result of one request that tested the revoked access, with its node, transport and timing. */
 export interface ProbeRecord {
   readonly result: AccessProbeResult;
   readonly where: string;

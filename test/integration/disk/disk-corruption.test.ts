@@ -60,7 +60,7 @@ test(
     await write(leader);
     const since = performance.now();
     writeFileSync(join(nodeDirectory(leader), 'HANG'), '');
-    // A stall is detected only during a write.
+    // Start a write, because a node detects a stalled disk only while it is writing.
     const written = cluster
       .call(leader, 'POST', 'secret/data/hung', { data: { value: 'hung' } })
       .catch(() => undefined);

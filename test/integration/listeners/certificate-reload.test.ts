@@ -26,7 +26,7 @@ const at = (path: string): string => join(folder.path, path);
 const dayMs = 86_400_000;
 let node: RealNode;
 
-/** Replaces the link to the directory with the files, as the kubelet does. */
+/** Points the symbolic link at another certificate directory, as the kubelet does when it updates a Secret. */
 function switchTo(name: string): void {
   symlinkSync(name, at('next'));
   renameSync(at('next'), at('current'));
@@ -116,7 +116,7 @@ test('a node renews its own certificate with the same key, names and CA', async 
     parsePemBlocks(readFileSync(join(identity, name), 'utf8'), name)[0]?.der ?? expect.unreachable();
   const ca = { certificate: readDer('ca.pem'), pkcs8: readDer('authority.key') };
   const { publicKey } = parseCertificate(readDer('node.pem'), 'node.pem');
-  // An invitation moves the CA key into the replicated state, where the other nodes find it.
+  // Create an invitation, which moves the CA key into the replicated state, where the other nodes find it.
   await member.data('POST', 'sys/cluster/invite', {});
   rmSync(join(identity, 'authority.key'), { force: true });
   const hosts = ['node-1.example.com', '127.0.0.1', '::1'];

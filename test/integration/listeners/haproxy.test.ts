@@ -59,7 +59,7 @@ describe.each([
     boundToken['x-vault-token'] = JSON.parse(created.text).auth.client_token;
     copyFileSync(node.caFile, join(directory, 'ca.pem'));
     direct = { http: `127.0.0.1:${node.config.http.port}`, grpc: `127.0.0.1:${node.config.grpc.port}` };
-    // The interval is also the timeout of the health check, which must not fail on a busy machine.
+    // Lengthen the health check interval. It is also the check's timeout, which must not expire on a busy machine.
     const editConfig = (config: string): string =>
       config.replaceAll('send-proxy-v2', keyword).replace('inter 1s', 'inter 30s');
     balancer = resources.use(await startHaproxy({ mode, directory, nodes: [direct], editConfig }));

@@ -74,7 +74,7 @@ async function sendHttp(socket: TLSSocket, { operation = 'read', path, headers }
 
 const genericCall = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService')['Call'];
 
-/** Frames the call by hand, because grpc-js cannot use an existing socket or choose its local address. */
+/** Sends a gRPC call as raw HTTP/2, because grpc-js cannot use an existing socket or choose its local address. */
 async function sendGrpc(socket: TLSSocket, { operation = 'read', path, headers }: TestRequest): Promise<string> {
   if (genericCall === undefined) throw new Error('SysService.Call is missing');
   const message = genericCall.requestSerialize({ operation: `OPERATION_${operation.toUpperCase()}`, path });

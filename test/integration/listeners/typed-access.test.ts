@@ -9,7 +9,7 @@ import { type DevPostgresql, startDevPostgresql } from '@lockstep/dev-cluster/de
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 
-// Tests the typed login, token, lease and database RPCs against a running node.
+// Tests the login, token, lease and database RPCs against a running node.
 const protos = loadProtos();
 const login = 'lockstep.auth.v1.LoginService';
 const tokens = 'lockstep.auth.v1.TokenService';

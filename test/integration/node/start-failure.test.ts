@@ -71,7 +71,7 @@ describe('startup on a full disk', () => {
     if (!hasPrlimit) context.skip('prlimit is not installed');
     const files = await openClusterFiles({ directory, nodes: 1, basePort: nextBasePort(), plainHttp: true });
     const configFile = files.nodes[0]?.configFile ?? '';
-    // Without a handler SIGXFSZ ends the process before the write can fail.
+    // Ignore SIGXFSZ, which would otherwise kill the process before the write returns an error.
     const ignoreSignal = `data:text/javascript,process.on('SIGXFSZ', () => undefined)`;
     const main = join(import.meta.dirname, '../../../packages/server/src/main.ts');
     const node = [process.execPath, '--import', ignoreSignal, main, '--config', configFile];

@@ -18,7 +18,7 @@ afterAll(async () => await node?.close(), 60_000);
 
 /** Returns the fields of the most specific route for an operation, or undefined if it has no route. */
 function findDeclaredFields(routes: FieldTable, operation: string): readonly string[] | undefined {
-  // One route serves both a mount and its `tune` path.
+  // Look up a mount's `tune` path as the mount's own path, because one route serves both.
   const segments = operation.replace('{path}/tune', '{path}').split('/');
   const [best] = [...routes.keys()]
     .filter((route) => {
@@ -37,7 +37,7 @@ it('every OpenBao field of a routed operation is declared or has a rule in vault
   let checked = 0;
   for (const [operation, fields] of readOpenBaoFields()) {
     const declared = findDeclaredFields(routes, operation);
-    // openbao-paths.test.ts covers operations without a route.
+    // Skip operations that have no route, because openbao-paths.test.ts covers them.
     if (declared === undefined || declared.includes('*')) continue;
     const [, mount = '', path = ''] = / (?:auth\/)?([^/]+)\/(.*)/.exec(operation) ?? [];
     const undeclared = fields.filter((name) => !declared.includes(name));

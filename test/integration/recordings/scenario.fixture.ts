@@ -26,8 +26,8 @@ import {
 } from '../../support/recorded-node.fixture.ts';
 
 /**
- * Produces every type of fact, log entry and expectation, for backward compatibility tests. When you add a type, add it
- * here and run `npm run generate -- recording`. Keep the earlier recordings.
+ * Produces every type of fact, log entry and precondition, for backward compatibility tests. When you add a type, add
+ * it here and run `npm run generate -- recording`. Keep the earlier recordings.
  */
 export class RecordingScenario {
   readonly #node: RecordedNode;

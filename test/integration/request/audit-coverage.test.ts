@@ -300,7 +300,7 @@ describe('when the audit device fails', () => {
   }
 });
 
-// This test must run last, because it exhausts the audit budget for unauthenticated requests.
+// This test must run last, because it uses up the rate limit on audit lines for unauthenticated requests.
 test('summarizes a flood of unauthenticated requests as a count', async () => {
   const before = node.audited.length;
   const flood = 2 * unauthenticatedLineBurstMax;

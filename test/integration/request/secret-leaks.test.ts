@@ -38,7 +38,7 @@ beforeAll(async () => {
 }, timeoutMs);
 afterAll(() => node.close());
 
-/** Paths that accept secrets, each with a body of canaries. */
+/** Paths that accept secrets, each with a request body that contains recognizable fake secrets. */
 const secretInputs: readonly (readonly [path: string, body: () => object])[] = [
   ['secret/data/a', () => ({ data: { password: canary(), nested: [{ deep: canary() }] } })],
   ['cubbyhole/a', () => ({ password: canary() })],

@@ -76,7 +76,7 @@ function listRows(prefix: string, engine: Engine): readonly Row[] {
   return engine.routes.map((row) => ({ ...row, path: `${prefix}${row.path}` }));
 }
 
-// No handler runs here, so the route tables can be built without a node.
+// Build the route tables without a node. That works because no handler runs in this test.
 const rows: readonly Row[] = [
   ...listRows('auth/token/', createTokenEngine({} as Parameters<typeof createTokenEngine>[0])),
   ...listRows('sys/', policyEngine),

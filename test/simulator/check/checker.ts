@@ -55,7 +55,7 @@ export class InvariantChecker {
     const existing = this.#nodes.get(id);
     const view = createObservedNodeState({ id, run: (existing?.run ?? 0) + 1, applied }, image);
     this.#nodes.set(id, view);
-    // If the log lists no voters, use the cluster's initial membership. A joining node keeps its empty membership.
+    // If the log lists no voters, use the cluster's initial membership, except on a node that is still joining.
     if (image.membership.voters.length === 0 && !params.isJoining)
       view.voting = this.committed.votingAt(0) ?? view.voting;
     assertNoEntryAboveCurrentTerm(id, view.log);

@@ -26,7 +26,7 @@ function evaluateQuorum({ command, args }: TestDirective): string {
   requireKnownOptions(args, ['cfg', 'cfgj', key]);
   const voters: Voters = { incoming: parseNodes(args, 'cfg'), outgoing: parseNodes(args, 'cfgj') };
   const given = args.filter((arg) => arg.key === key).flatMap((arg) => arg.values);
-  // Values are listed in voter order. A voter in both halves of a joint configuration appears once.
+  // The test lists one value per voter, in this order. A voter in both halves of a joint configuration appears once.
   const nodes = [...new Set([...voters.incoming, ...voters.outgoing])];
   if (given.length !== nodes.length) return mismatchedInputError;
   const values = new Map(nodes.map((node, at) => [node, given[at] ?? '_']));

@@ -35,11 +35,11 @@ interface Arguments {
 interface MutantResult {
   readonly name: string;
   readonly listed: number | undefined;
-  /** Number of seeds tried, or 0 for a scenario. */
+  /** Number of seeds tried, or 0 if a scripted scenario was run instead. */
   readonly seeds: number;
-  /** The violated rule, or undefined if the mutant was not detected. */
+  /** The invariant that the injected bug violated, or undefined if the bug was not detected. */
   readonly caught: string | undefined;
-  /** The seed that detected the mutant. */
+  /** The seed that detected the injected bug. */
   readonly seed: number | undefined;
 }
 
@@ -79,7 +79,7 @@ async function testMutant(mutant: Mutant, args: Arguments): Promise<MutantResult
   for (let first = args.seed; first < args.seed + args.seeds; ) {
     const lowest = await findFirstFailure(mutant.name, first, args);
     if (lowest === undefined) break;
-    // Ignore seeds that also fail without the mutant.
+    // Ignore seeds that also fail without the injected bug.
     if (!(await failsWithoutMutant(lowest.seed, args)))
       return { name, listed, seeds: lowest.seed - args.seed + 1, caught: lowest.failure?.rule, seed: lowest.seed };
     first = lowest.seed + 1;

@@ -152,7 +152,7 @@ class FileSink implements AuditSink {
   /** Runs `work` after all earlier file operations and before any later ones. */
   #runExclusive(work: () => Promise<void>): Promise<void> {
     const done = this.#inFlight.then(work);
-    // The caller receives the error; later operations must still run.
+    // Ignore the error in this chain so that later operations still run. The caller receives the error through `done`.
     this.#inFlight = done.catch(() => undefined);
     return done;
   }

@@ -76,7 +76,10 @@ async function compress(file: string, part: string, signal: AbortSignal): Promis
   await rm(file);
 }
 
-/** Returns the temporary path for compression. It is a dotfile, so that `audit.log*` does not match it. */
+/**
+ * Returns the temporary path to which a file is compressed. It starts with a dot, so that `audit.log*` does not match
+ * it.
+ */
 function getTemporaryPath(path: string): string {
   return join(dirname(path), `.${basename(path)}.gz.part`);
 }

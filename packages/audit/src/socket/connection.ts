@@ -39,7 +39,8 @@ export function createStreamConnection(
     const isOpen = new Promise<void>((resolve, reject) => {
       socket.once('connect', resolve).once('error', reject);
     });
-    // Errors surface through the write callback. Incoming data is discarded, but must be read to detect a close.
+    // Ignore socket errors here, because the write callback reports them. Read and discard incoming data, or a closed
+    // connection would go unnoticed.
     socket
       .on('error', () => undefined)
       .on('close', () => {

@@ -41,7 +41,7 @@ export function createLocalSyslogSender(
     logger.on('close', () => {
       if (current === logger) current = undefined;
     });
-    // Errors surface through the write callback.
+    // Ignore errors here, because the write callback reports them.
     logger.stdin.on('error', () => undefined);
     return logger;
   };

@@ -6,7 +6,7 @@ import { type AppRole, type IssuedSecretId, issuedSecretIdCodec } from './facts.
 import { hashAppRoleCredential } from './id-hash.ts';
 import { accessorIndexKey, saltStorageKey, secretIdStorageKey, secretIdUseCountStorageKey } from './keys.ts';
 
-/** A valid secret ID, with a precondition that aborts the transaction if its record changes before the commit. */
+/** A valid secret ID, and a precondition that its stored record is unchanged when the request commits. */
 export interface FoundSecretId {
   readonly issued: IssuedSecretId;
   readonly unchanged: Expectation;

@@ -3,7 +3,7 @@ import { formatUuid } from '@lockstep/contract/uuid';
 
 /**
  * Hashes a role ID or secret ID with HMAC-SHA256, keyed with the mount's secret salt. Hashing keeps credentials out of
- * storage keys and prevents timing attacks on lookups. `scope` provides domain separation.
+ * storage keys and prevents timing attacks on lookups. The same value has a different hash in each `scope`.
  */
 export function hashAppRoleCredential(
   salt: Uint8Array,

@@ -69,8 +69,8 @@ function mayHaveLostUses(call: Call, { numUses, createdMs }: IssuedSecretId): bo
 }
 
 /**
- * Returns a fact that restores a used-up secret ID for a retried login. The restored ID has one use, which that login
- * consumes immediately.
+ * Returns a fact that recreates a used-up secret ID, so that a retried login can succeed. The recreated ID has one use,
+ * which that login consumes immediately.
  */
 function restoreForRetry(
   call: Call,

@@ -107,8 +107,8 @@ interface MembershipChanges {
 }
 
 /**
- * Returns facts that end the group memberships granted through a changed or deleted alias. If the new alias replaces a
- * group's old alias, the facts also remove the old one. They must be applied before the alias change.
+ * Returns facts that remove the group memberships that a changed or deleted alias granted. If the new alias replaces a
+ * group's old alias, they also delete the old alias. Apply them before the alias change.
  */
 function resetGroups(call: Call, before: Alias | undefined, after: Alias | undefined): MembershipChanges {
   if (before?.isGroupAlias === false) return leaveExternalGroups(call, before, after);

@@ -115,8 +115,8 @@ function storeAlias(state: WritableState, stored: Alias): undefined {
 }
 
 /**
- * Adds aliases to the case-insensitive name index. Aliases from older releases are indexed on the next write to the
- * alias or its entity.
+ * Adds aliases to the case-insensitive name index. An alias that an older release stored is added when it or its entity
+ * is next written.
  */
 function indexAliases(
   state: WritableState,

@@ -71,7 +71,7 @@ export const aliasCodec: wire.MessageCodec<Alias> = wire.message({
   isGroupAlias: wire.bool(9),
 });
 
-/** A group. Memberships are stored with the members, so that a request finds its groups with point reads. */
+/** A group. Each membership is stored with the member, so that a request can find its groups without a range scan. */
 export interface Group {
   readonly id: string;
   readonly name: string;
@@ -202,7 +202,7 @@ export const oidcRoleDeletedCodec: wire.MessageCodec<OidcRoleDeleted> = wire.mes
 export interface OidcConfig {
   /** Issuer URL for identity tokens. If empty, the default issuer is used. */
   readonly issuer: string;
-  /** The cluster's address when the default issuer was first used. Since fact version 4. */
+  /** The cluster's address at the time that the default issuer was first used. Requires fact version 4. */
   readonly defaultIssuer: string;
 }
 export const oidcConfigCodec: wire.MessageCodec<OidcConfig> = wire.message({

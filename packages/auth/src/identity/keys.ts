@@ -35,7 +35,9 @@ export function aliasNameIndexKey(alias: {
   return `${alias.isGroupAlias ? 'group' : 'entity'}-known-as/${alias.mountAccessor}/${alias.name}`;
 }
 
-/** Returns an alias's key in the case-insensitive name index. Only names with capital letters are indexed there. */
+/**
+ * Returns an alias's key in the case-insensitive name index. That index holds only names that contain capital letters.
+ */
 export function lowercaseAliasIndexKey(alias: Parameters<typeof aliasNameIndexKey>[0]): string {
   return `folded-${aliasNameIndexKey({ ...alias, name: lowercaseAliasName(alias.name) })}`;
 }
@@ -70,8 +72,8 @@ export function groupMembershipsStorageKey(memberId: string): string {
 }
 
 /**
- * Returns the storage key prefix of a group's members. Each entry stores the value of the group's `memberEpoch` counter
- * when the member joined. An empty entry means 0.
+ * Returns the storage key prefix of a group's members. Each value is the group's `memberEpoch` at the time that the
+ * member joined (empty for 0). It is used to detect memberships that an alias change has ended.
  */
 export function groupMembersPrefix(groupId: string): string {
   return `members/${groupId}/`;

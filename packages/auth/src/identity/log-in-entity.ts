@@ -7,7 +7,9 @@ import { aliasLookupKeys, groupStorageKey, groupMembershipsStorageKey } from './
 import { groupsPerMemberMax } from './limits.ts';
 import { findAliasByName, listDirectGroups, readAlias, readEntity, readGroup } from './read-identity.ts';
 
-/** The entity resolved for a login, the facts to record, and the state keys that the result depends on. */
+/**
+ * The entity that a login maps to, the facts that create or update it, and the storage keys that were read to find it.
+ */
 export interface LoginEntityResolution {
   /** ID of the user's entity. Empty if the auth method supplied no alias. */
   readonly entityId: string;
@@ -41,8 +43,8 @@ export function resolveLoginEntity(options: {
   else if (JSON.stringify(existing.metadata) !== JSON.stringify(metadata))
     facts.push({ type: 'aliasMetadataUpdated', id: existing.id, metadata, updatedMs: now });
   facts.push(...diffExternalGroups(state, { mountAccessor, groups: login.groups, entityId }));
-  // Check these groups for concurrent changes at commit time. Otherwise the entity could join a group through an
-  // outdated group alias.
+  // Also check at commit time that these groups are unchanged. Otherwise the entity could join a group through an alias
+  // that was just changed.
   const groupKeys = facts.flatMap((fact) => (fact.type === 'membersChanged' ? [groupStorageKey(fact.groupId)] : []));
   return {
     entityId,

@@ -34,7 +34,7 @@ export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityF
   const merged = [...new Set(from)].map((one) => requireEntity(call, one, 'from'));
   if (merged.some((one) => one.id === to))
     throw new LockstepError('invalid-input', 'to_entity_id should not be present in from_entity_ids');
-  // Merging a disabled entity into an enabled one would restore its access.
+  // Reject merging a disabled entity into an enabled one, because the disabled user would regain access.
   const disabled = merged.find((one) => one.isDisabled && !target.isDisabled);
   if (disabled !== undefined)
     throw new LockstepError('invalid-input', `entity "${disabled.name}" is disabled: enable it first, or delete it`);

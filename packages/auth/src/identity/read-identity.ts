@@ -119,8 +119,8 @@ export interface Identity {
 }
 
 /**
- * Resolves an entity's aliases and groups using only point reads. Returns undefined if the entity does not exist. Omits
- * memberships from disabled auth methods.
+ * Resolves an entity's aliases and groups, reading single keys rather than ranges. Returns undefined if the entity does
+ * not exist. Omits memberships from disabled auth methods.
  */
 export function resolveIdentity(
   state: PointReader,

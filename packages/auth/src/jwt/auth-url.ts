@@ -33,7 +33,7 @@ export async function makeAuthUrl(call: Call, fields: AuthUrlValues): Promise<De
   const mode = role === undefined ? 'client' : getCallbackMode(role);
   if (fields.redirect_uri === '' && mode !== 'device') throw new LockstepError('invalid-input', 'missing redirect_uri');
   // Return the same error for an unknown role and a disallowed redirect URI, so that an unauthenticated client cannot
-  // probe for role names.
+  // discover role names.
   if (role?.kind !== 'oidc' || (mode !== 'device' && !isRedirectAllowed(role, fields.redirect_uri)))
     throw new LockstepError('invalid-input', `role "${name}" could not be found, or does not allow that redirect_uri`);
   const context = { config, provider: await discoverProvider(call, config), role };

@@ -111,7 +111,7 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
   return { facts: [{ type: 'configWritten', ...config }], reply: {} };
 }
 
-/** Parses `provider_config`. Only Azure has provider-specific handling. */
+/** Returns whether `provider_config` selects Azure, the only provider that needs special handling. */
 function isAzure({ provider = '', ...more }: { readonly [key: string]: string }): boolean {
   if ((provider !== '' && provider !== 'azure') || Object.keys(more).length > 0)
     throw fieldError(

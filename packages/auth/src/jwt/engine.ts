@@ -26,7 +26,7 @@ const clientNonce = textField({
   default: '',
   max: nameLengthMax,
 });
-// The field limit is deliberately above the JWT length limit, which the JWT parser enforces with its own error.
+// This field allows more characters than a JWT may have, so that the JWT parser rejects long tokens with its own error.
 const jwtField = trimmedField(textField({ description: 'Signed JWT', default: '', max: 2 * tokenLengthMax }));
 const authUrlFields = {
   role,

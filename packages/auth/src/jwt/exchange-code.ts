@@ -10,7 +10,10 @@ import type { OidcFlow } from './flow-state.ts';
 import { discoverProvider, type ProviderMetadata, verifyToken } from './issuer.ts';
 import { cachedCodeExchangesMax } from './limits.ts';
 
-/** An authorization code and its flow. A device flow uses `flow.deviceCode` instead of `code`. */
+/**
+ * An OAuth authorization code and the login that it belongs to. A device login uses `flow.deviceCode` instead of
+ * `code`.
+ */
 interface Authorization {
   readonly code: string;
   readonly flow: OidcFlow;
@@ -30,7 +33,9 @@ export async function exchangeAuthorizationCode(
     .once(`${authorization.flow.id} ${authorization.code}`, () => fetchClaims(call, config, authorization));
 }
 
-/** Per-node cache of recent successful code exchanges, keyed by the secret flow ID and the code. */
+/**
+ * Per-node cache of the claims obtained for recent authorization codes, keyed by the login's secret ID and the code.
+ */
 class ExchangeCache {
   readonly #claims = new Map<string, Promise<JsonObject>>();
 
@@ -95,7 +100,7 @@ async function redeem(
   throw codeRejectedError(redact(sanitizeErrorCode(body['error']), [config.clientSecret]));
 }
 
-/** Returns the error whose exact message makes Vault clients poll again. */
+/** Returns the `authorization_pending` error. Vault clients poll again only if the message matches exactly. */
 export function createAuthorizationPendingError(): LockstepError {
   return new LockstepError('failed-precondition', 'authorization_pending');
 }

@@ -2,7 +2,7 @@
 import * as wire from '@lockstep/contract/wire';
 import { type StoredTokenTerms, storedTokenTermsCodec } from '@lockstep/contract/token-terms.generated';
 
-/** The mount's source of trust: public keys, a JWKS URL or OIDC discovery. */
+/** How the mount verifies tokens: with public keys, a JWKS URL or OIDC discovery. */
 export interface JwtConfig {
   /** PEM public keys for verifying JWT signatures. */
   readonly publicKeys: readonly string[];
@@ -78,7 +78,7 @@ export interface JwtRole {
   readonly callbackMode: string;
   /** Client polling interval, or 0 for the default. */
   readonly pollSeconds: number;
-  /** Whether policy names are templates over claims, such as `repo-{{.repository}}`. */
+  /** Whether policy names may contain claim placeholders, such as `repo-{{.repository}}`. */
   readonly usesPolicyTemplates: boolean;
 }
 export const jwtRoleCodec: wire.MessageCodec<JwtRole> = wire.message({
@@ -112,7 +112,7 @@ export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
   name: wire.text(1),
 });
 
-/** An OIDC login that the user has approved and the client has yet to poll for. */
+/** An OIDC login that the user has approved, stored until the client polls for it. */
 export interface ConfirmedLogin {
   readonly id: string;
   /** An encoded JwtLogin. */

@@ -8,7 +8,7 @@ import { jwt } from './engine.ts';
 const url = 'https://issuer.test';
 const [first, second] = [await generateKeyPair('ES256'), await generateKeyPair('ES256')];
 
-/** Creates a JWT mount and a fake issuer. Logs in once to make the mount cache the issuer's first signing key. */
+/** Creates a JWT mount and a fake issuer. Logs in once, so that the mount caches the issuer's first signing key. */
 async function setUp(config: { readonly [field: string]: string }) {
   const published = { issuer: url, jwks_uri: `${url}/keys`, keys: [await exportJWK(first.publicKey)] };
   const mount = tryEngine(jwt, { random: randomBytes, fetch: () => Promise.resolve(Response.json(published)) });

@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { JwtRole } from './facts.generated.ts';
 
-/** Leeways used if a role sets none, as in Vault. */
+/** Default tolerances for a token's time claims, used if a role sets none. They match Vault's. */
 const defaultLeewaySeconds = { expiration: 150, notBefore: 150, clockSkew: 60 };
 
 type Leeways = Pick<JwtRole, 'expirationLeeway' | 'notBeforeLeeway' | 'clockSkewLeeway'>;

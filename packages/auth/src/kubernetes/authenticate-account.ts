@@ -64,7 +64,8 @@ async function reviewToken(
   cluster: KubernetesCluster,
   token: ParsedToken,
 ): Promise<ServiceAccount | undefined> {
-  // The caller checks the role's audience. Without this list, the API server would accept only its own audience.
+  // Send the token's own audiences. Otherwise the API server would accept only tokens meant for itself. The caller
+  // checks the audience that the role requires.
   const audiences = getAudiences(token);
   const response = await call
     .keep('reviews', () => new ReviewLimiter())

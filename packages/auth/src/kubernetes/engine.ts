@@ -15,7 +15,7 @@ const route = createRouteFactory<KubernetesFact>();
 const nameFields = { name: roleNameField };
 const loginFields = {
   role: textField({ description: 'Role name', default: '' }),
-  // The field limit is deliberately above the JWT length limit. The JWT parser rejects oversized tokens as invalid.
+  // This field allows more characters than a JWT may have, so that the JWT parser rejects long tokens as invalid.
   jwt: trimmedField(textField({ description: "The service account's token", default: '', max: 2 * tokenLengthMax })),
 };
 

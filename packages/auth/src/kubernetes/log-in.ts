@@ -50,7 +50,7 @@ export async function logIn(
   };
 }
 
-/** Checks the client against the role, and returns its additional alias metadata. */
+/** Checks that the role allows the service account. Returns the account's Secret name and its metadata annotations. */
 async function authorizeClient(call: Call, role: KubernetesRole, client: AuthenticatedClient): Promise<AccountDetails> {
   await requireBound(call, role, client);
   return { secretName: client.account.secretName, annotations: await fetchAliasMetadata(call, client) };
@@ -127,7 +127,7 @@ function buildGrant(
     service_account_secret_name: secretName,
     service_account_uid: login.accountUid,
   };
-  // Policy templates trust these keys, so an annotation must not replace them.
+  // Reject annotations that would overwrite the built-in metadata keys, because policy templates trust those keys.
   const reserved = Object.keys(metadata).find((key) => Object.hasOwn(annotations, key));
   if (reserved !== undefined)
     throw new LockstepError(

@@ -8,7 +8,7 @@ export interface ApiServerConnection {
   readonly url: string | undefined;
   readonly ca: string | undefined;
   readonly token: string | undefined;
-  /** True if the pod's service account token was withheld from an untrusted API server. */
+  /** True if this node has a service account token but does not send it, because the API server is not trusted. */
   readonly isPodTokenWithheld: boolean;
 }
 

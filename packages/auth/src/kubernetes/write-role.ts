@@ -82,7 +82,7 @@ function validateConstraints(role: KubernetesRole): void {
       'invalid-input',
       '"bound_service_account_namespaces" can not be empty if "bound_service_account_namespace_selector" is not set',
     );
-  // Mixing * with names is probably a mistake, because * would silently allow everything.
+  // Reject `*` together with specific names. That is probably a mistake, because `*` allows every name.
   if ([accountNames, namespaces].some((names) => names.length > 1 && names.includes('*')))
     throw new LockstepError('invalid-input', 'can not mix "*" with values');
   if (!aliasNameSources.includes(aliasNameSource))

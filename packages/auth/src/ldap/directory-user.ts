@@ -147,7 +147,7 @@ async function searchGroups(
   const names = searchEntries.flatMap((entry) => {
     const values = getAttributeValues(entry, config.groupAttribute);
     if (values.length === 0) return [extractCommonName(entry.dn)];
-    // Do not parse cn values as DNs: a group named `cn=admins` must not become `admins`.
+    // Use a `cn` value as is instead of parsing it as a DN. Otherwise a group named `cn=admins` would become `admins`.
     return config.groupAttribute.toLowerCase() === 'cn' ? values : values.map(extractCommonName);
   });
   const groups = [...new Set(names)].sort();

@@ -12,7 +12,8 @@ import { groupsOrPoliciesPerMappingMax, ldapFieldLengthMax } from './limits.ts';
 const route = createRouteFactory<LdapFact>();
 
 /**
- * Field for an LDAP user or group name. Requires canonical form, so that one LDAP name cannot have several spellings.
+ * Field for an LDAP user or group name. It rejects variants that LDAP would treat as the same name, such as extra
+ * spaces.
  */
 export const ldapNameField: FieldSpec<string> = requireCanonicalForm(
   textField({ description: 'Name in the LDAP directory', required: true, max: ldapFieldLengthMax }),

@@ -10,7 +10,7 @@ export async function listLockedUsers(call: Pick<Call, 'mount' | 'now' | 'state'
   return keys.map((key) => key.slice(failedLoginsPrefix.length)).filter((name) => isLockedOut(call, name));
 }
 
-/** Encoders for the fact that unlocks a user, keyed by auth method. */
+/** For each auth method, a function that encodes the fact that unlocks a user. */
 export const userUnlockEncoders: { readonly [kind: string]: (name: string) => Uint8Array } = {
   ldap: (name) => ldapFacts.encode({ type: 'failuresReset', name }),
   userpass: (name) => userpassFacts.encode({ type: 'failuresReset', name }),

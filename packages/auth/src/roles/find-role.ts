@@ -4,7 +4,7 @@ import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import type { Codec } from '@lockstep/contract/wire';
 import { roleStorageKey } from './role-name.ts';
 
-/** A role, with a precondition that aborts the transaction if the role changes before the commit. */
+/** A role, and a precondition that the role is unchanged when the request commits. */
 export interface FoundRole<R> {
   readonly role: R;
   readonly unchanged: Expectation;

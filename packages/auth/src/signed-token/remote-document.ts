@@ -27,7 +27,7 @@ export class RemoteDocumentCache<T> {
   #fetched: CacheEntry<T> | undefined;
   #inFlight: { readonly fetched: Promise<CacheEntry<T>>; readonly signal: AbortSignal } | undefined;
 
-  /** @param read - Parses the document, returning undefined if it is invalid. */
+  /** @param read - Parses the document, and returns undefined if it is invalid. */
   constructor(read: (json: unknown) => T | undefined) {
     this.#read = read;
   }
@@ -79,7 +79,7 @@ export class RemoteDocumentCache<T> {
       timeoutMs: issuerRequestTimeoutMs,
       ca,
       headers: {
-        // Kubernetes serves its JWKS only with the media type of RFC 7517, section 8.5.
+        // Accept the media type of RFC 7517, section 8.5, too. Kubernetes serves its JWKS only with that type.
         accept: 'application/json, application/jwk-set+json, */*',
         ...(bearer === undefined ? {} : { authorization: `Bearer ${bearer}` }),
       },

@@ -81,7 +81,7 @@ function annotateReply(decision: Decision<TokenFact>, host: TokenEngineHost): De
 interface CreationContext {
   readonly parent: Token;
   readonly mode: CreationMode;
-  /** Entity resolved from `entity_alias`, or empty if none was requested. */
+  /** ID of the entity that the request's `entity_alias` refers to, or empty if that field is unset. */
   readonly aliasEntityId: string;
 }
 
@@ -263,7 +263,7 @@ function requireUnusedId(call: Call, params: { readonly id: string; readonly sup
     throw new LockstepError('invalid-input', 'cannot create a token with a duplicate ID');
 }
 
-/** Reports whether the new token never expires. Only a root token with a non-expiring parent qualifies. */
+/** Reports whether the new token never expires. This is possible only for a root token whose parent never expires. */
 function isNonExpiring(params: {
   readonly request: CreateRequest;
   readonly parent: Token;
@@ -288,7 +288,7 @@ function resolveTtl(call: Call, request: CreateRequest): EffectiveTtl {
   return ttl;
 }
 
-/** Returns the parent fields of a new token. A child inherits its parent's entity; an orphan has none. */
+/** Returns a new token's parent and entity. A child token inherits its parent's entity; an orphan has neither. */
 function buildAncestry(
   parent: Token,
   isOrphan: boolean,

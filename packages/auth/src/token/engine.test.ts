@@ -452,7 +452,7 @@ describe('renew', () => {
     expect(await store.captureError(periodic.clientToken, 'write', 'renew-self')).toBe('denied: permission denied');
   });
 
-  // A renewal must not revive a concurrently revoked token.
+  // A renewal must not make a token valid again if it was revoked while the renewal was running.
   it('conflicts with a revocation that commits first', async () => {
     const { store, user } = await withUser();
     store.authenticateAs(user);

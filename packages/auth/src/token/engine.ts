@@ -247,7 +247,7 @@ export function createTokenEngine(host: TokenEngineHost): Engine {
   });
 }
 
-/** Applies token facts without requiring a `TokenEngineHost`. */
+/** The token engine's `apply` function on its own, for callers that do not have a `TokenEngineHost`. */
 export const tokenFactApplier: Pick<Engine, 'apply'> = {
   apply: (state, fact) => applyTokenFact(state, tokenFacts.decode(fact)),
 };

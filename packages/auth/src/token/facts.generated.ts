@@ -59,7 +59,7 @@ export interface IssuedToken {
   readonly maxTtlSeconds: number;
   /** Restricts the token to these networks. Empty allows all. */
   readonly boundCidrs: readonly string[];
-  /** Empty if the token has no entity. */
+  /** ID of the token's identity entity. Empty if it has none. */
   readonly entityId: string;
   /** The token role that created the token, or empty. */
   readonly role: string;
@@ -119,7 +119,7 @@ export const tokenUsedCodec: wire.MessageCodec<TokenUsed> = wire.message({
   id: wire.text(1),
 });
 
-/** The token has a lease or cubbyhole data, which must be cleaned up when the token ends. */
+/** Records that a token has a lease or cubbyhole data, which must be cleaned up when the token expires or is revoked. */
 export interface TokenDependentAdded {
   readonly id: string;
 }

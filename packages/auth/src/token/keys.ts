@@ -40,8 +40,8 @@ export function dependentsFlagStorageKey(id: string): string {
 export const pendingCleanupPrefix = 'ended/';
 
 /**
- * Returns the storage key of a revoked token's cleanup task. The task covers child tokens, leases and the cubbyhole.
- * The stored value `releasesChildren` means that child tokens are kept.
+ * Returns the storage key that marks a revoked token as needing cleanup of its child tokens, leases and cubbyhole. If
+ * the stored value is `releasesChildren`, the child tokens are kept.
  */
 export function tokenCleanupStorageKey(id: string): string {
   return `${pendingCleanupPrefix}${id}`;

@@ -4,8 +4,8 @@ import { accessorPrefix } from './keys.ts';
 import { listedAccessorsMax, listBatchSize } from './limits.ts';
 
 /**
- * Lists accessors in byte order, including those of expired tokens that are not yet swept. Throws if the list is empty
- * or exceeds the limit.
+ * Lists accessors in byte order, including those of expired tokens that are not yet deleted. Throws if the list is
+ * empty or exceeds the limit.
  */
 export async function listAccessors(
   call: Call,

@@ -9,7 +9,7 @@ import { saltStorageKey } from './keys.ts';
  * tokens, and lookup timing reveals nothing about other tokens.
  */
 export function deriveTokenId(salt: Uint8Array, token: Secret): string {
-  // Pass a KeyObject: Node takes 12 µs longer with raw key bytes.
+  // Wrap the key in a KeyObject, because `createHmac` takes 12 µs longer with raw key bytes.
   return createHmac('sha256', createSecretKey(salt)).update(token.reveal()).digest('base64url');
 }
 

@@ -4,7 +4,7 @@ import { type IssuedToken, issuedTokenCodec, tokenRecordCodec } from './facts.ge
 export interface TokenRecord extends IssuedToken {
   /** Time of the last renewal, or 0 if never renewed. */
   readonly renewedMs: number;
-  /** Whether this is a tombstone left by `revoke-orphan`, which keeps the token's children valid. */
+  /** True if the token was revoked with `revoke-orphan`. Its record is kept only so that its children stay valid. */
   readonly isReleased: boolean;
 }
 
@@ -18,7 +18,7 @@ export function decodeTokenRecord(bytes: Uint8Array): TokenRecord {
   return { ...(issued ?? issuedTokenCodec.initial), renewedMs, isReleased };
 }
 
-/** Returns the tombstone that replaces a token after `revoke-orphan`. */
+/** Returns the placeholder record that replaces a token after `revoke-orphan`, so that its children stay valid. */
 export function buildTokenTombstone(token: TokenRecord): TokenRecord {
   return { ...issuedTokenCodec.initial, id: token.id, accessor: token.accessor, renewedMs: 0, isReleased: true };
 }

@@ -28,7 +28,7 @@ export const userRemovedCodec: wire.MessageCodec<UserRemoved> = wire.message({
   name: wire.text(1),
 });
 
-/** Resets the failure count, as after a successful login. */
+/** Resets a user's count of failed logins, for example after a successful login. */
 export interface FailuresReset {
   readonly name: string;
 }

@@ -11,7 +11,7 @@ import { buildFailedLoginRecord, failedLoginsStorageKey, hasFailedLogins, isLock
 import type { User, UserpassFact } from './facts.generated.ts';
 import { users, passwordWorkerUrl } from './users.ts';
 
-/** Hash verified for unknown users, so that response time does not reveal whether a user exists. */
+/** Dummy hash that is checked if the user does not exist, so that response time does not reveal which users exist. */
 const dummyHash = `$argon2id$v=19$m=19456,t=2,p=1$${'A'.repeat(22)}$${'A'.repeat(43)}`;
 
 /**

@@ -56,7 +56,7 @@ async function applyAsLeader(
   const isLeader = async (): Promise<boolean> => (await api.call('read', 'sys/leader')).data?.['is_self'] === true;
   if (!(await isLeader())) return false;
   const declared = readClusterFile(file, terminal.environment);
-  // A file without resources starts an empty cluster, as the target of a restore.
+  // A cluster file without resources is allowed. It starts an empty cluster, into which a snapshot can be restored.
   if (declared.length > 0 && !declared.some(({ path }) => path.startsWith('sys/auth/')))
     throw createLocalError(`${file}: auth must have a login method, because the root token is revoked after setup`);
   for (const step of await buildChangePlan(api, declared, { prunes: false })) {

@@ -39,8 +39,8 @@ async function requestToken(options: BreakGlassOptions, terminal: Terminal): Pro
   const { formatLocalUrl } = await import('@lockstep/server/node/listener-config');
   const { requestBreakGlassToken } = await import('@lockstep/server/features/seals/break-glass');
   const { config } = readStartConfig(options.config ?? loadConfigSource(options));
-  // The certificate may be expired or lack the local address. Skipping its verification is safe: the request has no
-  // token, and the seal encrypts the response.
+  // Skip certificate verification, because the certificate may be expired or lack the local address. This is safe: the
+  // request has no token, and the response is encrypted by the node's seal.
   const address = options.address ?? formatLocalUrl(config.http);
   const settings = resolveClientSettings(
     { ...options, address, tlsSkipVerify: true },

@@ -85,7 +85,10 @@ async function planFile(
   return await buildChangePlan(api, read(file, terminal.environment), { prunes: prune === true });
 }
 
-/** Throws if the plan locks out the caller without `--force`, or deletes resources without confirmation. */
+/**
+ * Throws if the plan would lock the caller out and `--force` is not set, or if it deletes resources without
+ * confirmation.
+ */
 async function approvePlan(
   { api, terminal }: CommandSession,
   steps: readonly PlanStep[],

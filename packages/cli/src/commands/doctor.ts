@@ -29,7 +29,7 @@ export function buildDoctorCommand(connect: SessionFactory): Command {
 }
 
 /**
- * Runs the cluster checks and returns their findings. Starts with `sys/health`, which works even without a token or a
+ * Runs the cluster checks and returns their results. Starts with `sys/health`, which works even without a token or a
  * quorum.
  */
 async function checkCluster(api: ApiClient): Promise<readonly DoctorFinding[]> {

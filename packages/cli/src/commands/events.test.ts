@@ -39,7 +39,7 @@ const paths = (printed: string): readonly string[] =>
 
 test('streams events without missing any across a node restart', async () => {
   await put('app/a');
-  // `-after=0-0` starts at the first event.
+  // `-after=0-0` replays the event history from its beginning.
   const listening = lockstep('events', 'subscribe', 'kv*', '-path=secret/data/app', '-after=0-0', '-count=3');
   await waitUntil(() => Promise.resolve(listening.printed !== ''));
   await node.stop();

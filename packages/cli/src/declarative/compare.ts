@@ -30,18 +30,18 @@ export function diffFieldsAndMapKeys(current: JsonObject, desired: JsonObject): 
 
 function hasUndeclaredKey(current: Json | undefined, desired: Json): boolean {
   if (!isObject(current) || !isObject(desired)) return false;
-  // An empty string counts as a value: SSH extensions such as `permit-pty` have no other.
+  // Treat a key with an empty string as present, because SSH extensions such as `permit-pty` always have empty values.
   return Object.entries(current).some(
     ([key, value]) => !Object.hasOwn(desired, key) && (value === '' || normalizeList(value).length > 0),
   );
 }
 
-/** Returns the fields of `desired` that have another value in `current`. */
+/** Returns the fields of `desired` whose value in `current` is different. */
 export function pickChangedFields(current: JsonObject, desired: JsonObject): JsonObject {
   return Object.fromEntries(diffFieldsAndMapKeys(current, desired).map(({ field, wanted }) => [field, wanted]));
 }
 
-/** Compares fields without normalization, for secret values, where `60` differs from `1m`. */
+/** Compares fields literally. Used for secret values, in which `60` and `1m` are different. */
 export function diffFieldsExactly(current: JsonObject, desired: JsonObject): readonly FieldDifference[] {
   return Object.entries(desired).flatMap(([field, value = null]) => {
     const isEqual = isGeneratedValue(value)

@@ -13,11 +13,11 @@ export function getOmittedDefaults(
   { path, data }: { readonly path: string; readonly data: JsonObject },
   current: JsonObject,
 ): JsonObject {
-  // A TOTP key takes its settings from its URL, and writing the key again would replace its secret.
+  // Skip TOTP keys. Their settings come from their URL, and writing a key again would replace its secret.
   if (!isConfigurationPath(template) || 'qr_size' in fields) return {};
   const declared = new Set(Object.keys(data).map((name) => getCanonicalFieldName(fields, name)));
   const handlerDefaults = { ...constantDefaults, ...getContextualDefaults(path, data, current) };
-  // A transit key's `deletion_allowed` is written at its `/config` path.
+  // Include the fields of the resource's `/config` path, such as a transit key's `deletion_allowed`.
   const writable = Object.keys({ ...fields, ...getNestedObject(current, 'connection_details'), deletion_allowed: {} });
   return Object.fromEntries(
     writable
@@ -31,7 +31,7 @@ export function getOmittedDefaults(
 
 /** Resolves a deprecated field name, such as `policies` for `token_policies`. */
 export function getCanonicalFieldName(fields: JsonObject, name: string): string {
-  // Earlier servers do not publish `x-alias-of`.
+  // Fall back to the `token_` prefix, because older servers do not publish `x-alias-of`.
   if (`token_${name}` in fields) return `token_${name}`;
   return formatValue(getNestedObject(fields, name)['x-alias-of'] ?? name);
 }
@@ -108,12 +108,12 @@ function getContextualDefaults(path: string, data: JsonObject, current: JsonObje
   if (path.startsWith('auth/token/roles/')) return { token_type: 'default-service' };
   if (path.startsWith('identity/oidc/key/'))
     return { algorithm: 'RS256', rotation_period: '24h', verification_ttl: '24h' };
-  // The server generates the client ID.
+  // An OIDC role's client ID has no fixed default, because the server generates it.
   if (path.startsWith('identity/oidc/role/')) return { ttl: '24h', client_id: current['client_id'] };
   if (path.startsWith('sys/events/webhooks/')) return { event_types: '*', timeout: 15, max_attempts: 300 };
   if ('eab_policy' in current) return { allowed_roles: ['*'] };
   if (data['key_type'] === 'otp') return { port: 22 };
-  // The transit engine derives the size from the key type.
+  // A transit key's size has no fixed default, because it depends on the key type.
   if ('supports_encryption' in current) return { key_size: current['key_size'] };
   return {
     display_name: path.slice(path.lastIndexOf('/') + 1).toLowerCase(),

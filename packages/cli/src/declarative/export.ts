@@ -174,7 +174,7 @@ async function exportGroups(api: ApiClient): Promise<JsonObject> {
       members,
       member_group_ids: subgroups,
     } = await read(`identity/group/name/${name}`);
-    // Group IDs are not valid in another cluster.
+    // Subgroups are listed by ID, and IDs are not valid in another cluster, so mark that field as ignored.
     const ignored = Array.isArray(subgroups) && subgroups.length > 0 ? ['member_group_ids'] : [];
     all[`groups/${name}`] = omitEmpty({ type, policies: allowed, metadata, aliases, members, ignore_changes: ignored });
     for (const member of Array.isArray(members) ? members.map(formatValue) : []) {

@@ -70,7 +70,10 @@ function getComparator({ kind }: DeclaredResource): typeof diffFields {
   return kind === 'mount' ? diffFields : diffFieldsAndMapKeys;
 }
 
-/** Completes the declaration of an existing resource: omitted fields get their defaults, and ignored fields keep their values. */
+/**
+ * Returns the complete desired state of an existing resource. Omitted fields get their defaults, and fields in
+ * `ignore_changes` keep their current values.
+ */
 async function resolveDesiredState(
   api: ApiClient,
   declared: DeclaredResource,

@@ -25,7 +25,7 @@ export async function findUndeclaredPaths(
   api: ApiClient,
   declared: readonly DeclaredResource[],
 ): Promise<readonly string[]> {
-  // The server stores the names of policies, users and some roles in lower case.
+  // Also match lower-case paths, because the server stores the names of policies, users and some roles in lower case.
   const named = new Set(declared.flatMap(({ path }) => [path, path.replace(/[^/]+$/, (name) => name.toLowerCase())]));
   const folders = new Set(declared.flatMap((item) => getPrunableFolder(item)));
   const found: string[] = [];

@@ -20,7 +20,7 @@ interface ValueContext {
 }
 
 /**
- * Internal prefix of random values produced by `{ generate: LENGTH }`. Such a value is written only if the field has no
+ * Prefix that marks a random value produced by `{ generate: LENGTH }`. Such a value is written only if the field has no
  * value yet.
  */
 const generated = '\0generated';
@@ -45,7 +45,7 @@ export function resolveFieldValues(
     if (found !== undefined) hidden.add(name);
     if (!(found instanceof CliError)) return [name, found ?? value ?? null];
     unresolved.set(name, found);
-    // A placeholder that differs from an absent value, so that the plan of a new resource lists the field.
+    // Use a placeholder for an unresolved reference, so that the plan for a new resource still lists the field.
     return [name, '(unavailable)'];
   });
   return { data: Object.fromEntries(entries), hidden, unresolved };

@@ -14,7 +14,8 @@ export function diagnoseLocalFiles(configFile: string): readonly DoctorFinding[]
   const audits = (Array.isArray(config['audit']) ? config['audit'] : []).filter(isObject);
   const privatePaths = listSettings(config).flatMap(([name, value]) => {
     if (credentialSetting.test(name)) return [resolve(configFile)];
-    // A join token may be deleted after use, and an audit log is created at the first start.
+    // These files may be missing: a join token can be deleted after use, and an audit log is created at the first
+    // start.
     if (name === 'join_token_file' || audits.some(({ path }) => path === value))
       return isFile(resolvePath(value)) ? [resolvePath(value)] : [];
     return secretPathSetting.test(name) ? [resolvePath(value)] : [];
@@ -48,7 +49,7 @@ function modeFinding(path: string): readonly DoctorFinding[] {
   if (!existsSync(path))
     return [createProblemFinding(`${path} does not exist, or this user can't reach it`, `ls -l ${dirname(path)}`)];
   const { mode, uid, gid } = statSync(path);
-  // Kubernetes mounts secrets as root and grants access through the pod's group.
+  // Allow group access to a file that root owns, because Kubernetes mounts secrets that way.
   const isSharedByRoot = uid === 0 && process.getuid?.() !== 0 && gid === process.getgid?.();
   return (mode & (isSharedByRoot ? 0o007 : 0o077)) === 0
     ? []

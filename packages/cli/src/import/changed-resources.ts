@@ -38,7 +38,7 @@ export function findChangedResource(mount: Mount, written: string): ImportableRe
   return undefined;
 }
 
-/** Returns a resource that covers a mount's issuers and their revocations. */
+/** Returns an importable resource that stands for all of a mount's issuers and their revocations. */
 function issuersResource({ path }: Mount): ImportableResource {
   return { path: `${path}issuers`, copy: (migration) => importIssuers(migration, path) };
 }

@@ -37,7 +37,7 @@ export const finalCopyPathsMax = 64;
 export const importCatchUpRoundsMax = 10;
 /** Page size for listing secrets with their metadata. */
 export const secretListPageSize = 500;
-/** Maximum findings listed in a report. Further findings are only counted. */
+/** Maximum problems listed in an import report. Further problems are only counted. */
 export const importReportFindingsMax = 10_000;
 /** Maximum distinct paths checked from an audit file. Paths include role names, so there can be many. */
 export const auditLogPathsToCheckMax = 200_000;

@@ -32,7 +32,7 @@ export async function* walkVersionedSecrets(
         };
     }
     const last = source.names.at(-1);
-    // A server without pagination returns everything in one response.
+    // Stop after this page if it is the last. A server that does not support pagination returns everything at once.
     if (source.names.length !== secretListPageSize || last === undefined || last <= after) return;
     after = last;
   }

@@ -59,7 +59,7 @@ export async function forEachConcurrently<T>(
   await Promise.all(Array.from({ length: parallel }, work));
 }
 
-/** Runs `action` and records an error response as a `failed` finding for `path`. */
+/** Runs `action`. If a server returns an error, adds it to the import report as a failure of `path`. */
 export async function runAndReportFailure(
   report: ImportReport,
   path: string,
@@ -74,8 +74,8 @@ export async function runAndReportFailure(
 }
 
 /**
- * Reports a security restriction that the source Vault enforces but Lockstep would not. The finding blocks the mount's
- * migration. To override it, the operator passes the path, or all of `fields`, to `--accept-loss`.
+ * Reports a security restriction that the source Vault enforces but Lockstep would not. This blocks the mount's
+ * migration, unless the operator passes the path, or all of `fields`, to `--accept-loss`.
  */
 export function reportUnenforcedRestriction(
   { report, accepted = new Set() }: MigrationContext,

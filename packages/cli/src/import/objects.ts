@@ -146,7 +146,7 @@ export function isEmpty(value: unknown): boolean {
   return ['', '[]', '{}', 'n/a', '0', 'false'].includes(formatValue((value ?? null) as JsonObject | null));
 }
 
-/** Returns the collection under which a path is counted: `auth/approle/role` for `auth/approle/role/web`. */
+/** Returns the folder under which the import report counts a path: `auth/approle/role` for `auth/approle/role/web`. */
 function getReportGroup(path: string): string {
   return path.replace(/\/[^/]+(?:\/role-id)?$/, '');
 }

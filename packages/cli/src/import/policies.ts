@@ -148,7 +148,7 @@ function editedPaths(source: CompiledPolicy, target: CompiledPolicy): readonly s
   return [...paths].filter((path) => !isDeepStrictEqual(sourceRules?.get(path), targetRules?.get(path)));
 }
 
-/** Compiles a policy and reports any error as a finding, even in a dry run. */
+/** Compiles a policy, and adds any error to the import report, even in a dry run. */
 function compile({ report }: MigrationContext, path: string, policy: string): CompiledPolicy | undefined {
   try {
     return compilePolicy(policy);

@@ -3,7 +3,7 @@ import { formatGrid } from '../output.ts';
 import { importReportFindingsMax, importProgressIntervalMs } from './limits.ts';
 
 /**
- * The category of an import finding.
+ * The category of a problem in the import report.
  *
  * - `cannot-move`: the resource is unreadable or unsupported.
  * - `incomplete`: it was imported without some of its data.
@@ -26,7 +26,7 @@ export interface ImportCounts {
   same: number;
 }
 
-/** Accumulates the counts and findings of an import. */
+/** Collects the number of imported resources and the problems found during an import. */
 export class ImportReport {
   readonly #tallies = new Map<string, ImportCounts>();
   readonly #findings: ImportFinding[] = [];
@@ -67,12 +67,12 @@ export class ImportReport {
     }
   }
 
-  /** The recorded findings, limited to the first `importReportFindingsMax`. */
+  /** The problems found, limited to the first `importReportFindingsMax`. */
   get findings(): readonly ImportFinding[] {
     return this.#findings;
   }
 
-  /** True if no resource has to remain on the source. */
+  /** True if every resource could be imported, so that none has to stay on the source Vault. */
   get isAllMoved(): boolean {
     return this.#counts['cannot-move'] === 0;
   }

@@ -61,7 +61,7 @@ export async function reportUnsupportedSecurityFeatures(migration: MigrationCont
 }
 
 /**
- * Returns whether an MFA enforcement may apply to a mount. One that names an entity or group applies to every auth
+ * Returns whether a login MFA rule may apply to a mount. A rule that names an entity or group applies to every auth
  * method.
  */
 function mayApply(enforcement: JsonObject, { type, info }: Mount): boolean {

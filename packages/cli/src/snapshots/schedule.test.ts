@@ -72,7 +72,7 @@ test('the documented commands for a bucket save, list and restore', async (conte
   for (const line of commands.filter((item) => item.includes('s3://'))) {
     const [saved = ''] = all(out, /^saved (.*)$/gm);
     const local = line.replace(/https:\S+/, server.options.endpoint).replace(/s3:\S+\.snapshot/, saved);
-    // Backup names have a resolution of one second, and a backup is never overwritten.
+    // Wait for the next second, because backups are named by the second and are never overwritten.
     await vi.waitUntil(() => !out.includes(formatBackupName(new Date())), { timeout: 5_000 });
     out += await lockstep(local, node.rootToken);
   }

@@ -1,7 +1,7 @@
 /** An unvalidated JSON object. Fields are converted at the point of use. */
 export type JsonObject = { readonly [name: string]: unknown };
 
-/** JSON source text access, which older browsers lack. */
+/** The global `JSON` object, with the raw number methods that older browsers lack. */
 const json: JSON & { rawJSON?(text: string): unknown; isRawJSON?(value: unknown): boolean } = JSON;
 
 /** Parses JSON so that `JSON.stringify` reproduces numbers such as `1.10` and 64-bit integers as they were written. */

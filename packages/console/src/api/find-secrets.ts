@@ -48,7 +48,7 @@ export async function findSecrets(
       onProgress([...found], scanned);
     }
   };
-  // Workers exit when the queue is momentarily empty, so repeat until no folders remain.
+  // A worker exits if the queue is empty, even though another may still add folders. Repeat until none remain.
   while (folders.length > 0) await Promise.all(Array.from({ length: listConcurrency }, walk));
   onProgress([...found], scanned);
 }

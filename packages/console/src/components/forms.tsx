@@ -86,7 +86,7 @@ export function Dialog({ title, onClose, children, isWide = false }: DialogProps
   useEffect(() => {
     const before = document.activeElement;
     dialog.current?.showModal();
-    // Browsers do not restore focus when a dialog is removed from the DOM.
+    // Restore the previous focus on close, because browsers do not do so when a dialog is removed from the DOM.
     return () => queueMicrotask(() => before instanceof HTMLElement && before.focus());
   }, []);
   return (

@@ -2,7 +2,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import type { ApiError } from '../api/request.ts';
 import { buildLink } from '../router.ts';
 
-/** Splits an error message into its readable text and the ID for `policy explain`. */
+/** Splits a permission error into its readable text and the denial ID that `lockstep policy explain` accepts. */
 function parseErrorMessage(message: string): { readonly summary: string; readonly id: string | undefined } {
   const hint = /\s*(?:\* to see why: )?lockstep policy explain (\S+)/.exec(message);
   return hint === null ? { summary: message, id: undefined } : { summary: message.replace(hint[0], ''), id: hint[1] };

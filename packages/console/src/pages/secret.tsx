@@ -93,7 +93,7 @@ interface SecretQueries {
 function useSecret(mount: KvMount, name: string, version: number | undefined): SecretQueries {
   const session = useSession();
   const [history, refreshHistory] = useQuery(`history ${name}`, async (signal) =>
-    // Permission to read a secret does not imply permission to read its metadata.
+    // Tolerate a 403, because a user may be allowed to read a secret but not its metadata.
     mount.isVersioned
       ? await readSecretHistory(session, mount, name, signal).catch(fallbackOnStatus(noHistory, 403, 404))
       : noHistory,

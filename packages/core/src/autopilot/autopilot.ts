@@ -22,7 +22,7 @@ export type AutopilotStepOutcome =
   | { readonly kind: 'refused' | 'dropped'; readonly text: string }
   | { readonly kind: 'unknown' };
 
-/** Callbacks through which autopilot reads its configuration and reports its steps. */
+/** Callbacks through which autopilot reads its configuration and reports promotions and removals. */
 export interface AutopilotHost {
   /**
    * Returns the current configuration, or undefined if this node is sealed or its state is corrupt. Called on every
@@ -38,7 +38,7 @@ export interface AutopilotHost {
    * checks that the change is still needed before proposing it.
    */
   readonly begin: (step: AutopilotStep, proceed: (isApproved: boolean) => void) => void;
-  /** Reports the outcome of each step passed to `begin`, unless the node stops first. */
+  /** Called with the outcome of each promotion or removal that was passed to `begin`, unless the node stops first. */
   readonly ended: (step: AutopilotStep, outcome: AutopilotStepOutcome) => void;
 }
 
@@ -83,7 +83,7 @@ export class Autopilot {
     this.#changeRules = getDefaultMembershipChangeRules(options.timings);
   }
 
-  /** Evaluates the members periodically and starts the next step. Call once per tick. */
+  /** Periodically checks the members' health and starts any promotion or removal that is needed. Call once per tick. */
   tick(): void {
     const { core, clock } = this.#options;
     const nowMs = clock.nowMs();
@@ -114,7 +114,7 @@ export class Autopilot {
     }));
   }
 
-  /** Updates member health and returns the next step, if any. */
+  /** Updates member health and returns the next promotion or removal, if any. */
   #evaluate(nowMs: number): AutopilotStep | undefined {
     const { host, view: viewNow, getReport } = this.#options;
     const rules = host.rules();

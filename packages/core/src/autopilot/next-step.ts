@@ -11,7 +11,7 @@ export interface AutopilotStep {
   readonly kind: 'promote' | 'remove';
   readonly node: NodeId;
   readonly membershipIndex: LogIndex;
-  /** Lower-case explanation of the step. */
+  /** Lower-case explanation of why the promotion or removal is needed. */
   readonly reason: string;
 }
 
@@ -82,7 +82,7 @@ function mayRemove(input: AutopilotInput, { node, unhealthyReason }: MemberHealt
   );
 }
 
-/** Applies the same validation as for an operator's membership change. */
+/** Returns whether the change passes the same safety checks as an operator's membership change. */
 function isAllowed({ view, changeRules }: AutopilotInput, step: MembershipStep, votersMin: number): boolean {
   const rules = { ...changeRules, ifMembershipIndex: undefined, votersMin };
   return planMembershipChange(view, { steps: [step], members: [] }, rules).refusals.length === 0;

@@ -1,8 +1,8 @@
 import { TimeMs } from '@lockstep/contract/ids';
 
 /**
- * The leader's source of log timestamps. It follows the voters' median clock (`MemberClocks`), but never returns a time
- * earlier than one that this node has already issued or applied.
+ * Generates timestamps for new log entries on the leader. It uses the median of the voters' clocks (`MemberClocks`),
+ * but never returns a time earlier than one that this node has already issued or applied.
  */
 export class RaftLogTimestampSource {
   readonly #wallMs: () => number;

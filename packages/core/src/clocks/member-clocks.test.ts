@@ -110,7 +110,7 @@ describe('a leader with clock skew', () => {
 
 test('a new leader uses the clocks of the reachable voters', () => {
   const nodes = startCluster({ 1: year });
-  // Partition the leader. Its successor polls the clocks again.
+  // Partition the leader, so that a new leader is elected and polls the clocks again.
   nodes.partitioned.add(NodeId(1));
   nodes.time.pass(6_000);
   const leader = findLeader(nodes) === 1 ? 0 : findLeader(nodes);

@@ -111,8 +111,7 @@ export class DiskHealthMonitor {
   }
 
   /**
-   * Returns the random ID that identifies a node's current process. Returns undefined until that node has sent a status
-   * report.
+   * Returns the random ID that a node generated at its last start. Returns undefined until it has sent a status report.
    */
   getRunId(node: NodeId): number | undefined {
     return this.#reports.getRunId(node);
@@ -139,7 +138,7 @@ export class DiskHealthMonitor {
     this.#reports.handleRollbackClaim(from, known);
   }
 
-  /** Records a batch that is about to be written. Call `written` once it is durable. */
+  /** Records that a batch of Raft log changes is about to be written. Call `written` once it is durable. */
   writing(batch: PersistBatch | undefined): void {
     this.#durableTerm.writing(batch);
   }

@@ -14,7 +14,7 @@ export class DurableTerm {
     return this.#term;
   }
 
-  /** Records a batch that is about to be written. */
+  /** Records the term in a batch of Raft log changes that is about to be written. */
   writing(batch: PersistBatch | undefined): void {
     if (batch?.hardState === undefined || batch.hardState.term === this.#newest) return;
     this.#writing.push({ sequence: batch.sequence, term: batch.hardState.term });

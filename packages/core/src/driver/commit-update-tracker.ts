@@ -43,7 +43,7 @@ export class CommitIndexUpdateTracker {
     return !this.#awaited.has(to);
   }
 
-  /** Records an append, whether it is sent now or deferred. */
+  /** Records the term, last index and commit index of an append message, whether it is sent now or delayed. */
   recordAppend(to: NodeId, { term, prevIndex, commit, entries }: AppendMessage): void {
     this.#lastSent.set(to, { term, end: prevIndex + entries.length, commit });
     if ((this.#awaited.get(to) ?? Number.POSITIVE_INFINITY) <= commit) this.#awaited.delete(to);

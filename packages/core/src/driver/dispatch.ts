@@ -15,7 +15,7 @@ export interface PeerMessageHandlers {
   readonly raft: (from: NodeId, message: Message) => void;
   /** Called when a peer forwards a client request to this node. */
   readonly onPeerRequest: (from: NodeId) => void;
-  /** Whether a peer has proven on its current connection that it has the cluster's keys. */
+  /** Returns whether a peer has proven, on its current connection, that it has the cluster's encryption keys. */
   readonly hasProvenKeys: (from: NodeId) => boolean;
   readonly proposals: ProposalQueue;
   readonly reads: ReadIndexQueue;
@@ -61,7 +61,7 @@ export function dispatchPeerMessage(handlers: PeerMessageHandlers, from: NodeId,
     case 'leader-request':
       return handlers.leaderRequests.calls.receive(from, message.id, message.ask);
     case 'sealed':
-      // `PeerMessenger` decrypts these messages before dispatch.
+      // These kinds never get here, because `PeerMessenger` decrypts them before dispatch.
       return;
     case 'leader-response':
       return handlers.leaderRequests.calls.handleResponse(from, message.id, message.answer);

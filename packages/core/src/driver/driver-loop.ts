@@ -72,7 +72,7 @@ export class RaftDriverLoop {
       this.#isTickDue = false;
       this.#options.turn(isTick);
     } catch (error) {
-      // An invariant of the core, store or state machine failed, so the node cannot continue safely.
+      // An unexpected error in Raft, the log store or the state machine means that the node cannot continue safely.
       this.stop();
       this.#options.onError(error);
     }

@@ -1,6 +1,6 @@
 import { campaignDelayInElectionTimeouts } from '../limits.ts';
 
-/** Local conditions that determine whether a node may campaign. */
+/** Local conditions that determine whether a node may start an election. */
 export interface CampaignConditions {
   readonly isSealed: boolean;
   readonly isLogEmpty: boolean;
@@ -31,7 +31,7 @@ export class CampaignPolicy {
     this.#leaderlessTimeouts = 0;
   }
 
-  /** Returns whether the node may campaign now. Call once per election timeout. */
+  /** Returns whether the node may start an election now. Call once per election timeout. */
   isElectable(): boolean {
     const {
       isSealed,

@@ -53,7 +53,7 @@ export class HeartbeatFilter {
   #getActivity(node: NodeId, term: number): PeerActivity {
     const known = this.#activity.get(node);
     if (known?.term === term) return known;
-    // Starting `echoed` at -1 ensures that the first heartbeat is sent.
+    // Start `echoed` at -1, below any real sequence number, so that the first heartbeat is never skipped.
     const activity = { term, isSent: false, isAcknowledged: false, acknowledged: 0, echoed: -1, suppressed: 0 };
     this.#activity.set(node, activity);
     return activity;

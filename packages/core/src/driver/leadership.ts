@@ -39,7 +39,7 @@ export class LeaderReadiness {
   }
 }
 
-/** Returns the recently active, eligible voter with the highest match index, excluding this node. */
+/** Returns the voter with the most complete log, among the other voters that are eligible and recently active. */
 export function findMostUpToDateVoter(
   core: Raft,
   isEligible: (node: NodeId) => boolean = () => true,

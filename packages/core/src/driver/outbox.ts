@@ -100,7 +100,7 @@ function isSupersededBy(message: PeerMessage, next: PeerMessage): boolean {
   if (message.kind !== 'raft' || next.kind !== 'raft' || message.message.term !== next.message.term) return false;
   const [before, after] = [message.message, next.message];
   if (before.type === 'append' && after.type === 'append') {
-    // An empty append is redundant if the next append starts at the same index.
+    // An append without entries is redundant if the next append starts at the same log index.
     return before.entries.length === 0 && before.prevIndex === after.prevIndex && before.commit <= after.commit;
   }
   if (before.type === 'append-reply' && after.type === 'append-reply') {

@@ -19,7 +19,7 @@ export interface RaftStartupState {
    * after it.
    */
   readonly applied: LogIndex;
-  /** Batch that completes an interrupted snapshot installation. It must be written first. */
+  /** Log write that completes an interrupted snapshot installation. It must precede all other writes. */
   readonly firstWrite: PersistBatch | undefined;
 }
 
@@ -99,7 +99,10 @@ function buildResetBatch(snapshot: SnapshotMeta, stored: StoredLog): PersistBatc
   };
 }
 
-/** Returns the hard state after a log reset. Its term is at least the snapshot's term. */
+/**
+ * Returns the term, vote and commit index to store when the log is reset to a snapshot. The term is at least the
+ * snapshot's.
+ */
 function hardStateAt(snapshot: SnapshotMeta, stored: StoredLog): HardState {
   const { term, vote } = stored.hardState;
   if (snapshot.term <= term) return { term, vote, commit: snapshot.index };

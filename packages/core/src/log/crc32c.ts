@@ -6,7 +6,8 @@ export function crc32c(bytes: Uint8Array, from: number, until: number): number {
   let crc = 0xffff_ffff;
   let at = from;
   for (; at + 4 <= until; at += 4) {
-    // Slicing-by-4 is three times as fast as a byte-wise loop, which matters because a full scan reads up to 64 MiB.
+    // Process four bytes at a time (slicing-by-4). This is three times as fast, which matters for files of up to 64
+    // MiB.
     crc ^=
       (readByte(bytes, at) |
         (readByte(bytes, at + 1) << 8) |

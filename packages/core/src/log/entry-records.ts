@@ -133,7 +133,7 @@ function readEntryType(bytes: Buffer, at: number, subject: string): EntryType {
   return type;
 }
 
-/** Returns a plain Uint8Array view, whose `slice` copies the bytes, unlike that of a Buffer. */
+/** Returns a plain Uint8Array view of the bytes. A Buffer is avoided because its `slice` method does not copy. */
 function createView(bytes: Buffer, from: number, length: number = bytes.length - from): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset + from, length);
 }

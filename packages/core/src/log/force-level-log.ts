@@ -129,10 +129,10 @@ async function writeForcedMembership(
   records.append({ ...place, type: 'control', data });
   records.flush(batch);
   batch.put(logMetadataStorageKey, encodeLogMeta(meta)).put(hardStateStorageKey, encodeHardState(hardState));
-  // When resetting a forged term, lower the term in the MARKER file before lowering it in the log. In the opposite
-  // order, a crash in between would make the log look corrupt.
+  // If a forged term is being reset, lower it in the MARKER file first. If the log were changed first, a crash in
+  // between would leave its term below the MARKER file's, which looks like corruption.
   if (impossibleTerm !== undefined) await marker.write({ ...hardState, lastIndex: recovered.stored.lastIndex });
-  // One atomic write, so a crash leaves either the old or the new membership.
+  // Use one atomic write, so that a crash leaves either the old or the new membership.
   await batch.write({ sync: true });
   await marker.write({ term: hardState.term, vote: hardState.vote, lastIndex: place.index });
 }

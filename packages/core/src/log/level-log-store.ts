@@ -31,7 +31,7 @@ interface LevelLogParts {
 interface QueuedCall {
   readonly kind: 'change' | 'read' | 'maintenance';
   readonly enqueuedMs: number;
-  /** Performs the operation and resolves to a function that invokes the caller's callback. */
+  /** Performs the operation. Resolves to a function that passes the result to the caller's callback. */
   readonly run: () => Promise<() => void>;
 }
 

@@ -73,7 +73,7 @@ export interface LogStorageTuning {
 
 export const defaultLogStorageTuning: LogStorageTuning = {
   recordEntriesMax: entriesPerLogRecordMax,
-  // Entries are encrypted and do not compress.
+  // Disable compression, because encrypted entries do not compress.
   compression: false,
   writeBufferBytes: levelDbWriteBufferBytes,
   blockCacheBytes: levelDbBlockCacheBytes,

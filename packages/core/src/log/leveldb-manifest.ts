@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
-/** Maps the file number of each live LevelDB table to its size in bytes. */
+/** Maps the file number of each LevelDB table in use to its size in bytes. */
 export type LiveTables = ReadonlyMap<number, number>;
 
 /*
@@ -16,7 +16,9 @@ const deletedTable = 6;
 const newTable = 7;
 const previousLogNumber = 9;
 
-/** Replays a manifest's edits and returns the live tables. Throws if an edit is malformed. */
+/**
+ * Replays the changes recorded in a LevelDB manifest and returns the tables in use. Throws if a record is malformed.
+ */
 export function listLiveTables(file: string, edits: readonly Uint8Array[]): LiveTables {
   const live = new Map<number, number>();
   for (const edit of edits) applyEdit(live, new LevelDbFieldReader(file, edit));

@@ -102,7 +102,7 @@ export function encodeLogMeta(meta: LogMeta): Uint8Array {
   const value = Buffer.alloc(5 + json.length);
   value.writeUInt8(logFormatVersion, 4);
   value.set(json, 5);
-  // Verify that the value can be decoded before it is written.
+  // Decode the metadata once before writing it, so that invalid metadata is never stored.
   decodeLogMeta(writeChecksum(logMetadataStorageKey, value));
   return value;
 }

@@ -11,7 +11,7 @@ export interface StoredLog {
   readonly appliedMembershipIndex: LogIndex;
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
-  /** Run-length encoded terms of all entries: the first index and the term of each run. */
+  /** Terms of all entries. Each item gives the first index and the term of consecutive entries that share a term. */
   readonly termRuns: readonly { readonly firstIndex: LogIndex; readonly term: Term }[];
   /** The most recent entries, up to a byte limit, so that most reads avoid the disk. */
   readonly tail: readonly Entry[];

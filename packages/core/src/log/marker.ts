@@ -77,7 +77,7 @@ export class SyncedLogStateFile {
     return this.#mark;
   }
 
-  /** Overwrites the older of the file's two stored versions, and resolves when the write is durable. */
+  /** Overwrites the older of the two copies of the record in the file, and resolves when the write is durable. */
   async write(mark: SyncedLogState): Promise<void> {
     const sequence = this.#sequence + 1;
     const slot = encodeSlot(sequence, mark);

@@ -346,7 +346,7 @@ class StorePair {
         return this.#write(createBatch({ entries: createEntries(lastIndex + 1, lastIndex + step.count, this.#term) }));
       case 'cut': {
         const from = Math.max(snapshot.index + 1, lastIndex + 1 - step.back);
-        // Every second truncation shares a write with a preceding append.
+        // Combine every second truncation with the preceding append in one write.
         this.#shouldCombineBatches = !this.#shouldCombineBatches;
         const before = this.#shouldCombineBatches
           ? [createBatch({ entries: createEntries(lastIndex + 1, lastIndex + 2, this.#term) })]

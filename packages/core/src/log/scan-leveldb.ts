@@ -25,7 +25,7 @@ export interface LevelDbScanOptions {
    * even on a healthy disk. Use `accept` only if the loss is detected in another way.
    */
   readonly gapBetweenLogs: 'refuse' | 'accept';
-  /** Whether to read and verify every live table. */
+  /** Whether to read and verify every table file that is in use. */
   readonly tables: 'check' | 'skip';
 }
 
@@ -107,7 +107,7 @@ type FileKind = 'batches' | 'manifest';
 interface Scan extends ScannedFile {
   readonly firstSequence: number | undefined;
   readonly nextSequence: number | undefined;
-  /** The version edits, if the file is a manifest. */
+  /** If the file is a manifest, its records, each of which describes a change to the set of table files. */
   readonly edits: readonly Uint8Array[];
 }
 
@@ -225,7 +225,7 @@ function isPossibleWriteStart(
   if (bad.kind === 'manifest') return true;
   const payload = at + headerBytes;
   if (payload + batchHeaderBytes > bytes.length) return false;
-  // Sequence numbers are below 2^56 and increase within a file.
+  // A write starts with a sequence number, which is below 2^56 and higher than the previous one in the file.
   if (bytes[payload + 7] !== 0) return false;
   return Number(bytes.readBigUInt64LE(payload)) >= (bad.above ?? 0);
 }

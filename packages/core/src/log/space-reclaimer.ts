@@ -52,7 +52,7 @@ export class SpaceReclaimer {
   }
 }
 
-/** Checks for the compaction methods, which the `level` types omit because browser databases lack them. */
+/** Checks that the database has LevelDB's compaction methods. The type definitions of `level` omit them. */
 function supportsCompaction(database: LogDatabase): database is LogDatabase & CompactableDatabase {
   return 'compactRange' in database && 'approximateSize' in database;
 }

@@ -7,7 +7,7 @@ import { createBatch, createEntry, threeVoters } from './log-samples.fixture.ts'
  * few more, and prints each callback.
  */
 
-// Without a handler SIGXFSZ ends the process before the write can fail.
+// Ignore SIGXFSZ, which would otherwise kill the process before the write returns an error.
 process.on('SIGXFSZ', () => undefined);
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);

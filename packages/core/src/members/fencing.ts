@@ -28,7 +28,7 @@ export class NodeFencing {
   readonly #options: NodeFencingOptions;
   /** The latest connection refusal from each peer that could not be verified because this node was sealed. */
   readonly #pending = new Map<NodeId, { readonly refusal: NodeRejection; readonly proof: Uint8Array }>();
-  /** Pairs of peer and reason that were already logged. Prevents a duplicate log line on every reconnect. */
+  /** Refusals that were already logged, by peer and reason. This avoids a duplicate log line on every reconnect. */
   readonly #logged = new Set<string>();
 
   constructor(options: NodeFencingOptions) {

@@ -10,7 +10,7 @@ export interface DiskIdRecorderOptions {
   readonly core: Raft;
   readonly membership: () => Membership;
   readonly changes: MembershipChanges;
-  /** Incarnation (disk id) of this node, if it has one. */
+  /** Random ID of this node's disk, if it has one. */
   readonly own: number | undefined;
 }
 

@@ -7,7 +7,7 @@ import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
 interface PendingTransfer {
   readonly term: Term;
-  /** Transfer target. Undefined until an active voter is found. */
+  /** Node that will receive leadership. Undefined until an active voter is found. */
   readonly to: NodeId | undefined;
   readonly deadlineMs: number;
   readonly done: (response: LeaderResponse) => void;
@@ -68,7 +68,9 @@ export class LeaderTransfers {
     });
   }
 
-  /** Selects a target, skipping outgoing voters because they would have to transfer leadership again. */
+  /**
+   * Selects the next leader. Skips voters that are being removed, because they would have to transfer leadership again.
+   */
   #findSuccessor(): NodeId | undefined {
     const { core } = this.#options;
     const { voters } = core.status().membership;

@@ -10,7 +10,7 @@ export interface MembersView {
   readonly membership: Membership;
   /** Whether the leader has committed an entry in its term, which membership changes require. */
   readonly isReady: boolean;
-  /** A change was appended and may not have taken effect yet. */
+  /** Whether a membership change is in the log but may not have taken effect yet. */
   readonly isChangePending: boolean;
   /** Health of every member, including the leader. */
   readonly health: readonly MemberHealth[];

@@ -115,8 +115,8 @@ export class MembershipChanges {
    */
   applied({ index, term }: Entry, membership: Membership): void {
     const before = this.#options.membership();
-    // Drop a pending change if a snapshot replaced its joint configuration. This node cannot tell how that change
-    // ended.
+    // Drop a pending change if a snapshot was installed while the change was half complete (in joint consensus). This
+    // node cannot tell whether the change finished.
     const isSuperseded = (pending: Pending): boolean =>
       pending.isApplied && getMembershipIndex(before) !== pending.index;
     this.#pending = this.#pending.flatMap((pending) => {
@@ -142,7 +142,10 @@ export class MembershipChanges {
     for (const { respond } of durable) respond();
   }
 
-  /** Drops expired changes, whose callers then time out with an unknown outcome. Call once per tick. */
+  /**
+   * Drops pending changes that are past their deadline. Their callers time out with an unknown outcome. Call once per
+   * tick.
+   */
   expire(): void {
     if (this.#pending.length === 0) return;
     const nowMs = this.#options.clock.nowMs();

@@ -1,7 +1,7 @@
 import type { LogIndex } from '@lockstep/contract/ids';
 import type { Membership } from '../raft/types.ts';
 
-/** Maps committed indexes to memberships, back to the last compaction or process start. */
+/** Remembers which membership was in effect at each committed log index, since the last compaction or process start. */
 export class MembershipHistory {
   #changes: { readonly index: LogIndex; readonly membership: Membership }[];
 

@@ -13,7 +13,7 @@ export type MembershipRefusalReason =
   | 'membership-index-mismatch'
   | 'change-pending'
   | 'joint'
-  /** The leader is new: no entry of its term is committed yet. */
+  /** The leader is new and has not yet committed an entry in its term. */
   | 'not-ready'
   | 'quorum-lost'
   | 'not-caught-up'

@@ -27,7 +27,7 @@ const membership: Membership = {
   roster: roster(5),
 };
 
-/** Returns the messages that node 1 sends after a peer reports its durable commit index. */
+/** Returns the messages that node 1 sends after a peer reports the commit index that it has on disk. */
 function collectResponses(from: NodeId, floor: number, known: Membership = membership): readonly PeerMessage[] {
   const sent: PeerMessage[] = [];
   const send = (to: NodeId, message: PeerMessage): void => {

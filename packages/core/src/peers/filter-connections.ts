@@ -19,7 +19,8 @@ export function interceptConnections(server: Server, intercept: (socket: Socket,
   const listeners = server.listeners('connection');
   server.removeAllListeners('connection');
   server.on('connection', (socket: Socket) => {
-    // Keep a permanent error listener, because later owners of the socket may remove theirs.
+    // Add an error listener that is never removed. Other code may remove its own, and an unhandled error crashes the
+    // process.
     socket.on('error', () => undefined);
     intercept(socket, () => {
       for (const listener of listeners) Reflect.apply(listener, server, [socket]);

@@ -18,7 +18,7 @@ import { readMembership, writeMembership } from './snapshot-meta-codec.ts';
  * See peer-codec.ts for the primitive types. The change and the roster use the log's encoding.
  */
 
-/** The array index is the wire value. Append only. */
+/** Each reason is encoded as its index in this array, so add new reasons only at the end. */
 const refusals = [
   'no-leader',
   'busy',

@@ -16,7 +16,7 @@ export const frameEncodeBufferBytesMax: number = 1 * MiB;
 /** Maximum messages per frame. Typical frames hold only a few, because proposals are already batched. */
 export const frameMessagesMax = 4096;
 
-/** Maximum log entries in one Raft append message. This is twice as many as the message's size limit allows. */
+/** Maximum log entries in one Raft append message. The message's size limit is reached first, at half this number. */
 export const entriesPerAppendMax = 65_536;
 
 /** Maximum transactions per `propose` message, far above a follower's largest batch. */
@@ -71,7 +71,7 @@ export const peerConnectionsMax = 256;
 /** Maximum unauthenticated connections on the peer port. A member uses one only during its handshake. */
 export const unauthenticatedPeerConnectionsMax = 128;
 
-/** Window for counting handshakes and measuring load. It is much shorter than an election timeout. */
+/** Period over which TLS handshakes are counted and load is measured. It is much shorter than an election timeout. */
 export const handshakeRateLimitWindowMs = 250;
 
 /** Event loop utilization above which a node is considered busy. */

@@ -15,8 +15,8 @@ export interface StateDigestAtIndex {
 }
 
 /**
- * A node's software version. `supportedVersion` is the highest state machine version that it supports, and must be at least the
- * cluster version.
+ * A node's software version. `supportedVersion` is the newest log format version that it supports. It must be at least
+ * the version that the cluster uses.
  */
 export interface BuildInfo {
   readonly supportedVersion: number;
@@ -28,13 +28,13 @@ export interface BuildInfo {
 export interface NodeStatusReport {
   /** Random process id, generated at startup. */
   readonly run: number;
-  /** Report counter, which restarts with the process. */
+  /** Number of this report. The count restarts with the process. */
   readonly sequence: number;
-  /** Durable term. It never decreases. */
+  /** Raft term that is stored on the node's disk. It never decreases. */
   readonly term: number;
   /** Last durable log index. */
   readonly lastIndex: number;
-  /** Highest index that is both durable and committed. The log is never truncated below it. */
+  /** Highest log index that is both committed and on this node's disk. The log is never truncated below it. */
   readonly floor: number;
   readonly disk: FreeSpaceLevel;
   readonly freeBytes: number;

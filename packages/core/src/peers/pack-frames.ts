@@ -11,7 +11,10 @@ export interface Frame {
   readonly bytes: number;
 }
 
-/** Packs messages into as few frames as their bounds allow, in order. A message too large for any frame goes to `onTooLarge`. */
+/**
+ * Packs messages, in order, into as few frames as the size limits allow. Calls `onTooLarge` for a message that fits in
+ * no frame.
+ */
 export function packFrames(
   messages: readonly PeerMessage[],
   onTooLarge: (message: PeerMessage, bytes: number) => void,

@@ -10,7 +10,7 @@ import {
 import type { PeerAddress } from './peers.ts';
 import { createPeerTlsContext, peerServerName, type PeerTls, PinnedCredentials } from './pinned-credentials.ts';
 
-/** Opens a new connection on each call and authenticates the peer by its pinned key. */
+/** Opens connections to one peer, and authenticates the peer by the hash of its TLS public key. */
 export interface PeerDialer {
   readonly dial: (peer: PeerAddress) => Client;
 }

@@ -62,7 +62,7 @@ export async function openPeerServer(options: PeerServerOptions): Promise<PeerSe
     cert: options.tls.certPem,
     key: options.tls.keyPem,
     requestCert: true,
-    // The issuer is irrelevant: peers are authenticated by key pin below.
+    // Skip CA validation. Peers are authenticated below by the hash of their public key.
     rejectUnauthorized: false,
     minVersion: 'TLSv1.3',
     ALPNProtocols: ['h2'],
@@ -80,7 +80,7 @@ export async function openPeerServer(options: PeerServerOptions): Promise<PeerSe
       socket.destroy();
       return;
     }
-    // The pin replaces CA validation. gRPC exposes a call's certificate only if `authorized` is set.
+    // Mark the socket as authorized, because its key was checked above. Otherwise grpc-js would hide the certificate.
     socket.authorized = true;
     limiter.exempt(getNetworkPrefix(socket));
     unauthenticated.remove(formatRemoteAddress(socket));
@@ -167,7 +167,7 @@ function createGrpcServer(options: PeerServerOptions): Server {
 
 type AnyCall = FrameStream | ServerWritableStream<Buffer, Buffer>;
 
-/** Authenticates each call, because the pins may have changed since the connection was opened. */
+/** Authenticates each call, because the members' keys may have changed since the connection was opened. */
 function authenticateCall<Call extends AnyCall>(
   call: Call,
   options: PeerServerOptions,
@@ -200,7 +200,7 @@ export function refuseCall(call: AnyCall, error: unknown, proof?: Uint8Array): v
   call.emit('error', { code, details: error instanceof LockstepError ? error.message : 'internal error', metadata });
 }
 
-/** Returns the peer's node id, or an error message if its key is not pinned. */
+/** Returns the peer's node id, or an error message if its TLS key belongs to no known node. */
 function identifyPeer(socket: TLSSocket, pins: ReadonlyMap<NodeId, string>): NodeId | string {
   const { raw } = socket.getPeerCertificate();
   if (raw === undefined) return 'no certificate was presented';

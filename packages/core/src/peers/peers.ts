@@ -40,7 +40,7 @@ export type PeerMessage =
   | { readonly kind: 'report'; readonly from: NodeId; readonly report: NodeStatusReport }
   /** Notifies the receiver that its disk was rolled back below the term and commit index that it reported earlier. */
   | { readonly kind: 'rolled-back'; readonly from: NodeId; readonly term: number; readonly floor: number }
-  /** Notifies the receiver that it is ignored because its build does not support the cluster version. */
+  /** Notifies the receiver that it is ignored because its software is too old for the cluster's log format version. */
   | { readonly kind: 'outdated'; readonly from: NodeId; readonly needed: number }
   /** Announces the current members to a node whose log is behind. */
   | { readonly kind: 'roster'; readonly from: NodeId; readonly roster: MemberList }
@@ -54,7 +54,10 @@ export type PeerMessage =
       readonly kind: 'sealed';
       readonly from: NodeId;
       readonly sequence: number;
-      /** Kind of the enclosed message. A `key-proof` is empty and only proves possession of the keys. */
+      /**
+       * Kind of the encrypted message. A `key-proof` has no content: it only proves that the sender has the cluster
+       * keys.
+       */
       readonly about: EncryptablePeerMessage['kind'] | 'key-proof';
       readonly id: number;
       readonly sealed: Uint8Array;
@@ -93,7 +96,7 @@ export interface PeerEvents {
   readonly onMessages: (from: NodeId, messages: readonly PeerMessage[]) => void;
   /** Called when a stream breaks. Unanswered messages may or may not have arrived. */
   readonly onDisconnected: (from: NodeId) => void;
-  /** Called when a peer presents its incarnation (disk id). */
+  /** Called when a peer presents its disk ID. */
   readonly onIncarnation?: (node: NodeId, incarnation: number) => void;
   /** Called when a peer rejects this node as removed or as having a different disk. */
   readonly onRefused?: (by: NodeId, refusal: NodeRejection, proof: Uint8Array | undefined) => void;

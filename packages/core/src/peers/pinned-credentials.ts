@@ -3,13 +3,15 @@ import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import { CallCredentials, ChannelCredentials } from '@grpc/grpc-js';
 import { getPresentedKeyPin } from './peer-pin.ts';
 
-/** This node's TLS key and certificate. Peers verify the key pin and ignore the issuer. */
+/** This node's TLS key and certificate. Peers check the hash of the public key and ignore the issuer. */
 export interface PeerTls {
   readonly certPem: string;
   readonly keyPem: string;
 }
 
-/** SNI name for peer connections. Certificates are verified by key pin, not against this name. */
+/**
+ * TLS server name (SNI) for peer connections. It is not verified, because peers are identified by their public keys.
+ */
 export const peerServerName = 'lockstep-peer';
 
 export function createPeerTlsContext(tls: PeerTls): SecureContext {
@@ -17,8 +19,8 @@ export function createPeerTlsContext(tls: PeerTls): SecureContext {
 }
 
 /**
- * TLS 1.3 channel credentials that verify the server's key pin before sending data. The built-in grpc-js credentials
- * cannot check a pin without first validating against a CA.
+ * TLS 1.3 channel credentials that check the hash of the server's public key before sending data. The built-in grpc-js
+ * credentials cannot do that without first validating the certificate against a CA.
  */
 export class PinnedCredentials extends ChannelCredentials {
   readonly #context: SecureContext;
@@ -28,7 +30,7 @@ export class PinnedCredentials extends ChannelCredentials {
   constructor(options: {
     readonly context: SecureContext;
     readonly isKnown: (pin: string) => boolean;
-    /** Error message for a pin mismatch. */
+    /** Error message to use if the server presents an unexpected key. */
     readonly refusal: string;
   }) {
     super();

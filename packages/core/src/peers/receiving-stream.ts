@@ -91,7 +91,7 @@ export class ReceivingStream {
       messages = decodeMessages(frame);
       requireMatchingSender(messages, { from: this.#node, to: self.node });
     } catch (error) {
-      // Use the maximum backoff after a protocol violation.
+      // The peer violated the protocol, so wait for the maximum delay before reconnecting.
       this.#attempts = Number.MAX_SAFE_INTEGER;
       this.#scheduleReconnect(attempt, error instanceof Error ? error.message : String(error));
       return;
@@ -102,7 +102,7 @@ export class ReceivingStream {
   #handleError(attempt: Attempt, error: ServiceError): void {
     const refusal = parseNodeRejection(error.metadata);
     if (refusal !== undefined) {
-      // The refusal is permanent, so use the maximum backoff.
+      // The refusal is permanent, so wait for the maximum delay before reconnecting.
       this.#attempts = Number.MAX_SAFE_INTEGER;
       this.#options.events.onRefused?.(this.#node, refusal, readMacFromGrpcMetadata(error.metadata));
     }

@@ -12,7 +12,7 @@ export interface EncryptedPeerChannelOptions extends Pick<NodeOptions, 'id' | 'm
   readonly forgeries: ForgedMessageCounter;
   readonly reports: () => PeerStatusLookup;
   readonly send: (to: NodeId, messages: readonly PeerMessage[]) => void;
-  /** Delivers a message in the next loop iteration, as if `from` had sent it. */
+  /** Delivers a message to this node in the next loop iteration, as if node `from` had sent it. */
   readonly deliverLocally: (from: NodeId, message: PeerMessage) => void;
   /** Called when this node is sealed and receives an encrypted request, which suggests that the sender is unsealed. */
   readonly onRequestWhileSealed: (requester: NodeId) => void;
@@ -63,7 +63,7 @@ export class EncryptedPeerChannel {
   }
 
   /**
-   * Returns an empty encrypted message that proves possession of the cluster keys. Send it directly after the status
+   * Returns an empty encrypted message that proves that this node has the cluster keys. Send it right after the status
    * report.
    */
   greeting(to: NodeId): readonly PeerMessage[] {

@@ -8,7 +8,7 @@ interface PendingBatch {
   readonly messages: Message[];
 }
 
-/** Sequence number of the last durable batch, and the messages that may now be sent. */
+/** Sequence number of the last batch that reached the disk, and the messages that were waiting for it. */
 export interface DurableWrite {
   readonly sequence: number;
   readonly messages: readonly Message[];

@@ -12,7 +12,7 @@ interface QueuedRequest {
   readonly request: LeaderRequest;
   readonly done: Done;
   readonly deadlineMs: number;
-  /** Latest refusal, which is returned if the deadline passes. */
+  /** The leader's most recent refusal of this request. It is returned to the caller if the deadline passes. */
   readonly refused: LeaderResponse & { readonly kind: 'refused' };
 }
 
@@ -89,7 +89,7 @@ export class LeaderClient {
     this.#settle(sent.waiting, response, from);
   }
 
-  /** Handles a broken stream. Requests sent on it may or may not have been executed. */
+  /** Handles a lost connection to `node`. Requests sent to that node may or may not have been executed. */
   disconnected(node: NodeId): void {
     for (const [id, sent] of this.#inFlight) if (sent.leader === node) this.#handleLostResponse(id, sent);
   }
@@ -116,7 +116,7 @@ export class LeaderClient {
     for (const { done } of late) done({ kind: 'unknown' });
   }
 
-  /** Completes pending self-removal requests, after the membership at `index` removed this node. */
+  /** Completes pending requests to remove this node, now that the membership change at `index` has removed it. */
   removed(index: number): void {
     const changed = { kind: 'changed', index } as const;
     for (const { done } of this.#leaving.splice(0)) done(changed);

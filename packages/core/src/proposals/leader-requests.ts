@@ -26,7 +26,7 @@ export interface LeaderRequestServiceOptions
   extends Omit<LeaderClientOptions, 'handle'>,
     Omit<MembershipChangesOptions, 'lastContactAtMs'> {
   readonly proposals: ProposalQueue;
-  /** Incarnation (disk id) of this node, if it has one. */
+  /** Random ID of this node's disk, if it has one. */
   readonly incarnation?: number;
   /** Returns a random integer in [0, below). */
   readonly random: (below: number) => number;
@@ -87,7 +87,7 @@ export class LeaderRequestService {
     this.#lastContactAtMs.set(from, this.#options.clock.nowMs());
   }
 
-  /** Records the incarnation (disk id) that a peer presented. */
+  /** Records the disk ID that a peer presented. */
   observeIncarnation(node: NodeId, incarnation: number): void {
     this.#incarnations.observe(node, incarnation);
   }
@@ -113,7 +113,7 @@ export class LeaderRequestService {
 
   #changeMembership(request: MembershipRequest, done: (outcome: MembershipOutcome) => void): void {
     const { ifMembershipIndex = LogIndex(0), votersMin = 1 } = request;
-    // Round-trip the change, so that encoding errors are thrown to the caller before it reaches the leader.
+    // Encode and decode the change here, so that an invalid change throws in the caller rather than on the leader.
     const change = decodeMembershipChange(encodeMembershipChange(buildMembershipChange(request)));
     this.calls.request({ kind: 'change', change, ifMembershipIndex, votersMin }, (response) =>
       done(toMembershipOutcome(response)),

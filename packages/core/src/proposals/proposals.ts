@@ -21,7 +21,7 @@ import type { Clock, RaftTimings } from '../clocks/timings.ts';
 type Done = (outcome: ProposeOutcome) => void;
 type PeerOutcome = Extract<PeerMessage, { kind: 'proposed' }>['outcome'];
 
-/** A queued local transaction, or a peer's batch. A batch is never split across entries. */
+/** A queued transaction from this node, or a batch that a peer forwarded. A batch is never split across log entries. */
 type QueuedProposal = { readonly bytes: number; readonly deadlineMs: number } & (
   | { readonly from: 'here'; readonly transaction: Uint8Array; readonly done: Done }
   | { readonly from: 'peer'; readonly node: NodeId; readonly id: number; readonly transactions: readonly Uint8Array[] }
@@ -58,7 +58,7 @@ export class ProposalQueue {
   #waitingBytes = 0;
   #forwarded = new Map<number, Forwarded>();
   #forwardedCount = 0;
-  /** Next request id. It starts at a random value, so that responses from before a restart match nothing. */
+  /** Next request id. It starts at a random value, so that a response from before a restart matches no new request. */
   #nextId: number;
   /**
    * Commit index when Raft last rejected a proposal. Retries wait until the commit index advances or the next tick,
@@ -106,7 +106,10 @@ export class ProposalQueue {
     return refuse('no-leader', 'this node is not accepting proposals');
   }
 
-  /** Queues a peer's batch, or refuses it immediately. A new leader holds the batch until its first commit. */
+  /**
+   * Queues transactions that a peer forwarded, or refuses them immediately. A new leader holds them until it has
+   * committed its first entry.
+   */
   receive(node: NodeId, id: number, transactions: readonly Uint8Array[]): void {
     const bytes = transactions.reduce((sum, transaction) => sum + transaction.length, 0);
     const fits = bytes <= entryPlaintextBytesMax && transactions.length <= transactionsPerEntryMax;
@@ -150,7 +153,7 @@ export class ProposalQueue {
     const { core, leadership, id } = this.#options;
     if (leadership.isLeader()) {
       if (this.#options.disk.isExhausted) this.#refuseAll('disk-full');
-      // New entries would only queue behind the stalled write.
+      // Append nothing while the disk is stalled, because new entries would only wait behind the stalled write.
       else if (this.#options.disk.isStalled) return;
       else if (this.#options.machine.encoder() === undefined) this.#refuseAll('sealed');
       else if (leadership.isReady()) this.#append();
@@ -325,7 +328,7 @@ function appended(index: number, term: number, ordinal: number): ProposeOutcome 
   return { kind: 'appended', index: LogIndex(index), term: Term(term), ordinal };
 }
 
-/** Returns a random initial request id, so that responses from before a restart match no request. */
+/** Returns a random initial request id, so that a response from before a restart matches no new request. */
 export function generateFirstRequestId(random: (below: number) => number): number {
   return random(2 ** 30) * 2 ** 20 + 1;
 }

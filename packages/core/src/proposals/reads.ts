@@ -51,7 +51,7 @@ export class ReadIndexQueue {
   #peerWaiting: PeerRead[] = [];
   readonly #rounds = new Map<number, Round>();
   #readsInFlight = 0;
-  /** Next request id. It starts at a random value, so that responses from before a restart match nothing. */
+  /** Next request id. It starts at a random value, so that a response from before a restart matches no new request. */
   #nextId: number;
   #refusedBy: NodeId | undefined;
   /** Whether the core is dropping reads during a leadership transfer. Reset on each tick. */

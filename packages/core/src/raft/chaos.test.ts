@@ -12,7 +12,9 @@ const stepsPerLeaseSeed = 1500;
 const electionTicks = 10;
 /** Minimum interval between a node's ticks. One simulation step is 1 ms. */
 const tickMs = 8;
-/** Shortest possible election timeout: the first tick may come immediately after a message from the leader. */
+/**
+ * Shortest possible election timeout. It is one tick short, because a tick may come right after the leader's message.
+ */
 const shortestTimeoutMs = tickMs * (electionTicks - 1);
 
 describe('with random network, disk and operator faults', () => {

@@ -84,7 +84,7 @@ export interface RaftState {
   voters: Voters;
   /** Index through which membership changes have been applied. */
   membershipIndex: LogIndex;
-  /** Index of the last committed membership entry returned by `ready()`. */
+  /** Index of the last committed membership change that `ready()` has returned for applying. */
   membershipHandedOut: LogIndex;
   /** The leader accepts no membership change until the entry at this index has been applied. */
   pendingMembershipIndex: LogIndex;
@@ -127,7 +127,7 @@ export interface RaftState {
 export function createRaftState(options: RaftOptions): RaftState {
   const { hardState, snapshot, applied } = options;
   const log = new RaftLog({ snapshot, stored: options.stored, commit: hardState.commit, applied });
-  // The tail loaded by the store may exceed the in-memory limit.
+  // The store may have loaded more recent entries than the in-memory limit allows, so evict the excess.
   log.evict(options.limits.tailBytesMax);
   const membershipIndex = options.membershipIndex ?? applied;
   const lease = options.lease === undefined ? undefined : new LeaderLease(options.lease);

@@ -76,7 +76,8 @@ export function handleVote(core: RaftState, request: MessageOf<'vote' | 'pre-vot
     (request.type === 'pre-vote' && request.term > core.term);
   const isGranted = canVote && core.log.isUpToDate(request.lastIndex, request.lastTerm);
   const type = request.type === 'vote' ? 'vote-reply' : 'pre-vote-reply';
-  // A grant carries the request's term, which for a pre-vote is a future term. A rejection carries this node's term.
+  // A granted vote carries the request's term, which for a pre-vote is a future term. A rejection carries this node's
+  // term.
   const term = isGranted ? request.term : core.term;
   const known = { commit: core.log.commit, commitTerm: core.log.termAt(core.log.commit) ?? Term(0) };
   core.messagesAfterPersist.push({ type, from: core.id, to: request.from, term, rejected: !isGranted, ...known });
@@ -101,8 +102,8 @@ export function handleVoteReply(core: RaftState, reply: MessageOf<'vote-reply' |
 }
 
 /**
- * Adopts a peer's commit index if the local log contains that entry. By Log Matching, all earlier entries also match
- * (Raft §5.3).
+ * Adopts a peer's commit index if the local log contains that entry. All earlier entries then match the peer's too (Log
+ * Matching property, Raft §5.3).
  */
 function learnCommit(core: RaftState, { commit, commitTerm }: CommitIndexHint): void {
   if (commit !== undefined && commitTerm !== undefined && core.log.matches(commit, commitTerm))
@@ -140,8 +141,8 @@ function becomeLeader(core: RaftState): void {
   core.pendingMembershipIndex = core.log.lastIndex;
   updateLeaderMatchIndex(core);
   core.progress.get(core.id)?.becomeReplicate();
-  // A leader learns the commit index by committing an entry in its own term (Raft §5.4.2, §8). The entry is empty so
-  // that no size limit rejects it.
+  // A new leader learns the commit index by committing an entry in its own term (Raft §5.4.2, §8). The entry is empty,
+  // so no size limit can reject it.
   appendAsLeader(core, [new Uint8Array(0)], 'noop');
 }
 

@@ -13,7 +13,7 @@ export interface EntrySlice {
 /** The newest entries of the log, held in memory: everything from `firstIndex` to the log's last index. */
 export class InMemoryLogTail {
   #entries: (Entry | undefined)[] = [];
-  /** Array position of the first entry. Earlier slots have been evicted. */
+  /** Array position of the first entry. The entries before it have been evicted. */
   #head = 0;
   #firstIndex: LogIndex;
   #bytes = 0;
@@ -73,7 +73,7 @@ export class InMemoryLogTail {
       const entry = this.#entries.pop();
       if (entry !== undefined) this.#bytes -= getEntrySize(entry);
     }
-    // The truncation point precedes all entries in memory, so restart the tail at `index`.
+    // All entries in memory were truncated, so the next entry to add has this index.
     if (this.nextIndex > index) this.reset(index);
   }
 

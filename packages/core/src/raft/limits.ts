@@ -24,7 +24,7 @@ export interface RaftLimits {
 }
 
 export const defaultRaftLimits: RaftLimits = {
-  /** Two appends must fit in a 4 MiB gRPC message. */
+  /** Small enough that two append messages fit in a 4 MiB gRPC message. */
   appendBytesMax: 1 * MiB,
   /** A window of 256 messages sustains 10,000 messages per second at a round-trip time of 25 ms. */
   inflightMessagesMax: 256,
@@ -34,16 +34,13 @@ export const defaultRaftLimits: RaftLimits = {
   uncommittedBytesMax: 64 * MiB,
   /** Limits how long applying entries can delay messages and ticks. */
   committedBytesPerReadyMax: 4 * MiB,
-  /** Pending reads use little memory. A backlog of this size means that the quorum is lost. */
+  /** This limit can be high, because pending reads use little memory. Reaching it means that the quorum is lost. */
   readsWaitingMax: 65_536,
-  /** A follower that lags for a second at 16 MiB/s is still served from memory. */
+  /** Enough to serve a follower from memory even if it lags by one second of writes at 16 MiB/s. */
   tailBytesMax: 16 * MiB,
 };
 
-/**
- * Bytes added to each entry's size for its wire header and in-memory object, so that empty entries also count toward
- * limits.
- */
+/** Bytes added to each entry's size to account for its overhead, so that empty entries also count toward limits. */
 export const entryOverheadBytes: number = 32;
 
 /**
@@ -60,8 +57,7 @@ export const membershipChangePayloadBytesMax: number = 64 * KiB;
 export const clusterMembersMax: number = 256;
 
 /**
- * Maximum tombstones of removed nodes. The oldest are dropped first, and those nodes are then rejected as unknown
- * peers.
+ * Maximum number of removed nodes to remember. The oldest are forgotten first, and are then rejected as unknown peers.
  */
 export const removedMemberRecordsMax: number = 256;
 
@@ -71,5 +67,5 @@ export const memberNameBytesMax: number = 64;
 /** Maximum length of a member's address: a 253-byte host name plus scheme and port. */
 export const memberAddressBytesMax: number = 320;
 
-/** Maximum length of a public key pin: a SHA-256 hash in hexadecimal. */
+/** Maximum length of a member's public key hash, which is a SHA-256 hash in hexadecimal. */
 export const memberKeyHashBytesMax: number = 64;

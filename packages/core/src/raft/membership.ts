@@ -86,7 +86,7 @@ function applySteps(membership: Membership, steps: readonly MembershipStep[]): M
     learners.delete(node);
     learnersNext.delete(node);
     if (kind === 'add-voter') voters.add(node);
-    // A demoted outgoing voter becomes a learner only when the joint configuration ends.
+    // A voter that is being demoted becomes a learner only when the joint configuration ends.
     else if (kind === 'add-learner') (membership.votersOutgoing.includes(node) ? learnersNext : learners).add(node);
   }
   return {

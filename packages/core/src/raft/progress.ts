@@ -30,9 +30,9 @@ export class ReplicationProgress {
   isRecentlyActive = false;
   /** Whether the next `ready()` should send an append to the peer. */
   appendWanted: AppendSendCondition = 'no';
-  /** ID of the log store fetch that the next append is waiting for; 0 if none. */
+  /** ID of the log store read whose entries the next append needs; 0 if none. */
   fetchId = 0;
-  /** First index of the pending fetch. */
+  /** First log index of the entries that are being read from the log store for this peer. */
   fetchFrom: LogIndex = LogIndex(0);
   /** True while the driver is preparing a snapshot for this peer. */
   isSnapshotWanted = false;
@@ -81,7 +81,7 @@ export class ReplicationProgress {
   }
 
   becomeProbe(): void {
-    // The peer may have installed the pending snapshot, so probe after its index.
+    // The peer may have installed the snapshot that it was offered, so look for a matching entry after that index.
     const offered = this.#pendingSnapshotIndex;
     this.#resetState('probe');
     this.#next = LogIndex(Math.max(this.#match, offered) + 1);
@@ -164,7 +164,7 @@ export class ReplicationProgress {
     this.#sentCommit = commit;
   }
 
-  /** Whether an empty append with this commit index would move the peer's commit index. */
+  /** Whether sending this commit index in an append without entries would advance the peer's commit index. */
   canRaiseCommit(commit: LogIndex): boolean {
     return commit > this.#sentCommit && this.#sentCommit < this.#next - 1;
   }

@@ -11,7 +11,7 @@ export interface Voters {
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 
-/** Quorum index of an empty voter set, chosen so that it never limits a joint quorum. */
+/** Quorum index of an empty voter set. It is the largest possible value, so the other voter set alone decides. */
 const unboundedIndex = LogIndex(Number.MAX_SAFE_INTEGER);
 
 /** Returns the highest index acknowledged by a majority of both voter sets (joint consensus, Raft thesis §4.3). */
@@ -46,7 +46,7 @@ export function computeMajorityIndex(nodes: readonly NodeId[], acknowledged: (no
     const index = acknowledged(node);
     let at = ascending.length;
     ascending.push(index);
-    // Insertion sort: there are nine voters at most, and this runs for every acknowledgement.
+    // Use insertion sort, which is fastest for at most nine voters. This runs for every acknowledgement.
     for (; at > 0; at -= 1) {
       const before = ascending[at - 1];
       if (before === undefined || before <= index) break;

@@ -44,7 +44,7 @@ export class RaftLog {
   #stable: LogIndex;
   /** Last index passed to the driver for writing. */
   #written: LogIndex;
-  /** The store's last index once all pending writes have completed. */
+  /** Last index that the log store will have once all pending writes have completed. */
   #storeLast: LogIndex;
   #truncateFrom: LogIndex | undefined;
   #snapshotToWrite: SnapshotMeta | undefined;
@@ -62,7 +62,7 @@ export class RaftLog {
     this.#snapshotIndex = snapshot.index;
     this.#runs = new RunLengthEncodedTerms({ firstIndex: snapshot.index, term: snapshot.term }, stored.termRuns);
     this.#last = LogIndex(Math.max(stored.lastIndex, snapshot.index));
-    // The stored commit index may lag because it is not synced, but every applied entry is committed.
+    // Use the applied index if it is higher. Every applied entry is committed, but the stored commit index may lag.
     this.#commit = LogIndex(Math.max(options.commit, options.applied, snapshot.index));
     if (this.#commit > this.#last) {
       throw new Error(`log lost: committed or applied up to ${this.#commit}, but the log ends at ${this.#last}`);
@@ -202,7 +202,10 @@ export class RaftLog {
     return this.#snapshotToWrite !== undefined || this.#written < this.#last;
   }
 
-  /** Takes the unwritten changes as write number `sequence`. A snapshot is written alone, because it resets the log. */
+  /**
+   * Returns the changes that are not yet written, and marks them as write number `sequence`. A snapshot is always
+   * written on its own, because it resets the log.
+   */
   takeWrite(sequence: number): LogWrite {
     const snapshot = this.#snapshotToWrite;
     if (snapshot !== undefined) {
@@ -242,7 +245,7 @@ export class RaftLog {
   restore(snapshot: SnapshotMeta): void {
     if (snapshot.index <= this.#commit)
       throw new Error(`snapshot at ${snapshot.index} is not ahead of commit ${this.#commit}`);
-    // Uncommitted entries are being discarded, so they must no longer count as stable.
+    // The uncommitted entries are being discarded, so stop treating them as durable.
     this.#clampStableIndex(this.#commit);
     this.#runs.reset({ firstIndex: snapshot.index, term: snapshot.term });
     this.#tail.reset(LogIndex(snapshot.index + 1));

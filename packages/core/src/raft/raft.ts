@@ -46,7 +46,7 @@ import type {
 export class Raft {
   readonly #core: RaftState;
 
-  /** Tests pass `core` to inspect the internal state. */
+  /** Tests can pass in `core`, so that they can inspect the internal state. */
   constructor(options: RaftOptions, core: RaftState = createRaftState(options)) {
     this.#core = core;
   }
@@ -188,7 +188,7 @@ export class Raft {
     if (peer?.state === 'replicate' && node !== this.#core.id) peer.becomeProbe();
   }
 
-  /** Reports that a snapshot requested in `Ready.snapshotsWanted` is available, and offers it to the peer. */
+  /** Reports that a snapshot requested in `Ready.snapshotsWanted` is available, and announces it to the peer. */
   snapshotOffered(to: NodeId, meta: SnapshotMeta): void {
     const core = this.#core;
     const peer = core.progress.get(to);

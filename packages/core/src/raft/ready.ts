@@ -61,8 +61,8 @@ export function takeReady(core: RaftState): Ready {
 }
 
 /**
- * Dequeues the messages to send after the current writes are durable. Returns none if some log entries have not been
- * submitted for writing yet, because a message might acknowledge those entries.
+ * Dequeues the messages that may be sent once the current writes are durable. Returns none while some log entries have
+ * not been submitted for writing, because a message might acknowledge those entries.
  */
 function takeAfterPersist(core: RaftState): readonly Message[] {
   if (core.log.hasWrite) return none;
@@ -104,8 +104,8 @@ function hasEntriesToApply(core: RaftState): boolean {
 }
 
 /**
- * Takes the next committed, locally durable entries, up to the size limit. If they are not in memory, starts a fetch
- * and returns none.
+ * Returns the next entries to apply, up to the size limit. They are committed and on the local disk. If they are not in
+ * memory, requests them from the log store and returns none.
  */
 function takeCommitted(core: RaftState): readonly Entry[] {
   if (!hasEntriesToApply(core)) return none;

@@ -66,13 +66,13 @@ export function applyMembership(core: RaftState, change: MembershipChange | unde
 /** Updates the leader's state after a membership change. */
 function updateLeaderMembership(core: RaftState): void {
   const known = core.progress;
-  // Probe new members from the end of the log.
+  // For new members, start the search for a matching entry at the end of the log.
   const next = LogIndex(Math.max(core.log.lastIndex, 1));
   core.progress = buildProgressMap(core.membership, { known, next, max: getInflightLimits(core) });
   // Mark new members as active, so that the next quorum check does not fail before they can respond.
   for (const peer of core.progress.values()) if (!known.has(peer.node)) peer.isRecentlyActive = true;
   if (!isVoter(core.voters, core.id)) {
-    // The leader was removed or demoted and no longer counts toward the quorum.
+    // The leader was removed or demoted, so it no longer counts toward the quorum and should step down.
     if (core.stepDownOnRemoval) becomeFollower(core, core.term, noNodeId);
     return;
   }

@@ -195,8 +195,8 @@ export function handleAppendReply(core: RaftState, peer: ReplicationProgress, re
 
 function handleAppendAck(core: RaftState, peer: ReplicationProgress, index: LogIndex): void {
   const hasAdvanced = peer.acknowledge(index);
-  // Ignore an acknowledgement that reports no progress. The exception is a probe reply at the match index, which
-  // resumes replication.
+  // Ignore an acknowledgement that reports no progress, unless the peer is in the `probe` state and confirms its known
+  // position. That reply lets replication resume.
   if (!hasAdvanced && !(peer.match === index && peer.state === 'probe')) return;
   // Cancel the snapshot request if the peer can now catch up from the log.
   if (peer.isSnapshotWanted && peer.match > 0 && peer.match + 1 >= core.log.firstIndex) peer.isSnapshotWanted = false;
@@ -229,7 +229,7 @@ export function handleHeartbeatReply(
 ): void {
   peer.isRecentlyActive = true;
   peer.resumeFlow();
-  // Send an append if the peer may be behind. This recovers from lost appends, even if the whole window was lost.
+  // Send an append if the peer may be behind. This restarts replication even if all appends in flight were lost.
   if (peer.match < core.log.lastIndex || peer.state === 'probe') scheduleAppend(core, peer, 'always');
   core.reads.recordAck(peer.node, reply.readPosition);
   core.reads.confirm(core.voters, core.id);

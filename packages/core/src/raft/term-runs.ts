@@ -40,8 +40,8 @@ export class RunLengthEncodedTerms {
   }
 
   /**
-   * Returns the largest index up to `index` whose term is at most `term`. If that precedes the snapshot, the returned
-   * term is 0 and the index is only an upper bound.
+   * Returns the largest index up to `index` whose term is at most `term`. If that index precedes the snapshot, its term
+   * is unknown: the returned term is then 0, and the index is only an upper bound.
    */
   findConflictByTerm(index: LogIndex, term: Term): { readonly index: LogIndex; readonly term: Term } {
     let from = index;
@@ -66,7 +66,7 @@ export class RunLengthEncodedTerms {
     const retained = this.#runs.filter((run) => run.firstIndex > base.firstIndex);
     const next = LogIndex(base.firstIndex + 1);
     const split = this.#runs.findLast((run) => run.firstIndex <= base.firstIndex);
-    // If `base` falls inside a run, keep the rest of that run.
+    // If `base` is in the middle of consecutive entries with the same term, keep the term of the remaining entries.
     const isSplit = split !== undefined && next <= last && retained[0]?.firstIndex !== next;
     this.#runs = isSplit ? [{ firstIndex: next, term: split.term }, ...retained] : retained;
     this.#base = base;

@@ -59,7 +59,7 @@ export interface Member {
 /** A record of a removed member. Its ID cannot be reused, so the node must rejoin under a new one. */
 export interface RemovedMember {
   readonly node: NodeId;
-  /** The node's public key pin, kept so that it can be recognized and notified of its removal if it reconnects. */
+  /** Hash of the node's public key. It is kept so that the node can be told of its removal if it reconnects. */
   readonly pin: string;
 }
 
@@ -166,7 +166,7 @@ export interface PersistBatch {
 }
 
 export interface ConfirmedRead {
-  /** The id given to `readIndex`. */
+  /** The id that the caller passed to `readIndex`. */
   readonly id: number;
   /** Index that must be applied before the read is served. */
   readonly index: LogIndex;

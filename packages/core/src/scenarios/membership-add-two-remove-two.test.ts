@@ -35,7 +35,7 @@ function advanceUntil(nodes: TestNodes, leaders: Leaders, condition: () => boole
 const getRaftStatus = ({ node }: TestNode): ReturnType<TestNode['node']['status']>['raft'] => node.status().raft;
 const isJoint = (node: TestNode): boolean => getNodeMembership(node).votersOutgoing.length > 0;
 
-/** Crash points for the leader. `before` is its last index before the request. */
+/** Moments at which to crash the leader. `before` is the leader's last log index before the request. */
 const crashes: readonly (readonly [string, (leader: TestNode, before: number, nodes: TestNodes) => boolean])[] = [
   ['before it appends the change', () => true],
   ['after it has appended the change', (leader, before) => getRaftStatus(leader).lastIndex > before],

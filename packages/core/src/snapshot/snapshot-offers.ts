@@ -41,7 +41,7 @@ export class FollowerSnapshotProvider {
   /** Followers that were offered a snapshot and have disconnected since their last response. */
   readonly #disconnected = new Set<NodeId>();
   #latest: SnapshotMeta | undefined;
-  /** Lower bound on the index of the snapshot being taken. Undefined if none is in progress. */
+  /** Minimum log index of the snapshot that is being taken. Undefined if none is in progress. */
   #takingFrom: LogIndex | undefined;
   takenCount = 0;
 

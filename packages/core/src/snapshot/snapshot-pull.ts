@@ -31,7 +31,7 @@ type State =
   | { readonly step: 'waiting' }
   | { readonly step: 'over' };
 
-/** One download attempt. It is compared by identity, so that callbacks of earlier attempts are ignored. */
+/** One download attempt. Callbacks check that their attempt is still the current one, and are ignored otherwise. */
 interface Attempt {
   cancel: () => void;
 }
@@ -87,7 +87,7 @@ class SnapshotPull {
       this.#handleFailure();
       return;
     }
-    // Local disk time does not count toward the idle timeout.
+    // Stop the idle timer while the chunk is written, so that a slow local disk does not cause a timeout.
     this.#stopTimer();
     this.#state = { step: 'storing', attempt };
     machine.receiveSnapshot({ id, offset: chunk.offset, data: chunk.data }, (ok) => {

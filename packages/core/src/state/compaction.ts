@@ -11,7 +11,7 @@ import type { LogStore } from '../log/log-store.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
 import type { Entry, SnapshotMeta } from '../raft/types.ts';
 
-/** Thresholds for log compaction and the size of the retained tail. The simulator uses small values. */
+/** Thresholds for log compaction, and how many recent entries to keep. The simulator uses small values. */
 export interface CompactionPolicy {
   readonly everyEntries: number;
   readonly everyBytes: number;
@@ -102,7 +102,7 @@ export class LogCompactor {
     if (isDue) this.#compactTo(Math.min(this.#getCompactionLimit(), feed.applied - this.#tailEntries()));
   }
 
-  /** Compacts immediately, retaining no tail. Returns the index of the last compacted entry. */
+  /** Compacts the log immediately, without keeping recent entries for followers. Returns the last compacted index. */
   compactNow(): LogIndex {
     this.#compactTo(this.#getCompactionLimit());
     return this.#floor;

@@ -61,7 +61,7 @@ describe('a corrupt state', () => {
     const nodes = startCluster();
     write(nodes, 'a', 'b');
     const [leader, other] = [nodes.get(1), nodes.get(2)];
-    // The only healthy snapshot source is behind.
+    // Make the only node that can supply a snapshot fall behind.
     other.machine.isSealed = true;
     write(nodes, 'c', 'd');
     other.machine.isSealed = false;

@@ -7,7 +7,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { type PluginMessage, readMessages, sendMessage } from './messages.ts';
 
-/** No such file exists. Bundles need a file URL, because they call `createRequire(import.meta.url)`. */
+/** A made-up file URL for the plugin. Bundled code needs one, because it calls `createRequire(import.meta.url)`. */
 const pluginUrl = new URL('plugin.mjs', import.meta.url).href;
 
 serve(new Socket({ fd: 3, readable: true, writable: true }));
@@ -23,7 +23,7 @@ function serve(node: Socket): void {
     (message) => {
       if (plugin === undefined) {
         plugin = load(String(message['source']), message['isTypeScript'] === true);
-        // A load failure is reported in the response to each call.
+        // Ignore a load failure here. It is reported in the response to each call.
         plugin.catch(() => undefined);
       } else if (message['cancel'] === undefined) {
         const controller = new AbortController();
@@ -51,13 +51,13 @@ async function load(source: string, isTypeScript: boolean): Promise<PluginMessag
       if (/^@lockstep\/(database-plugin|contract)\//.test(specifier))
         return next(specifier, { ...context, parentURL: import.meta.url });
       const message = `cannot import "${specifier}": a plugin must be a single file, so bundle its dependencies`;
-      // Drivers check this code when they probe for optional dependencies.
+      // Use the standard error code, which drivers check when they try to load an optional dependency.
       throw Object.assign(new Error(message), { code: 'MODULE_NOT_FOUND' });
     },
     load: (url, context, next) =>
       url === pluginUrl ? { format: 'module', source: code, shortCircuit: true } : next(url, context),
   });
-  // A CommonJS driver still calls `require` after it is bundled into an ES module.
+  // Define a global `require`, because a CommonJS driver still calls it after being bundled into an ES module.
   Object.assign(globalThis, { require: createRequire(pluginUrl) });
   const loaded: PluginMessage = runCommonJs(code) ?? (await import(pluginUrl));
   if (isObject(loaded['plugin'])) return loaded['plugin'];

@@ -58,7 +58,7 @@ function openDatabase(
       throw new LockstepError('failed-precondition', "the plugin's listUsers did not return an array");
     },
     canLogIn: async (account, signal) => (await call('canLogIn', revealAccount(account), signal)) === true,
-    // The process stays running, because other connections share it.
+    // Do not stop the plugin's process, because other connections share it.
     close: async () => undefined,
   };
 }

@@ -22,7 +22,7 @@ export function buildHandshakeEnvironment(options: {
     // TCP port range for systems without Unix sockets.
     PLUGIN_MIN_PORT: '10000',
     PLUGIN_MAX_PORT: '25000',
-    // Older plugins use gRPC only if the Vault version is at least 0.9.4.
+    // Report a recent Vault version, because older plugins use gRPC only with Vault 0.9.4 or later.
     VAULT_VERSION: '1.15.0',
     VAULT_PLUGIN_AUTOMTLS_ENABLED: 'true',
     VAULT_PLUGIN_METADATA_MODE: 'false',

@@ -43,7 +43,7 @@ export class PluginGrpcClient {
   ): Promise<R> {
     const metadata = new Metadata();
     if (instance !== undefined) metadata.set('multiplex_id', instance);
-    // The deadline makes the plugin abandon the call even if this node can no longer cancel it.
+    // Set a deadline, so that the plugin abandons the call even if this node can no longer cancel it.
     metadata.set('grpc-timeout', `${pluginCallTimeoutMs}m`);
     const response = Promise.withResolvers<R>();
     const call = this.#client.makeUnaryRequest(
@@ -73,7 +73,7 @@ export class PluginGrpcClient {
     const { path, request, reply } = streamOutputMethod;
     const stream = this.#client.makeServerStreamRequest(path, request.encode, reply.decode, {});
     stream.on('data', ({ data }: { readonly data: Uint8Array }) => onOutput(data.length));
-    // Older plugins do not implement the output stream.
+    // Ignore errors, because older plugins do not implement the output stream.
     stream.on('error', () => undefined);
   }
 

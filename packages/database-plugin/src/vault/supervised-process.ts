@@ -42,7 +42,7 @@ export class SupervisedProcess {
     child.once('error', (error) => ended.resolve(`can't be started: ${error.message}`));
     const stderrTail = new StderrTail(child.stderr);
     child.once('exit', () => {
-      // Surviving child processes could keep the output pipes open.
+      // Kill any remaining child processes, which could keep the output pipes open.
       this.kill();
       setTimeout(() => {
         child.stdout.destroy();

@@ -106,7 +106,8 @@ export class VaultPluginDatabase implements Database {
       // Redis's NOPERM error means that the login succeeded, but the account may not run the plugin's next command.
       if (/NOPERM/.test(error.message)) return true;
     }
-    // Verify the administrator's login, to rule out a database that rejects everyone.
+    // Check that the administrator can still log in. Otherwise the rejection says nothing about this account's
+    // password.
     await this.verify(signal);
     return false;
   }

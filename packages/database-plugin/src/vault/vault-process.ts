@@ -88,7 +88,7 @@ export class VaultPluginProcess {
     try {
       return await response;
     } catch (error) {
-      // The connection error arrives first, but the exit status is more informative, so wait briefly for it.
+      // If the connection broke, wait briefly for the process's exit status, which gives a more useful error.
       if (!(error instanceof PluginCallError) || error.status !== status.UNAVAILABLE) throw error;
       const exitDescription = await Promise.race([this.ended, pause(pluginExitWaitMs)]);
       throw createPluginUnavailableError(this.#name, exitDescription ?? `can't be reached: ${error.message}`);

@@ -94,7 +94,10 @@ export class ConnectionPool<L extends PooledConnection> {
     }
   }
 
-  /** Returns whether the connection is usable. If not, also discards the idle ones, which share its server. */
+  /**
+   * Returns whether the connection is usable. If it is not, also discards the idle connections, which use the same
+   * server.
+   */
   async #revalidate(entry: PoolEntry<L>, signal: AbortSignal): Promise<boolean> {
     try {
       await this.#validate?.(entry.connection, signal);

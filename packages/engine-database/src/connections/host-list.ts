@@ -2,7 +2,10 @@ import { fieldError } from '@lockstep/contract/errors';
 import { connectionHostsMax, connectTimeoutMs } from '../limits.ts';
 import { withConnectTimeout } from './connect-timeout.ts';
 
-/** The servers of one connection. Attempts start at the last server that worked, so a dead one delays only once. */
+/**
+ * The servers of one database connection. Each attempt starts with the server that last worked, so that a dead server
+ * causes a delay only once.
+ */
 export class HostList<Host> {
   readonly #hosts: readonly Host[];
   readonly #timeoutMs: number;
@@ -17,8 +20,9 @@ export class HostList<Host> {
   }
 
   /**
-   * Returns the first session that opens. Continues after a refused login, because a replica may not have received a
-   * new password yet. If all hosts fail, throws the first error that satisfies `isRefusal`, or otherwise the last.
+   * Tries each host and returns the first session that opens. A rejected login does not stop the search, because a
+   * replica may not have received a new password yet. If all hosts fail, throws the first error that satisfies
+   * `isRefusal`, or otherwise the last error.
    */
   async connect<Session>(
     open: (host: Host, signal: AbortSignal) => Promise<Session>,

@@ -69,7 +69,10 @@ interface CacheEntry {
   readonly database: Database;
 }
 
-/** This node's open databases for one mount, keyed by connection name and password slot (current or next). */
+/**
+ * This node's open databases for one mount, keyed by connection name and by which password they use: the current one,
+ * or the pending one during a rotation.
+ */
 class DatabaseCache implements MountResource {
   readonly #open = new Map<string, CacheEntry>();
   #closing: Promise<unknown> = Promise.resolve();

@@ -29,7 +29,8 @@ export function rotateRootPassword(call: Call, { name }: { readonly name: string
   if (connection.nextPassword === undefined) return start();
   const resume = (during: Call): Promise<Decision<DatabaseFact>> =>
     finishRootRotation(during, name).catch(async (error: unknown) => {
-      // Replace a pending password that the database rejects, so that a corrected password policy takes effect.
+      // If the database rejects the pending password, generate a new one. The operator may have corrected the password
+      // policy.
       if (isRejection(error) && (await canLogIn(during, connection))) return start();
       throw error;
     });
@@ -92,8 +93,9 @@ export async function finishRootRotation(call: Call, name: string): Promise<Deci
 }
 
 /**
- * Sets the newest password again if it differs from `written`. Two requests can finish the same rotation, and the
- * slower one can overwrite the password of the following rotation.
+ * Sets the newest password on the database again if it differs from `written`, the one that this request just set. This
+ * is needed because two requests can finish the same rotation, and the slower one may overwrite the password of a later
+ * rotation.
  */
 async function restoreNewerPassword(
   call: Call,

@@ -58,8 +58,8 @@ export async function dropLeasedUser(call: Call, lease: IssuedCredential): Promi
 }
 
 /**
- * Returns when to run an extra scan for orphaned accounts, or 0 if none is needed. If a lease is revoked soon after it
- * is issued, a delayed statement may still create its account afterwards.
+ * Returns when to run an additional scan for accounts that have no lease, or 0 if none is needed. If a lease is revoked
+ * soon after it is issued, a delayed statement may still create its account afterwards.
  */
 function getExtraSweepMs({ now }: Call, { issuedMs }: IssuedCredential): number {
   const settledMs = issuedMs + accountCreationDurationMsMax;

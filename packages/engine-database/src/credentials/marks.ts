@@ -3,7 +3,7 @@ import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { scannedUsernameLengthMax } from '../limits.ts';
 
 /**
- * Length of the ownership mark in a username: random characters followed by their truncated HMAC. The mark identifies
+ * Length of the tag in a generated username: random characters followed by their truncated HMAC. The tag identifies the
  * accounts that this mount created.
  */
 export const ownershipMarkLength = 20;

@@ -66,7 +66,7 @@ async function dropOrphans(
     try {
       await withDatabase(call, connection, (database) => database.dropUser({ username, statements: [] }, call.signal));
     } catch (error) {
-      // An account that cannot be dropped must not keep the remaining ones active.
+      // If the database refuses to drop one account, continue with the others.
       if (!isRejection(error)) throw error;
       rejection ??= error;
     }

@@ -150,7 +150,7 @@ test.for([
   await createAdmin(`${user}_admin`, 'ALL');
   await server.query(`CREATE USER ${user}`);
   await server.query(`CREATE TABLE mysql.${user} (password varchar(64) UNIQUE)`);
-  // The first attempt fails after it adds the password to a history, so that password can never be set.
+  // Simulate a password history: the first attempt records the password and then fails, so it can never be set again.
   const remember = `INSERT INTO mysql.${user} VALUES ('{{password}}')`;
   const engine = await setUp(`${user}_admin`);
   await engine.writeStaticRole(user);

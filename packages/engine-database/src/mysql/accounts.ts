@@ -4,8 +4,8 @@ import type { SqlSession } from '../statements/sql-session.ts';
 import { getErrorNumber, transientErrorNumbers } from './sessions.ts';
 
 /**
- * Returns a username's accounts, quoted as `'user'@'host'`. If the administrator sees none, returns candidates for `%`
- * and `expectedHosts`, which may not exist.
+ * Returns a username's accounts, quoted as `'user'@'host'`. If none is visible to the administrator, returns one for
+ * `%` and for each of `expectedHosts`. Those accounts may not exist.
  */
 export async function listAccounts(
   session: SqlSession,
@@ -63,7 +63,7 @@ export async function killSessions(session: SqlSession, username: string): Promi
     [undefined, unknownSession].includes(await tryStatement(session, statement));
   let remaining = 0;
   for (const { id } of await session.query(sql, [username])) {
-    // Amazon RDS provides a procedure instead of the privilege.
+    // If KILL fails, try the stored procedure that Amazon RDS provides for this purpose.
     if (!(await kill(`KILL ${Number(id)}`)) && !(await kill(`CALL mysql.rds_kill(${Number(id)})`))) remaining++;
   }
   return remaining;

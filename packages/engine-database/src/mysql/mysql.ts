@@ -115,7 +115,7 @@ class MysqlDatabase implements Database {
         await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
       } catch (error) {
         if (!isRejection(error)) throw error;
-        // An account that does not exist counts as dropped. Locking tests that without access to mysql.user.
+        // Succeed if the account does not exist. Trying to lock it detects that, even without access to mysql.user.
         if ((await this.#sessions.use(signal, (session) => lockAccounts(session, accounts))) === 'present') throw error;
       }
     }
@@ -139,7 +139,8 @@ class MysqlDatabase implements Database {
     const { username } = account;
     const login = { user: username, password: account.password.revealText() };
     if (await this.#sessions.canLogIn(login, signal)) return true;
-    // MySQL returns the same error for a disallowed host or an unmet TLS requirement as for a wrong password.
+    // Check the account's login restrictions. MySQL returns the same error for a disallowed host or missing TLS as for
+    // a wrong password.
     const rules = await this.#sessions.use(signal, (connection) => readLoginRules(connection, username));
     if (rules.length === 0 || rules.some(({ host, requiresTls }) => host === '%' && !requiresTls)) return false;
     const hosts = rules.map(({ host, requiresTls }) => (requiresTls ? `${host} with TLS` : host));

@@ -30,7 +30,10 @@ export async function requireWritable(session: SqlSession, signal: AbortSignal):
   if ((await untilAborted(session.query(sql), signal)).length > 0) throw new Error('the server is read-only');
 }
 
-/** Uses its own socket, because the driver's `destroy` leaves the socket open and queries pending. */
+/**
+ * Connects and logs in. Opens the socket itself, because the driver's `destroy` would leave it open with queries
+ * pending.
+ */
 async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSignal): Promise<MysqlSession> {
   const { host, port, socketPath, serverName } = server;
   const { user, password, database = '', ssl, enableCleartextPlugin } = address;

@@ -86,12 +86,15 @@ export function parseConnectionUrl(connectionUrl: string, login: Login, tls: Tls
 const clientParameters: ReadonlySet<string> = new Set([
   'tls', 'allowFallbackToPlaintext', 'timeout', 'rejectReadOnly',
   'allowCleartextPasswords', 'allowNativePasswords', 'allowOldPasswords', 'allowAllFiles',
-  // These tune Go's driver, and have no effect here.
+  // These parameters tune Go's driver and have no effect here.
   'parseTime', 'loc', 'timeTruncate', 'columnsWithAlias', 'clientFoundRows', 'interpolateParams', 'multiStatements',
   'readTimeout', 'writeTimeout', 'checkConnLiveness', 'maxAllowedPacket', 'compress', 'connectionAttributes',
 ]);
 
-/** Settings that have no effect. SQL escaping depends on UTF-8, and every statement must be committed. */
+/**
+ * URL settings that are accepted but ignored. Sessions always use UTF-8, which SQL escaping needs, and commit every
+ * statement.
+ */
 const fixedSettings =
   /^(charset|collation|character_set_(client|connection|results)|collation_connection|autocommit)$/i;
 
@@ -101,7 +104,7 @@ function rejectUnsupportedParameters(parameters: DsnParameters): void {
   if (readFlag(parameters, 'allowOldPasswords')) rejectParameter('allowOldPasswords', 'that password hash is insecure');
   if (parameters.has('allowNativePasswords') && !readFlag(parameters, 'allowNativePasswords'))
     rejectParameter('allowNativePasswords=false', "restrict the account's authentication plugin on the server");
-  // The server would reject another driver's TLS parameter only after a login in plaintext.
+  // Reject other drivers' TLS parameters here. The server would reject them too, but only after a login without TLS.
   for (const name of parameters.keys())
     if (name !== 'tls' && /ssl|tls|serverPubKey/i.test(name))
       rejectParameter(name, 'use tls=true, and put PEM data in the fields tls_ca and tls_certificate_key');

@@ -60,7 +60,8 @@ export class MysqlSessionPool {
       return true;
     } catch (error) {
       if (getErrorNumber(error) === accessDenied) return false;
-      // The server checks an account's connection limits after authentication.
+      // A connection limit error means that the password is correct, because the server checks limits after
+      // authentication.
       if (getErrorNumber(error) === userLimitReached) return true;
       throw this.#toLockstepError(error, { signal, secrets: [login.password] });
     }

@@ -24,8 +24,8 @@ export async function disableRole(session: SqlSession, username: string): Promis
     },
   );
   if (found['has_privileges'] !== true) {
-    // A non-superuser needs the role's privileges to terminate its sessions, and for DROP OWNED and REASSIGN OWNED.
-    // Memberships cannot be circular, so first revoke those that lead to the administrator.
+    // Grant the role to the administrator. A non-superuser needs that to terminate the role's sessions and to run DROP
+    // OWNED and REASSIGN OWNED. First remove the role from groups that would make this membership circular.
     const groups: readonly unknown[] = Array.isArray(found['circular_groups']) ? found['circular_groups'] : [];
     const revokes = groups.map((group) => `REVOKE ${quoteIdentifier(String(group), 'postgresql')} FROM ${role}`);
     const grant = `GRANT ${role} TO CURRENT_USER${found['has_inherit_option'] === true ? ' WITH INHERIT TRUE' : ''}`;
@@ -33,7 +33,8 @@ export async function disableRole(session: SqlSession, username: string): Promis
   }
   await terminateSessions(session, username);
   if (!isBlocked) return;
-  // A session can block ALTER ROLE by changing its own password in an open transaction. That session has now ended.
+  // Disable the login again. One of the sessions just terminated may have blocked the first attempt by changing its own
+  // password in an open transaction.
   await disableLogin();
   await terminateSessions(session, username);
 }
@@ -68,7 +69,8 @@ const findRoleSql = `
     ARRAY(SELECT pg_catalog.pg_get_userbyid(roleid)::text FROM pg_catalog.pg_auth_members
       WHERE member = r.oid AND pg_catalog.pg_has_role(roleid, CURRENT_USER, 'MEMBER')) AS circular_groups
   FROM pg_catalog.pg_roles r WHERE rolname = $1`;
-// Before PostgreSQL 16, a NOINHERIT administrator must assume the role. The setting lasts for this statement only.
+// Switch to the role for this statement only. Before PostgreSQL 16, a NOINHERIT administrator needs that to end its
+// sessions.
 const terminateSessionsSql = `
   SELECT CASE WHEN NOT pg_catalog.pg_has_role(usesysid, 'USAGE') AND NOT pg_catalog.pg_has_role('pg_signal_backend', 'USAGE')
       THEN pg_catalog.set_config('role', usename::text, true) END,

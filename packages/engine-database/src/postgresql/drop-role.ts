@@ -32,7 +32,7 @@ export async function hasMatchingRole(session: SqlSession, username: string): Pr
   return (await session.query(sql, [username])).length > 0;
 }
 
-// Default privileges and user mappings have an owner but hold no data.
+// Ignore default privileges and user mappings as owned objects, because they hold no data.
 const listDependentDatabasesSql = `
   SELECT coalesce(datname, current_database()) AS name, datname <> current_database() AS is_other,
     bool_or(deptype = 'o' AND classid NOT IN ('pg_catalog.pg_default_acl'::regclass, 'pg_catalog.pg_user_mapping'::regclass)) AS owns_objects

@@ -95,7 +95,7 @@ class PostgresqlDatabase implements Database {
       if (statements.length === 0) await dropRole(this.#sessions, username, signal);
       else await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
     } catch (error) {
-      // An account that does not exist counts as dropped.
+      // Ignore the error if the account does not exist, because there is then nothing to drop.
       if (!isRejection(error) || (await this.#sessions.use(signal, (client) => hasMatchingRole(client, username))))
         throw error;
     }

@@ -51,7 +51,7 @@ export function parseConnectionUrl(connectionUrl: string, login: Login, tls: Tls
     parameters.set(name, fillPlaceholder(value, 'username', decode(login.username)));
   rejectPasswordPlaceholder([...parameters].filter(([name]) => name !== 'password').flat());
   const username = parameters.get('user') || login.username;
-  // NUL separates the parameters of the startup message.
+  // Reject NUL characters, because they separate the parameters in PostgreSQL's startup message.
   if ([username, ...parameters.values()].some((value) => value.includes('\0')))
     throw fieldError('connection_url', 'must not contain NUL characters');
   const timeoutSeconds = Number(parameters.get('connect_timeout') ?? 0);
@@ -88,14 +88,17 @@ function parseHosts(parameters: ReadonlyMap<string, string>): readonly ServerHos
   });
 }
 
-/** Only a primary can change accounts. So a list of hosts always selects it, and a standby cannot be required. */
+/**
+ * Parses `target_session_attrs`. Only a primary can change accounts, so a list of hosts always selects the primary, and
+ * requiring a standby is an error.
+ */
 function parseTarget(parameters: ReadonlyMap<string, string>, hostCount: number): ServerAddress['target'] {
   const target = readChoice(parameters, 'target_session_attrs', ['any', 'primary', 'read-write', 'prefer-standby']);
   if (target === 'primary' || target === 'read-write') return target;
   return hostCount > 1 ? 'primary' : 'any';
 }
 
-/** As in pgx, a parameter that the client does not know is a server setting. The server rejects unknown ones. */
+/** Returns the parameters that the client does not know. As in pgx, they are sent to the server as session settings. */
 function selectServerSettings(parameters: ReadonlyMap<string, string>): ServerAddress['settings'] {
   const settings: [string, string][] = [];
   for (const [name, value] of parameters) {
@@ -131,7 +134,8 @@ const tuningParameters: ReadonlySet<string> = new Set([
 ]);
 
 const unsupportedParameters: readonly (readonly [name: RegExp, advice: string])[] = [
-  // This also catches a misspelled sslmode, which the server would reject only after an unverified login.
+  // This also catches a misspelled sslmode. The server would reject it too, but only after a login over an unverified
+  // connection.
   [/^(ssl|tls)/i, 'use sslmode, and put PEM data in the fields tls_ca, tls_certificate and private_key'],
   [/^(passfile|service|servicefile)$/, "a connection cannot read the node's files, so give the values directly"],
   [/^pool_/, 'use the fields max_open_connections, max_idle_connections and max_connection_lifetime'],

@@ -63,7 +63,7 @@ export class PostgresqlSessionPool {
     signal: AbortSignal,
   ): Promise<boolean> {
     try {
-      // The account may be read-only by default, even on the primary.
+      // Do not require a writable session, because this account may be read-only by default, even on the primary.
       const target = this.#address.target === 'any' ? 'any' : 'primary';
       const session = await this.#connect({ ...this.#address, ...login, target }, signal);
       session.close();

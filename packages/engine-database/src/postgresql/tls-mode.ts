@@ -43,7 +43,8 @@ export function parseTlsMode(parameters: ReadonlyMap<string, string>, fields: Tl
 }
 
 function readSslMode(parameters: ReadonlyMap<string, string>, { ca }: TlsFields): string {
-  // Anyone can get a certificate from a public CA, so libpq insists on checking the host name.
+  // With the system's CAs, require host name verification as libpq does, because anyone can get a certificate from a
+  // public CA.
   if (parameters.get('sslrootcert') === 'system') return readChoice(parameters, 'sslmode', ['verify-full']);
   const isRequired =
     readChoice(parameters, 'requiressl', ['0', '1']) === '1' ||

@@ -16,7 +16,8 @@ interface RedisSettings {
 export function parseRedisSettings(fields: JsonObject, password: string): RedisSettings {
   const login = { username: readStringSetting(fields, 'username') || 'default', password };
   const [url, host] = [readStringSetting(fields, 'connection_url'), readStringSetting(fields, 'host')];
-  // A connection whose plugin was changed may still have the URL of another database type.
+  // If `host` is set, ignore a `connection_url` that is not a Redis URL. It may be left over from another database
+  // type.
   if (host === '' ? url !== '' : /^\s*(redis|valkey)/i.test(url)) return parseConnectionUrl(fields, login);
   if (host === '') throw fieldError('host', 'cannot be empty');
   const port = readIntegerSetting(fields, 'port', 6379);

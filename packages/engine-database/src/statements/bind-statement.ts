@@ -37,7 +37,8 @@ function bindSegment(segment: SqlSegment, binding: Binding): string {
   const { values } = binding;
   switch (segment.kind) {
     case 'text':
-      // A string with a quoted placeholder may be SQL itself. A backslash could cancel the escaping of the value.
+      // A placeholder with its own quotes suggests that the string contains SQL, and a backslash before a placeholder
+      // could undo its escaping. Apply the stricter rules for nested SQL in both cases.
       if (/['"`\\]\{\{|\}\}\\?['"`]/.test(text.slice(1, -1))) return bindNested(text, values);
       return substitute(text, values, (value) =>
         escapeByDoubling(segment.hasEscapes ? escapeByDoubling(value, '\\') : value, segment.quote),
@@ -76,19 +77,19 @@ function substitute(
 
 const onlyPlaceholder = /^\{\{\s*(\w+)\s*\}\}$/;
 
-/** Binds an unquoted word, such as `{{password}}` or `work_{{name}}`, and quotes it as a whole. */
+/** Substitutes values into an unquoted word, such as `{{password}}` or `work_{{name}}`, and quotes the result. */
 function bindWord(word: string, { values, dialect }: Binding): string {
   const bound = substitute(word, values, (value) => value);
   if (bound === word) return word;
   const name = onlyPlaceholder.exec(word)?.[1];
   if (name === 'name' || name === 'username') return quoteIdentifier(bound, dialect);
   if (name !== undefined) return quoteLiteral(bound, dialect);
-  // Vault leaves the word unquoted, so PostgreSQL folds it to lower case.
+  // Lower-case the word for PostgreSQL. Vault leaves it unquoted, which makes PostgreSQL do the same.
   const isFolded = dialect === 'postgresql' && /^[\w$]+$/.test(bound);
   return quoteIdentifier(isFolded ? bound.toLowerCase() : bound, dialect);
 }
 
-/** Binds a dollar-quoted string. Changes its tag if a value would end the string early. */
+/** Substitutes values into a dollar-quoted string. Changes the string's tag if a value would end the string early. */
 function bindDollarQuoted(text: string, tag: string, binding: Binding): string {
   if (!text.slice(tag.length).endsWith(tag))
     throw new LockstepError('failed-precondition', `a statement has an unterminated ${tag} block`);
@@ -109,8 +110,9 @@ function bindBody(body: string, binding: Binding): string {
 }
 
 /**
- * Binds text that the server may parse several times, such as the argument of EXECUTE. No escaping is correct at every
- * depth, so a value must need none: between quotes it must not end any kind of quote, and elsewhere it must be a word.
+ * Substitutes values into text that the server may parse several times, such as the argument of EXECUTE. No escaping is
+ * correct for every level of parsing, so the values must not need any. A quoted value must contain no quotes, and an
+ * unquoted value must be a single word.
  */
 function bindNested(text: string, values: StatementValues): string {
   const callsFormat = /\bformat\s*\(/i.test(text);
@@ -158,7 +160,7 @@ export function quoteIdentifier(value: string, dialect: SqlDialect): string {
 export function splitStatements(entry: string, dialect: SqlDialect): readonly string[] {
   const decoded = decodeStatements(entry);
   if (typeof decoded === 'string') return splitAtSemicolons(decoded, dialect);
-  // As in Vault, an array item can hold a compound statement of MySQL, whose semicolons are not quoted.
+  // As in Vault, do not split an array item that holds a MySQL compound statement, although it has unquoted semicolons.
   const isCompound = (item: string): boolean => dialect === 'mysql' && /;\s*end\b/i.test(item);
   return decoded.flatMap((item) => (isCompound(item) ? [item] : splitAtSemicolons(item, dialect)));
 }

@@ -59,7 +59,7 @@ function readDelimitedSegment(sql: string, offset: number, dialect: SqlDialect):
     case '#':
       return isMysql ? { kind: 'comment', text: readUntil('\n', offset) } : undefined;
     case '/':
-      // MySQL and MariaDB execute the contents of /*! … */ and /*M! … */.
+      // Do not treat /*! … */ and /*M! … */ as comments, because MySQL and MariaDB execute their contents.
       if (sql[offset + 1] !== '*') return undefined;
       if (!isMysql) return { kind: 'comment', text: readNestedComment(sql, offset) };
       return {

@@ -32,7 +32,8 @@ export async function importAccount(
   }
   if (fields.password !== '') throw fieldError('password', 'requires skip_import_rotation=true');
   const next = await generateNextCredential(call, role);
-  // Store nothing if the database is unreachable. The password would otherwise change long after the request failed.
+  // Check the database before storing the role. If it were unreachable, a background retry would change the password
+  // long after this request failed.
   await withDatabase(call, connection, (database) => database.verify(call.signal)).catch((error: unknown) => {
     throw prefixErrorMessage(error, 'error setting credentials');
   });
@@ -48,7 +49,7 @@ async function finishFirstRotation(call: Call, name: string): Promise<Decision<D
   try {
     return await finishStaticRoleRotation(call, name);
   } catch (error) {
-    // If the outcome is unknown, the role may hold the only copy of the account's password.
+    // Keep the role if the outcome is unknown, because it may hold the only copy of the account's new password.
     if (!(error instanceof LockstepError) || error.code === 'unavailable')
       throw prefixErrorMessage(error, 'the role was created, but its first rotation is incomplete and will be retried');
     const refusal = new LockstepError(error.code, `error setting credentials: ${error.message}`);

@@ -65,8 +65,8 @@ async function rotateStaticRole(call: Call, name: string): Promise<Decision<Data
 }
 
 /**
- * Rotates on request. If the database rejects the password of an unfinished rotation again, replaces that password, so
- * that a corrected password policy takes effect.
+ * Rotates a static role's credential on request. If an unfinished rotation's password is rejected again, generates a
+ * new one, because the operator may have corrected the password policy.
  */
 export async function rotateStaticRoleNow(
   call: Call,
@@ -124,8 +124,9 @@ export async function finishStaticRoleRotation(call: Call, name: string): Promis
 }
 
 /**
- * Sets the account's newest credential again if it is newer than `written`. Two requests can finish the same rotation,
- * and the slower one can overwrite the password of the following rotation.
+ * Sets the account's newest credential again if it is newer than `written`, the one that this request just set. This is
+ * needed because two requests can finish the same rotation, and the slower one may overwrite the password of a later
+ * rotation.
  */
 async function restoreNewerCredential(call: Call, name: string, written: StaticCredential): Promise<void> {
   let { rotation } = written;

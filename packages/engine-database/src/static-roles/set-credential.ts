@@ -25,8 +25,8 @@ export async function setCredential(call: Call, role: StaticRole, next: StaticCr
       await database.changeUser(change, call.signal);
     } catch (error) {
       if (error instanceof LoginRefused || !isRejection(error) || credential.type !== 'password') throw error;
-      // Without transactions, a statement can fail after an earlier one set the password. A password history also
-      // rejects a repeated change.
+      // Check whether the password was set despite the error. Without transactions, a later statement may have failed.
+      // A password history also rejects a password that an earlier attempt already set.
       if (!(await isPasswordSet(call, database, next))) throw error;
       return [`the password was changed, but a rotation statement failed: ${error.message}`];
     }
@@ -34,7 +34,10 @@ export async function setCredential(call: Call, role: StaticRole, next: StaticCr
   });
 }
 
-/** Returns whether the account accepts this password but not a random one, as `trust` authentication would. */
+/**
+ * Returns whether the account accepts this password. Also checks that a random password fails, because some servers
+ * (such as PostgreSQL with `trust`) accept any.
+ */
 async function isPasswordSet(call: Call, database: Database, credential: StaticCredential): Promise<boolean> {
   if ((await testLogin(database, credential, call.signal)) !== 'accepted') return false;
   const wrong = { ...credential, secret: Buffer.from(call.random(16).toString('hex')) };
@@ -50,7 +53,8 @@ async function verifyPassword(
   const result = await testLogin(database, next, signal);
   if (result === 'accepted') return [];
   const message = `the database accepted a new password for "${next.username}", but ${result === 'rejected' ? 'rejects logins with it' : 'a login with it could not be verified'}`;
-  // Custom statements can succeed without setting the password. The default statement cannot.
+  // Treat a failed test login as an error if the role has custom statements, which can succeed without setting the
+  // password.
   const isInDoubt = role.rotationStatements.length > 0 && result !== 'untestable';
   if (!isInDoubt && (await testLogin(database, role.current, signal)) !== 'accepted') return [message];
   throw new LockstepError(

@@ -84,7 +84,8 @@ async function writeStaticRole(
   if (found === undefined) return await importAccount(call, { ...role, next: undefined, rotateAtMs: 0 }, fields);
   if (fields.password !== '') throw fieldError('password', 'can be set only when the role is created');
   const { current } = role;
-  // Another connection may lead to another server, so set the current credential there too.
+  // If the role moves to another connection, set its current credential there too, because that may be a different
+  // server.
   const isMoved = role.connection !== found.role.connection && current !== undefined;
   const next = found.role.next ?? (isMoved ? { ...current, rotation: current.rotation + 1 } : undefined);
   const rotateAtMs = getNextRotationMs(role, current?.sinceMs ?? call.now);
@@ -103,7 +104,8 @@ async function requireUnmanagedAccounts(call: Call, role: Omit<StaticRole, 'next
   await mapYielding(keys, (key) => {
     const other = findStaticRole(call.state, key.slice(staticRoleStoragePrefix.length))?.role;
     if (other?.connection !== role.connection || other.name === role.name) return;
-    // Different statements can address different credentials, such as Snowflake's two keys or MySQL's host parts.
+    // Roles with different rotation statements may manage different credentials of one user, such as Snowflake's two
+    // keys.
     const [ours, theirs] = [role.rotationStatements.join(';'), other.rotationStatements.join(';')];
     if (other.credentialType !== role.credentialType || (ours !== '' && theirs !== '' && ours !== theirs)) return;
     const shared = usernames.find((username) => username === other.username || username === other.secondUsername);

@@ -45,7 +45,7 @@ type TemplateFunction = readonly [
 ];
 
 const functions: { readonly [name: string]: TemplateFunction } = {
-  // Vault and OpenBao
+  // Functions of Vault and OpenBao.
   random: [1, 1, ([length], { randomString }) => randomString(parseLength(length, templateRandomLengthMax))],
   truncate: [2, 2, ([length, text]) => requireString(text).slice(0, parseLength(length))],
   truncate_sha256: [2, 2, ([length, text]) => truncateWithHash(requireString(text), parseLength(length))],
@@ -62,7 +62,7 @@ const functions: { readonly [name: string]: TemplateFunction } = {
   unix_time_millis: [0, 0, (_, { nowMs }) => String(nowMs)],
   timestamp: [1, 1, ([layout], { nowMs }) => formatGoTime(requireString(layout), new Date(nowMs))],
   uuid: [0, 0, () => randomUUID()],
-  // text/template
+  // Built-in functions of Go's text/template.
   not: [1, 1, ([value]) => !value],
   eq: [2, Infinity, ([first, ...others]) => others.some((other) => compare(first, other) === 0)],
   ne: [2, 2, ([one, other]) => compare(one, other) !== 0],

@@ -46,7 +46,10 @@ interface Run {
 
 interface Scope {
   readonly run: Run;
-  /** Variables by name, including dot. An inner scope shares the entries, so its assignments outlast it. */
+  /**
+   * Variables by name, including `.`. Inner scopes share these entries, so an assignment remains visible after the
+   * scope ends.
+   */
   readonly variables: Map<string, { value: Value }>;
   /** Number of enclosing `template` calls. */
   readonly depth: number;

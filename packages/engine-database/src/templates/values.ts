@@ -1,7 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { templateOutputLengthMax } from '../limits.ts';
 
-/** A template value. As in Go, a string holds bytes: each character is one byte. The map is the template's fields. */
+/**
+ * A template value. As in Go, a string is a byte sequence, with one byte per character. A map holds the template's
+ * fields.
+ */
 export type Value = string | number | boolean | ReadonlyMap<string, string>;
 
 /** Encodes text as UTF-8, with one character for each byte. */
@@ -24,7 +27,7 @@ export function requireString(value: Value | undefined): string {
     : throwTemplateError(`expected a string, and got ${formatValue(value ?? 'nothing')}`);
 }
 
-/** Throws if `producer`, such as a function, exceeds the output limit. */
+/** Throws if `length` exceeds the output limit. `producer` names the function or construct in the error. */
 export function checkOutputLength(producer: string, length: number): void {
   if (length > templateOutputLengthMax)
     throwTemplateError(`${producer} produced more than ${templateOutputLengthMax} characters`);

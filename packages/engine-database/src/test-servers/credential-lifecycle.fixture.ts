@@ -7,8 +7,8 @@ import { database } from '../engine.ts';
 type LogIn = (username: string, password: string) => Promise<void>;
 
 /**
- * Creates an engine with the connection `db` and the role `app`, and closes it after the test. The name of a password
- * policy lists the characters that its passwords contain.
+ * Creates an engine with the connection `db` and the role `app`, and closes it after the test. In this engine, a
+ * password policy's name is also its charset.
  */
 export async function configureEngine(connection: object, role: object): Promise<EngineHarness> {
   const engine = tryEngine(database, {
@@ -34,7 +34,9 @@ export async function readCredentials(
   return typeof username === 'string' && typeof password === 'string' ? [username, password] : expect.unreachable();
 }
 
-/** Issues an account, renews and revokes all leases, and checks that the account logs in only until then. */
+/**
+ * Issues an account, then renews and revokes its lease. Checks that the account can log in only until it is revoked.
+ */
 export async function checkLifecycle(engine: EngineHarness, logIn: LogIn): Promise<void> {
   const credentials = await readCredentials(engine);
   for (const lease of engine.leases()) await engine.renew(lease, 7_200);

@@ -86,7 +86,7 @@ function startLocally(folder: string, args: readonly string[]): Promise<ServerPr
 
 function startInContainer(folder: string, port: number, args: readonly string[]): Promise<ServerProcess> {
   const common = '--no-defaults --datadir=/data --user=root';
-  // The script runs again after a crash, and must then keep the data.
+  // Initialize the data directory only if it is missing, because this script runs again after a simulated crash.
   const script = `test -d /data || mariadb-install-db ${common} --skip-test-db; exec mariadbd ${common} "$@"`;
   return startContainer({ image: 'mariadb:11.8', port, folder, command: ['sh', '-c', script, 'sh', ...args], ready });
 }

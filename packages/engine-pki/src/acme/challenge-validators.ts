@@ -58,7 +58,7 @@ function formatErrorCode(cause: unknown): string {
 export async function validateHttp01(call: Call, challenge: ChallengeParams): Promise<ChallengeError | undefined> {
   let url = new URL(`http://${formatHost(challenge.name)}/.well-known/acme-challenge/${challenge.token}`);
   for (let hop = 0; hop <= challengeRedirectsMax && !challenge.signal.aborted; hop++) {
-    // A redirect could target the node's internal network or another service's port.
+    // Connect only to HTTP on port 80. A redirect could otherwise target another service's port.
     if (url.protocol !== 'http:' || url.port !== '')
       return createError('connection', `${url.origin} does not use http on port 80`);
     const address = await resolveAllowedAddress(url.hostname.replaceAll(/[[\]]/g, ''), challenge.config);
@@ -175,7 +175,8 @@ function fetchPeerCertificate(
       socket.destroy();
     };
     socket.setTimeout(challengeTimeoutMs, () => end());
-    // The idle timeout alone would not stop a peer that sends bytes slowly.
+    // Also end the connection at the overall deadline, because a peer that sends bytes slowly never hits the idle
+    // timeout.
     signal.addEventListener('abort', () => end(), { once: true });
     socket.on('error', () => end());
     socket.on('close', () => end());

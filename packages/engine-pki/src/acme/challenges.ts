@@ -28,7 +28,7 @@ export function acceptChallenge(
   const authorization = requireAuthorization(request, account, id);
   if (!listChallengeTypes(authorization).includes(kind))
     throw new AcmeProblem('malformed', 'there is no such challenge');
-  // Without Retry-After, clients wait five seconds before polling.
+  // Send Retry-After, because clients otherwise wait five seconds before polling.
   const headers = { Link: `<${directory.url}/authorization/${id}>;rel="up"`, 'Retry-After': '1' };
   const isNew = payload !== undefined && authorization.status === 'pending' && authorization.challenge === '';
   if (!isNew) return { headers, body: formatChallenge(directory, { id, kind }, authorization) };

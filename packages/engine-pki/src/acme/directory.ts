@@ -83,7 +83,7 @@ const applyAcmeLimits = (role: Role): Role => ({
   max_ttl: role.max_ttl === 0 ? acmeTtlSecondsMax : Math.min(role.max_ttl, acmeTtlSecondsMax),
 });
 
-/** Restricts a role to server authentication, the only usage that an ACME challenge justifies. */
+/** Restricts a role to TLS server certificates, because an ACME challenge proves only control of a server's name. */
 const restrictToServerAuth = (role: Role): Role => ({
   ...role,
   server_flag: true,

@@ -143,7 +143,7 @@ async function* scanKeys(state: ReadableState, prefix: string, from: string): As
   }
 }
 
-/** Scans the name index. A certificate with several matching names is yielded once, at the first of them. */
+/** Scans the name index. A certificate with several matching names is yielded only for the first of them. */
 async function* scanByName(state: ReadableState, query: SearchQuery, last: Cursor | undefined): AsyncGenerator<string> {
   const prefixes = query.includesSubdomains
     ? [`${nameIndexPrefix}${query.name}/`, `${nameIndexPrefix}${query.name}.`]

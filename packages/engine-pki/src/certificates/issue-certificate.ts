@@ -97,7 +97,8 @@ const roleControlledExtensions = [oids.subjectAltName, oids.keyUsage, oids.exten
 type LeafOptions = ValidityValues & OutputFormatValues & IssuerPathParams;
 
 /**
- * Validates a request against its role, signs the certificate and returns the decision. Shared by `issue` and `sign`.
+ * Validates a request against its role and signs the certificate. Returns the facts to record and the reply. Shared by
+ * `issue` and `sign`.
  */
 export function decideLeafIssuance(
   call: Call,

@@ -1,4 +1,4 @@
-// Batch issuance. All certificates in a batch share one token lookup, read index, transaction and fsync.
+// Issues several certificates in one request. They share one authorization check and one write to the Raft log.
 import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type Fields, type FieldValues, isObject, parseFields } from '@lockstep/contract/fields';

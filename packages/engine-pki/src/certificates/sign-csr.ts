@@ -41,7 +41,7 @@ export function checkKeyAgainstRole(key: PublicKey, role: Role): void {
     );
 }
 
-/** Returns the smallest key of a type that a role signs. */
+/** Returns the minimum size, in bits, of a key of this type that the role will sign. */
 export function getMinimumKeyBits(role: Role, type: KeyType): number {
   if (type === 'rsa') return Math.max(role.key_bits, rsaBitsMin);
   return type === 'ec' && role.key_type === 'ec' ? role.key_bits : 0;

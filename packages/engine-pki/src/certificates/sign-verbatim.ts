@@ -50,7 +50,7 @@ export interface SignVerbatimValues extends CertificateNameValues, SubjectValues
   readonly basic_constraints_valid_for_non_ca: boolean;
 }
 export const signVerbatimFields: { readonly [K in keyof SignVerbatimValues]: FieldSpec<SignVerbatimValues[K]> } = {
-  // Clients such as cert-manager repeat the CSR's names in these fields.
+  // Accept the name fields, because clients such as cert-manager repeat the CSR's names in them.
   ...certificateNameFields,
   ...subjectFields,
   ...validityFields,
@@ -141,7 +141,7 @@ function getWarnings(csr: VerifiedCsr, values: SignVerbatimValues, certificate: 
   ];
 }
 
-/** Rejects fields that would add to the CSR's subject or otherNames. */
+/** Rejects request fields that would add subject attributes or otherName SANs that the CSR does not have. */
 function rejectAdditions(csr: VerifiedCsr, values: SignVerbatimValues): void {
   const rule = 'must match the CSR, which sign-verbatim does not change; add the value to the CSR';
   if (findAdditionalOtherNames(parseRequestedNames(values), csr).length > 0) throw fieldError('other_sans', rule);

@@ -12,7 +12,7 @@ export interface Validity {
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
   readonly warnings: readonly string[];
-  /** Time on the leader's clock when this validity period was computed. */
+  /** Time on the leader's clock at which this validity period was computed. */
   readonly decidedMs: number;
 }
 

@@ -16,7 +16,10 @@ export const expectedIssuerFields: { readonly issuer_ref: FieldSpec<string> } = 
   }),
 };
 
-/** Wraps a handler so that it signs with the role's or the default issuer, and rejects an `issuer_ref` for another one. */
+/**
+ * Wraps a handler so that it rejects an `issuer_ref` in the body that differs from the role's issuer or the default
+ * issuer.
+ */
 export function withExpectedIssuer<V extends IssuerPathParams & Partial<RolePathParams>, R>(
   handle: (call: Call, values: V) => R,
 ): (call: Call, values: V) => R {

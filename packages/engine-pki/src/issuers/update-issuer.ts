@@ -121,7 +121,7 @@ function resolveChainIds(call: Call, id: string, refs: readonly string[] | undef
   if (refs.length > caChainLengthMax)
     throw new LockstepError('invalid-input', `manual_chain must have at most ${caChainLengthMax} issuers`);
   const ids = refs.map((ref, at) => {
-    // `self` lets an unnamed issuer refer to itself.
+    // Accept `self` as the first entry, so that an issuer without a name can refer to itself.
     if (at === 0 && ref === 'self') return id;
     const found = findIssuer(call.state, ref);
     if (found === undefined)

@@ -1,4 +1,4 @@
-// Derives the current CRL version from replicated state and the Raft log's clock, so that every node builds the same
+// Computes the current CRL version from the replicated state and the cluster time, so that every node builds the same
 // CRL.
 import { integerFromBytes, type Der } from '@lockstep/x509/der';
 import { crlTimeGranularitySeconds } from '../limits.ts';
@@ -9,7 +9,7 @@ import type { CrlEntryCache } from './revoked-entries.ts';
 export interface CrlVersion {
   /** Sequence number of the last revocation included in the CRL. */
   readonly lastOrdinal: number;
-  /** Time at which the CRL counts as built, in Unix seconds. It is the same on every node. */
+  /** The CRL's issue time (`thisUpdate`), in Unix seconds. It is the same on every node. */
   readonly atSeconds: number;
   /** Number of CRL configuration changes and `crl/rotate` calls so far. Each one increases the CRL number. */
   readonly generation: number;

@@ -208,7 +208,7 @@ interface CrlParams {
   readonly base: CrlVersion;
   /** Version of the delta CRL; undefined for a complete CRL. */
   readonly delta: CrlVersion | undefined;
-  /** URLs of the shard; empty for an unsharded CRL. */
+  /** Distribution point URLs of the CRL shard; empty for an unsharded CRL. */
   readonly distributionPoints: readonly string[];
   readonly rollbackMs: number;
 }

@@ -180,7 +180,10 @@ function parseIrregularSan(name: string, rules: NameRules): ParsedHostOrEmail | 
   return !rules.role.enforce_hostnames || parseIpAddress(name) !== undefined ? parseDnsName(name) : undefined;
 }
 
-/** Reports whether `name` is an IP address that the role forbids. Some clients match addresses against DNS names. */
+/**
+ * Reports whether `name` is an IP address that the role forbids. This applies to DNS names too, because some clients
+ * accept a DNS name that spells an IP address.
+ */
 function isForbiddenAddress(name: string, { role, networks }: NameRules): boolean {
   const ip = parseIpAddress(name);
   if (ip === undefined) return false;

@@ -109,7 +109,10 @@ function checkRole(role: Role): Role {
   return { ...role, key_bits: resolveKeyBits(role) };
 }
 
-/** Resolves a `key_bits` of 0 to the key type's default size. For key type `any`, it is the minimum for RSA CSRs. */
+/**
+ * Replaces a `key_bits` of 0 with the key type's default size. For key type `any`, the value is the minimum size of RSA
+ * keys.
+ */
 function resolveKeyBits(role: Role): number {
   if (role.key_type === 'any' || role.key_type === 'ed25519') return role.key_bits;
   return resolveKeySpec(parseKeyType(role.key_type), role.key_bits).bits;
@@ -123,7 +126,7 @@ export function formatRole(role: Role): JsonObject {
   return {
     ...role,
     allow_token_displayname: false,
-    // Roles that predate this field have an empty value.
+    // Roles stored before this field existed have an empty value.
     not_before_bound: role.not_before_bound === '' ? 'permit' : role.not_before_bound,
   };
 }

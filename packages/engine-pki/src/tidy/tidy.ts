@@ -129,7 +129,7 @@ function formatStatus(run: TidyRun | undefined): JsonObject {
     missing_issuer_cert_count: run === undefined ? null : 0,
     issuers_deleted_count: run?.issuersDeleted ?? null,
     acme_account_deleted_count: run?.acmeDeleted ?? null,
-    // Orders are deleted by their own scheduled jobs, not by tidy.
+    // Tidy never deletes ACME orders, because each order has its own scheduled deletion.
     acme_orders_deleted_count: run === undefined ? null : 0,
     current_cert_store_count: null,
     current_revoked_cert_count: null,

@@ -41,7 +41,7 @@ export function findMatchingQuota(
     (candidate.path.endsWith('*')
       ? path.startsWith(candidate.path.slice(0, -1))
       : candidate.path === path || isUnderPrefix(path, candidate.path)) &&
-    // Logins look up roles case-insensitively.
+    // Compare role names case-insensitively, as logins do.
     (candidate.role === '' || candidate.role.toLowerCase() === role().toLowerCase());
   const specificity = (candidate: Quota): number =>
     candidate.path.length + (candidate.role === '' ? 0 : mountPathLengthMax);

@@ -82,7 +82,7 @@ function buildClientConfig(settings: AwsKmsSettings): KMSClientConfig {
   const session = sessionToken === undefined ? {} : { sessionToken: sessionToken.revealText() };
   return {
     region,
-    // The caller handles retries and backoff.
+    // Disable the SDK's retries, because the caller retries with its own backoff.
     maxAttempts: 1,
     ...(endpoint === undefined ? {} : { endpoint }),
     ...(accessKey === undefined || secretKey === undefined

@@ -41,8 +41,8 @@ export async function createAzureKeyVaultService(settings: AzureKeyVaultSettings
   const options = {
     retryOptions: { maxRetries: 0 },
     ...(caPem === undefined ? {} : { tlsOptions: { ca: markTrustAnchors(caPem) } }),
-    // The SDK checks the authentication challenge against the vault's domain. Skip that with a custom authority,
-    // because a private vault's host name may not match.
+    // By default, the SDK checks that the authentication challenge names the vault's domain. Skip that check with a
+    // custom token authority, because a private vault's host name may not match.
     disableChallengeResourceVerification: settings.authorityHost !== undefined,
   };
   const keys = new KeyClient(vaultUrl, credential, options);

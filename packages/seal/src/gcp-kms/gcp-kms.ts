@@ -45,7 +45,7 @@ export function createGcpKmsService(settings: GcpKmsSettings, { wallMs }: GcpKms
     encrypt: async (key, signal) => {
       const body = { plaintext: key.reveal().toString('base64') };
       const response = await callKms({ key: keyName, operation: 'encrypt' }, body, signal);
-      // The key name is sufficient, because Cloud KMS determines the version during decryption.
+      // Store only the key name. Cloud KMS finds the key version itself when it decrypts.
       return { keyId: keyName, ciphertext: Buffer.from(requireStringField(response, 'ciphertext', name), 'base64') };
     },
     decrypt: async ({ keyId, ciphertext }, signal) => {

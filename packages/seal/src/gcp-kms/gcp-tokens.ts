@@ -64,7 +64,7 @@ export class GcpTokenSource {
       email: account.email,
       key: account.privateKeyPem.revealText(),
       scope: 'https://www.googleapis.com/auth/cloudkms',
-      // The library ignores the key file's token_uri.
+      // Set the audience explicitly, because Google's library ignores the key file's token_uri.
       additionalClaims: { aud: account.tokenUri },
       transporter: createTransporter(name, account.tokenUri, signal),
     });

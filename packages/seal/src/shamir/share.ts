@@ -44,7 +44,7 @@ export function parseShare(text: string, setId: Uint8Array): Share {
   const hasValidChecksum = timingSafeEqual(bytes.subarray(pointLength), computeChecksum(point, setId));
   bytes.fill(0);
   const coordinate = point[pointLength - 1];
-  // Coordinate 0 would be the key itself, and splitting never produces it.
+  // Reject coordinate 0 too. It would be the key itself, so no real share has it.
   if (!hasValidChecksum || coordinate === undefined || coordinate === 0) {
     point.fill(0);
     throw new LockstepError('invalid-input', 'unseal key is not part of the current share set');

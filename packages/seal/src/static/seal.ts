@@ -7,7 +7,7 @@ export const staticKey: AutoSealDefinition = defineSeal<{ readonly keyFile: stri
   keys: { key_file: 'File with a 32-byte key, outside the data directory.' },
   read: (entry) => {
     const keyFile = entry.path('key_file');
-    // A stolen data disk must not include the key that decrypts it.
+    // Reject a key file inside the data directory. Otherwise a stolen disk would contain the key that decrypts it.
     if (!entry.isDev && isInsideDirectory(entry.dataDirectory, keyFile))
       entry.refuse('key_file', `must not be inside the data directory ${entry.dataDirectory}, which it protects`);
     return { keyFile };

@@ -47,7 +47,7 @@ export function readStaticKey(path: string): Secret {
         'invalid-input',
         `static seal key ${path} must be a file of exactly ${staticKeyBytes} bytes`,
       );
-    // Kubernetes mounts secrets as root and grants read access through the pod's group.
+    // Allow group access to a file that root owns, because Kubernetes mounts secrets that way.
     const isOwnedByRoot = stat.uid === 0 && process.getuid?.() !== 0;
     if ((stat.mode & (isOwnedByRoot ? 0o037 : 0o077)) !== 0)
       throw new LockstepError(

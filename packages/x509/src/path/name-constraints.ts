@@ -119,7 +119,7 @@ export function readNameConstraints(from: DerReader): NameConstraintSubtrees {
 function readSubtree(from: DerReader): GeneralName {
   const subtree = from.enter(0x30);
   const base = readGeneralName(subtree);
-  // RFC 5280 does not allow a subtree's `minimum` and `maximum` fields.
+  // Reject any remaining fields, because RFC 5280 does not allow a subtree's `minimum` and `maximum`.
   subtree.finish();
   if (base.form === forms.ip && ![8, 32].includes(base.value.length)) from.refuse('an IP range must be 8 or 32 bytes');
   return base;

@@ -49,7 +49,8 @@ export function parsePathCertificate(der: Uint8Array, field: string): PathCertif
   ];
   const usage = extensions.take(oids.keyUsage, (from) => from.next(0x03).content[1] ?? 0) ?? 0xff;
   const authorityKeyId = extensions.take(oids.authorityKeyIdentifier, (from) => from.enter(0x30).optional(0x80));
-  // Mark basicConstraints as processed. `parseCertificate` has already read it.
+  // Mark basicConstraints as recognized, so that it is not rejected as an unknown critical extension.
+  // `parseCertificate` has already read it.
   extensions.take(oids.basicConstraints, (from) => from.next(0x30));
   const fields = {
     fingerprint: hash('sha256', der),

@@ -16,7 +16,7 @@ import type { SetupContext, Server } from './servers.ts';
 type Fields = { readonly [name: string]: unknown };
 
 interface Setup extends SetupContext {
-  /** Returns the response's `data`. */
+  /** Writes to an API path and returns the response's `data`. */
   readonly write: (path: string, body: Fields) => Promise<Fields>;
   readonly save: (files: Fields) => void;
 }
@@ -27,7 +27,7 @@ const policy = ['kv1/*', 'kv2/*', 'transit/*', 'pki/issue/*', 'database/creds/*'
 const grant = { token_policies: 'app', token_ttl: '1h' };
 const password = 'ann-password';
 
-/** Returns the clients' environment variables. */
+/** Sets up the engines, auth methods and services. Returns the environment variables for the clients. */
 export async function prepareFixtures(server: Server, context: SetupContext): Promise<NodeJS.ProcessEnv> {
   const folder = join(context.directory, 'fixtures');
   mkdirSync(folder);

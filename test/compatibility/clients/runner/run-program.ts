@@ -8,7 +8,10 @@ export interface ProgramResult {
   readonly output: string;
 }
 
-/** Never rejects: a program that can't start has status 127, and one that is killed has status 1. */
+/**
+ * Runs a program and returns its status and output. Never rejects: the status is 127 if the program cannot start, and 1
+ * if it is killed.
+ */
 export function runProgram([command, ...args]: Command, options: SpawnOptions): Promise<ProgramResult> {
   return new Promise((resolve) => {
     const child = spawn(command, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });

@@ -12,7 +12,10 @@ import { type PausePoint, getExternalSystemPlugin, FakeExternalSystem } from './
 // Kills or pauses a node while it handles database credential requests, with one request held at each processing stage.
 // No client may receive an invalid credential, and no database account may be orphaned.
 
-/** Stages at which the test holds a request. The role selects the stage; usernames keep 8 characters of its name. */
+/**
+ * Stages at which the test holds a request. A request's role selects its stage. Role names must differ within their
+ * first 8 characters, because usernames keep only those.
+ */
 const steps: readonly (readonly [role: string, where: string, gate: PausePoint | undefined])[] = [
   ['begun', 'before its lease is recorded', undefined],
   ['dialed', 'after its lease is recorded, before the external call', 'connected'],
@@ -200,7 +203,7 @@ describe('a node killed with requests in flight', () => {
     await round.begin();
     await round.node.process.kill();
     for (const { process } of round.others) process.resume();
-    // The external system completes the calls although their caller is gone.
+    // Let the external system complete the calls, although the node that made them is gone.
     external.release(() => true);
     await cluster.waitForLeader();
     await Promise.all(round.responses.values());
@@ -247,7 +250,7 @@ describe('a node paused with requests in flight until its leases end', () => {
       return body['leader_address'] !== '' && body['leader_address'] !== round.node.http;
     });
     await revokeAll(round.witness);
-    // The paused node's external calls take effect only now.
+    // Let the paused node's calls to the external system take effect now.
     external.release(() => true);
     await until('an account is created late', () => external.accounts.size > 0);
     rmSync(round.flag);
@@ -296,7 +299,8 @@ test(
     writeFileSync(flag, '');
     const response = callWithLongTimeout(node, 'POST', 'auth/userpass/login/late', { password: 'late' });
     await until('the response is held', () => existsSync(heldMarker));
-    // The node measures from the request's arrival, so the test must not start measuring earlier.
+    // Start timing only now. The node measures its deadline from the request's arrival, so an earlier start would be
+    // too soon.
     const startMs = performance.now();
     await callOrThrow(witness, 'DELETE', 'sys/auth/userpass');
     await until(

@@ -44,7 +44,7 @@ function parseClaims(text: string): JsonObject {
     const claims: unknown = JSON.parse(text);
     if (isObject(claims)) return claims as JsonObject;
   } catch {
-    // Fall through to the error below.
+    // Invalid JSON is reported by the error below.
   }
   throw fieldError('template', 'must be a JSON object in which each {{…}} placeholder is a complete value');
 }

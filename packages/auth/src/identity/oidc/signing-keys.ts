@@ -9,7 +9,7 @@ import { type IdentityFact, type OidcKey, oidcKeyCodec, type OidcKeyVersion } fr
 const worker = new URL('./generate-key.ts', import.meta.url);
 const daySeconds = 86_400;
 
-/** Name of the built-in signing key. Its versions are generated when a role first uses it. */
+/** Name of the built-in signing key. Its key pairs are generated when a role first uses it. */
 export const defaultKeyName = 'default';
 const builtInKey: OidcKey = {
   name: defaultKeyName,
@@ -33,7 +33,7 @@ export function findSigningKey(
   return { key: value === undefined ? (name === defaultKeyName ? builtInKey : undefined) : decode(value), unchanged };
 }
 
-/** Generates any missing versions, so that the key has a current and a next version. */
+/** Generates key pairs as needed, so that the signing key has both a current version and a next version. */
 export async function generateMissingKeyVersions(call: Call, key: OidcKey): Promise<OidcKey> {
   const versions = [...key.versions];
   while (versions.filter(isActiveKeyVersion).length < 2) versions.push(await generateVersion(call, key.algorithm));

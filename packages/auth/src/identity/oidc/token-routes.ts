@@ -36,7 +36,10 @@ function getIssuerUrl(call: Call): string {
   return `${issuer || defaultIssuer || call.cluster.address()}/v1/${call.mount.path}oidc`;
 }
 
-/** Extends a decision to store the default issuer on its first use, so that membership changes do not affect it. */
+/**
+ * Adds a write that stores the default issuer URL when it is first used. The URL is based on a node's address, so it
+ * could otherwise change when nodes join or leave.
+ */
 function pinDefaultIssuer(call: Call, decision: Decision<IdentityFact>): Decision<IdentityFact> {
   const { config, unchanged } = readConfig(call);
   if (config.issuer !== '' || config.defaultIssuer !== '' || call.factVersion < 4) return decision;

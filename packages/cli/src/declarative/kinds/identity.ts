@@ -14,7 +14,7 @@ export const identityResourceHandler: ResourceHandler = {
     const current = await readIfExists(api, path);
     if (current === undefined) return undefined;
     const aliases = Object.fromEntries(listAliases(current).map(({ mount, name }) => [mount, name]));
-    // Logins determine the members of an external group.
+    // Do not report the members of an external group, because logins determine them rather than the cluster file.
     if (current['type'] !== 'internal') return { ...current, aliases };
     return { ...current, aliases, members: await resolveEntityNames(api, current['member_entity_ids']) };
   },

@@ -26,7 +26,7 @@ export const mountResourceHandler: ResourceHandler = {
   },
   addDefaults: (_, { data }, current) => {
     const [config, declared] = [getNestedObject(current, 'config'), getNestedObject(data, 'config')];
-    // The API also accepts these settings outside `config`.
+    // A mount's settings may be declared inside `config` or next to it, because the API accepts both.
     const defaults = Object.entries(config).map(([name, value]) => [
       name,
       data[name] ?? mountDefaults[name] ?? getZeroValue(value),
@@ -83,7 +83,7 @@ export const auditDeviceHandler: ResourceHandler = {
 export function toMountRequestConfig(config: JsonObject): JsonObject {
   const stored = config['user_lockout_config'];
   if (!isObject(stored)) return config;
-  // The response prefixes lockout settings with `user_`, and reports a default as zero.
+  // Read responses prefix the lockout settings with `user_`, and report a default value as zero.
   const settings = Object.entries(lockoutDefaults).map(([name, value]) => [
     name,
     stored[`user_${name}`] === 0 ? value : stored[`user_${name}`],

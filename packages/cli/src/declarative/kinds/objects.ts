@@ -62,7 +62,7 @@ const fieldsOmittedIfEmpty = new Set([
   'username_template',
 ]);
 
-/** Adds the field names that a write request uses to a read response. */
+/** Extends a read response with the names under which a write request takes the same fields. */
 function toRequestFields(response: JsonObject): JsonObject {
   const { connection_details: details, root_credentials_rotate_statements: statements } = response;
   if (!isObject(details)) return withLegacyFieldNames(response);

@@ -45,7 +45,7 @@ export async function predictAcl(
 /**
  * Returns the caller's entity, followed by its direct and inherited groups.
  *
- * @param named - Steps whose groups are considered even if the caller may not read groups by id.
+ * @param named - Plan steps. Groups that they name are included even if the caller may not read groups by id.
  */
 async function predictIdentity(
   { entityPath, token, logins, read }: PlanCaller,
@@ -69,7 +69,7 @@ async function predictIdentity(
       members === undefined ? includesName(ids, entity['id']) : includesName(members, entity['name']),
     ),
   );
-  // A set's iterator also visits the elements that are added during the loop.
+  // This loop also visits parent groups that it adds to the set, so it finds inherited groups at any depth.
   for (const { id } of groups)
     for (const parent of candidates) if (includesName(parent['member_group_ids'], id)) groups.add(parent);
   return [entity, ...groups];
@@ -90,7 +90,8 @@ async function predictLoginPolicies(
     const isOwn = logins.some(({ resources }) => resources.some((own) => isSameResource(own, path)));
     if (!isOwn && !logins.some(({ mount }) => path.startsWith(`${mount}/groups/`))) continue;
     const current = (await read(path, [])) ?? {};
-    // Only the directory knows an LDAP group's members. Assume that the caller is one if it has a policy of the group.
+    // Only the LDAP server knows a group's members. Assume that the caller is a member if it has one of the group's
+    // policies.
     if (!isOwn && !listPolicies(current).some((name) => held.includes(name))) continue;
     before.push(current);
     after.push((await read(path, applied)) ?? {});

@@ -4,7 +4,7 @@ import { formatValue } from '../../output.ts';
 import type { PlanStep } from '../plan.ts';
 import { getWrittenFields, isSameResource } from './planned-state.ts';
 
-/** A way in which the caller obtains tokens. */
+/** An auth method through which the caller logs in, with the resources that affect that login. */
 export interface CallerLogin {
   /** Path of the auth mount, such as `auth/userpass`. */
   readonly mount: string;
@@ -24,7 +24,7 @@ export function listCallerLogins(token: JsonObject, entity: JsonObject | undefin
   return role === undefined ? logins : [...logins, { mount: 'auth/token', resources: [`auth/token/roles/${role}`] }];
 }
 
-/** The collection that each key of a login's metadata refers to. */
+/** Maps each login metadata key to the API folder that holds the object it names, such as `users` for `username`. */
 const collections = { username: 'users', role: 'role', role_name: 'role', cert_name: 'certs' } as const;
 
 function describeLogin(mount: string, metadata: JsonObject = {}): CallerLogin {
@@ -34,13 +34,16 @@ function describeLogin(mount: string, metadata: JsonObject = {}): CallerLogin {
   return { mount, resources: [...named, `${mount}/config`] };
 }
 
-/** Fields that cannot make a login fail. The effect of the others depends on credentials that the CLI does not have. */
+/**
+ * Fields whose change cannot make a login fail. A change to any other field might, and the CLI cannot test that without
+ * the caller's credentials.
+ */
 const harmlessField = /^((token_)?(policies|ttl|max_ttl|explicit_max_ttl|period)|secret_id_ttl|display_name)$/;
 
 /** Describes how a step may prevent a login, or returns undefined if it cannot. */
 export function findLoginRisk(step: PlanStep, { mount, resources }: CallerLogin): string | undefined {
   if (step.kind === 'delete' && step.path === `sys/${mount}`) return 'removes the auth method that you log in with';
-  // AppRole also exposes single fields below a role's path.
+  // Also match paths below a resource, because AppRole has an endpoint for each field of a role.
   const isSubpath = resources.some((path) => step.path.startsWith(`${path}/`));
   if (!isSubpath && !resources.some((path) => isSameResource(step.path, path))) return undefined;
   if (step.kind === 'delete') return 'removes the user or role that you log in with';

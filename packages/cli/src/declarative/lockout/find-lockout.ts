@@ -31,7 +31,10 @@ export async function findLockout(api: ApiClient, plan: readonly PlanStep[]): Pr
   }
 }
 
-/** Prefers a path from the plan, because the caller may lack permission to read entities by id. */
+/**
+ * Returns the API path of the caller's entity. Prefers a path that the plan uses, because the caller may lack
+ * permission to read entities by id.
+ */
 async function findEntityPath(
   { token: { entity_id: id }, read }: Pick<PlanCaller, 'token' | 'read'>,
   steps: readonly PlanStep[],
@@ -56,7 +59,7 @@ async function findLostAccess(caller: PlanCaller, steps: readonly PlanStep[]): P
     const action = `${verbs[step.kind]} ${step.path}`;
     const risk = caller.logins.map((login) => findLoginRisk(step, login)).find((found) => found !== undefined);
     if (risk !== undefined) return `${action} ${risk}`;
-    // Users and roles affect only later logins.
+    // Skip changes to users and roles here. They affect later logins, but not the current token.
     if (step.path.startsWith('auth/')) continue;
     const loss = findLoss(await predictAcl(caller, steps.slice(0, at + 1), 'token'));
     if (loss !== undefined) return `${action} removes your access: you would lose ${loss}`;

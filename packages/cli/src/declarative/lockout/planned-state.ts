@@ -28,7 +28,7 @@ export function createPlannedStateReader(api: ApiClient, plan: readonly PlanStep
   };
 }
 
-/** Entities and groups can be addressed by name and by id. */
+/** Returns both API paths of an entity or group: by name and by id. */
 function listIdentityPaths(path: string, resource: JsonObject = {}): readonly string[] {
   const [prefix] = /^identity\/(?:entity|group)\//.exec(path) ?? [];
   return prefix === undefined ? [] : ['name', 'id'].map((key) => `${prefix}${key}/${formatValue(resource[key])}`);
