@@ -25,7 +25,9 @@ const inFlight = 64;
 const baselineMs = 5_000;
 const pollMs = 50;
 const diskMs = 1_000;
-/** Lag, in entries, below which the follower counts as caught up. Allows for entries in flight. */
+/**
+ * The follower is considered caught up if it lags by fewer entries than this. The margin allows for entries in flight.
+ */
 const caughtUpLagMax = 1_000;
 const catchUpMsMax = 600_000;
 const snapshotsMax = 2;

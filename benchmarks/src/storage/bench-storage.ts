@@ -14,7 +14,7 @@ export interface StorageBenchOptions {
     readonly diskMs: number;
     readonly warmUpMs: number;
     readonly measureMs: number;
-    /** Idle time after which a store's background work counts as finished. */
+    /** A store's background work is considered finished after it has been idle for this long. */
     readonly settleMs: number;
   };
   readonly rounds: number;

@@ -344,7 +344,9 @@ export interface Route<Fact> {
   readonly handle: (call: Call, fields: never) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
-/** The declaration of a route, with typed fields and optional flags. {@link Route} documents the properties. */
+/**
+ * The declaration of a route. Its `fields` determine the handler's input type. {@link Route} documents the properties.
+ */
 export interface RouteDefinition<Fact, S extends Fields> {
   readonly operation: Operation;
   readonly path: string;
@@ -424,7 +426,7 @@ export interface EngineSpec<Fact> {
   readonly dependsOnOptions?: boolean;
   /**
    * Applies one fact to the state. Must be deterministic, because every node runs it and must reach the same state. The
-   * result is passed to the decision's `reply` on the requesting node, and is stored for idempotent retries.
+   * result is passed to the handler's `reply` function on the requesting node, and is stored for idempotent retries.
    */
   readonly apply: (state: WritableState, fact: Fact, at: FactApplyContext) => JsonObject | undefined;
   /**
@@ -459,7 +461,7 @@ export interface EngineSpec<Fact> {
   readonly externalSystem?: (job: ScheduledJob, state: ReadableState) => string | undefined;
   /**
    * Handles a timer set with `state.wake(key, atMs)`. Runs on the leader at least once, and is retried with backoff if
-   * it throws. Applying the returned decision clears the timer. To run again, the engine must set a new timer.
+   * it throws. The timer is cleared when the returned facts are applied. To run again, the engine must set a new timer.
    */
   readonly due?: (call: Call, key: string) => Promise<Decision<Fact>>;
 }

@@ -1,5 +1,5 @@
-// Runs one engine on in-memory state, for tests and other uses without a cluster. A request takes the same steps as on
-// a node: routing, field parsing, handler, expectations, apply, effect and reply.
+// Runs one engine on in-memory state, for tests and other uses without a cluster. As on a node, a request is routed and
+// validated, its handler runs, its facts are applied, and any calls to external systems are made.
 import { readCounter } from './counter.ts';
 import {
   type Call,
@@ -35,7 +35,7 @@ export interface TryEngineOptions {
   /** Source of random bytes. Pass a seeded generator for deterministic tests. */
   readonly random: (size: number) => Buffer;
   readonly startMs?: number;
-  /** Active fact version. Defaults to the newest. */
+  /** Version of the log format that the simulated cluster uses. Defaults to the newest. */
   readonly factVersion?: number;
   /** The mount's maximum lease TTL. Defaults to 768 hours. */
   readonly maxLeaseTtlSeconds?: number;

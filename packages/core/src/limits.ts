@@ -127,7 +127,7 @@ export const statusReportAgeMsMax = 5_000;
 /** Interval between leadership transfer attempts by a leader with a full disk. A transfer takes a few round trips. */
 export const leaderTransferRetryMs = 2_000;
 
-/** How long a disk counts as unhealthy after a stall, as a number of election timeouts. */
+/** How long a disk is treated as unhealthy after a stall, as a number of election timeouts. */
 export const diskStallCooldownElectionTimeouts = 5;
 
 /**

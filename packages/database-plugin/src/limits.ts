@@ -22,7 +22,7 @@ export const pluginStartTimeoutMs = 20_000;
 export const handshakeLineLengthMax: number = 16 * 1024;
 /** Upper bound of the restart delay, which doubles after each consecutive crash. */
 export const pluginRestartDelayMsMax = 60_000;
-/** Uptime after which a plugin counts as stable and its restart backoff resets. */
+/** Uptime after which a plugin is considered stable and its restart backoff is reset. */
 export const restartBackoffResetAfterMs = 60_000;
 /** Maximum processes for a plugin that needs one per connection. */
 export const processesPerPluginMax = 16;

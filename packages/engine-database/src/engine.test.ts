@@ -239,7 +239,7 @@ test('drops orphaned accounts and no others', async () => {
   const created = late.effect?.(engine.call({ lease: { id: 'gone', expiresMs: engine.call().now } }));
   const orphan = extractLogin(((await created) ?? expect.unreachable()).reply as Reply);
   await server.query(`CREATE ROLE "v-token-app-aaaaaaaaaaaaaaaaaaaa-1797523900"`);
-  // A second connection to the same server must not treat leased accounts as orphans.
+  // A second connection to the same server must not drop the accounts that were leased through the first.
   const other = { plugin_name: 'postgresql-database-plugin', connection_url: server.connectionUrl, ...server.admin };
   await engine.request('write', 'config/other', other);
   engine.advance(600_000);

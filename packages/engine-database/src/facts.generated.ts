@@ -249,7 +249,7 @@ export const markerKeyGeneratedCodec: wire.MessageCodec<MarkerKeyGenerated> = wi
 /** Records a dynamic user with its lease, before the user is created in the database. */
 export interface UserLeased {
   readonly username: string;
-  /** Name of the user's connection. Empty in facts written before log format version 4. */
+  /** Name of the user's connection. Empty in facts written before fact version 4. */
   readonly connection: string;
 }
 export const userLeasedCodec: wire.MessageCodec<UserLeased> = wire.message({

@@ -143,7 +143,7 @@ function parseIfValid(spec: Spec | undefined, raw: unknown): unknown {
   try {
     return spec.parse('value', raw) ?? raw;
   } catch (error) {
-    // Charge extra CPU time for a parse error, because capturing its stack trace costs more than parsing.
+    // Count additional CPU time for a parse error, because capturing its stack trace costs more than parsing.
     chargeWorkBudget(activity, 10_000);
     if (error instanceof LockstepError) return raw;
     throw error;

@@ -32,5 +32,8 @@ export const rootNamespaceMounts: BuiltInMounts = {
   event: MountId('event'),
 };
 
-/** Internal mount for idempotency records, the last log timestamp and the job schedule. Clients cannot access it. */
+/**
+ * Internal mount for idempotency records, the timestamp of the last applied log entry, and the job schedule. Clients
+ * cannot access it.
+ */
 export const internalMountId: MountId = MountId('host');

@@ -32,7 +32,7 @@ export async function sendAccessProbe(
   return outcome.kind === 'refused' && refusals.includes(outcome.code) ? 'denied' : 'inconclusive';
 }
 
-/** Granted access, with a probe that tests it and a function that revokes it. */
+/** Granted access, with a request that tests it and a function that revokes it. */
 export interface RevocableAccess {
   readonly probe: AccessProbe;
   /** Revokes the access using a root client. Rejects unless the revocation is acknowledged. */

@@ -28,7 +28,7 @@ export interface TrialCounts {
 
 export interface RevocationResult {
   readonly tallies: ReadonlyMap<TrialFault, TrialCounts>;
-  /** One message for each probe that succeeded after revocation. */
+  /** One message for each request that succeeded although its access had been revoked. */
   readonly violations: readonly string[];
   /** Number of trials with at least one violation. */
   readonly failedTrials: number;

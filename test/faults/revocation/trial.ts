@@ -35,7 +35,7 @@ export interface ProbeRecord {
   readonly where: string;
 }
 
-/** Number of probe rounds sent to the healthy nodes. */
+/** Number of times that the revoked access is tested on each healthy node. */
 const rounds = 3;
 
 /**

@@ -48,7 +48,7 @@ function withHeader(file: Buffer, change: Partial<SavedSnapshot>): Buffer {
   return Buffer.concat([body, sha256(body)]);
 }
 
-/** Builds a complete snapshot file, encrypted with the given sealer. */
+/** Builds a complete snapshot file, encrypted with the given cipher. */
 function buildEncryptedFile(snapshot: Uint8Array, saved: SavedSnapshot, sealer: RecordSealer): Buffer {
   const head = encodeSavedSnapshotHeader({ ...saved, bytes: snapshot.length });
   const sealed = sealer.startBatch().seal(buildChunkAssociatedData(sha256(head), 0, true), snapshot);

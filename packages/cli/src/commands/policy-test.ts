@@ -12,7 +12,10 @@ interface FileOutcome extends PolicyTestResult {
   readonly file: string;
 }
 
-/** Builds the `lockstep policy test` command, which checks policy files against expectations without a server. */
+/**
+ * Builds the `lockstep policy test` command, which checks without a server that policies allow and deny what a test
+ * file says.
+ */
 export function buildPolicyTestCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   return command('test', 'test policy files against expectations, without a server', [
     'lockstep policy test web.test.hcl',

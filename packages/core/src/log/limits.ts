@@ -27,7 +27,10 @@ export const logRecordBytesMax: number = MiB;
  */
 export const levelDbWriteBufferBytes: number = 32 * MiB;
 
-/** Size of LevelDB's block cache. It is small because reads outside the in-memory tail are rare and sequential. */
+/**
+ * Size of LevelDB's block cache. It is small because recent entries are kept in memory, and other reads are rare and
+ * sequential.
+ */
 export const levelDbBlockCacheBytes: number = 4 * MiB;
 
 /**

@@ -1,8 +1,8 @@
 import { createHash, X509Certificate } from 'node:crypto';
 
 /**
- * Returns the SHA-256 hash of a PEM or DER certificate's SubjectPublicKeyInfo (RFC 7469 §2.4), in lower-case hex.
- * Renewing a certificate with the same key preserves its pin.
+ * Returns the SHA-256 hash of a PEM or DER certificate's SubjectPublicKeyInfo (RFC 7469 §2.4), in lower-case hex. The
+ * hash stays the same if the certificate is renewed with the same key.
  */
 export function computeKeyPin(certificate: string | Uint8Array): string {
   const text = typeof certificate === 'string' ? certificate : toPem(certificate);

@@ -54,7 +54,7 @@ export class ReadIndexQueue {
   /** Next request id. It starts at a random value, so that a response from before a restart matches no new request. */
   #nextId: number;
   #refusedBy: NodeId | undefined;
-  /** Whether the core is dropping reads during a leadership transfer. Reset on each tick. */
+  /** Whether Raft is dropping reads because of a leadership transfer. Reset on each tick. */
   #isDeclined = false;
   #isClosed = false;
 

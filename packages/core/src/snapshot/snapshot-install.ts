@@ -107,7 +107,7 @@ export class SnapshotInstaller {
     this.#install = { step: 'replacing', cancel };
   }
 
-  /** Passes an installed snapshot to the core once a leader is known. Call once per loop iteration. */
+  /** Tells Raft about an installed snapshot once a leader is known. Call once per loop iteration. */
   deliver(): void {
     if (this.#install.step !== 'installed') return;
     const { core, feed, id } = this.#options;

@@ -43,7 +43,7 @@ export function encodeControlEntry({ seal, bootstrap, restore, recovery }: Contr
   });
 }
 
-/** Decodes a control entry. Throws `invalid-input` if it is malformed. */
+/** Decodes an unencrypted log entry, such as a seal change. Throws `invalid-input` if it is malformed. */
 export function decodeControlEntry(input: Uint8Array): ControlEntry {
   const { seal, bootstrap, restore, recovery } = controlEntryCodec.decode(input);
   if (restore !== undefined && !/^[0-9a-f]{64}$/.test(restore.savedId))

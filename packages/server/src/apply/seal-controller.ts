@@ -79,7 +79,7 @@ export class SealController {
     return !this.hasKeys || this.#isForcedRestorePending();
   }
 
-  /** Whether the barrier is unsealed, so that no more key shares are needed. */
+  /** Whether the node has its encryption keys, so that no more key shares are needed. */
   get hasKeys(): boolean {
     return this.barrier.state.state === 'unsealed';
   }

@@ -58,7 +58,7 @@ export async function prepareClusterInitialization(options: {
     idempotency: undefined,
     restoredIndex: 0,
   });
-  // Use a temporary barrier, so that this node stays sealed until the entry is committed.
+  // Encrypt with a temporary `Barrier`, so that this node stays sealed until the entry is committed.
   const barrier = new Barrier({ clusterId, random });
   barrier.unseal(configuration, rootKey.copy());
   const encoder = barrier.entryEncoder();

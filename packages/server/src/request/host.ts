@@ -48,7 +48,7 @@ export interface HostOptions {
   /** Source of random bytes for handlers. */
   readonly random: Call['random'];
   readonly clusterId: string;
-  /** Called once, at the end of the host's construction. */
+  /** Creates the routes and hooks of the server's features. Called once, at the end of the `Host` constructor. */
   readonly features: (host: Host) => HostFeatures;
   readonly logFault: (error: unknown, request: Pick<ApiRequest, 'requestId'>) => void;
 }

@@ -20,7 +20,7 @@ export interface JoinTlsContextOptions {
 
 /**
  * Provides the certificate chain presented to joining nodes in place of the listener's usual certificate. The chain
- * includes the cluster CA, which the join token pins. The leaf key exists only in this process.
+ * includes the cluster CA, whose key hash is in the join token. The leaf key exists only in this process.
  */
 export class JoinTlsContext {
   readonly #options: JoinTlsContextOptions;
