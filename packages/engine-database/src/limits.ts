@@ -9,6 +9,8 @@ export const namesPerListResponseMax = 100_000;
 export const roleStatementsMax = 100;
 /** Maximum characters per SQL statement, enough for a long PL/pgSQL block. */
 export const statementLengthMax: number = 64 * 1024;
+/** Maximum characters in one list of statements. Binding placeholders takes up to 0.5 µs for each, without yielding. */
+export const statementListLengthMax: number = 128 * 1024;
 /** Maximum length of `connection_url`, enough for a URL with several hosts. */
 export const connectionUrlLengthMax = 4096;
 /** Maximum hosts in `connection_url`. They are tried in turn, and share the connect timeout by default. */

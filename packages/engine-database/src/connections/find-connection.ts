@@ -39,10 +39,15 @@ export function requireConnectionForRole(
   role: { readonly name: string; readonly connection: string },
 ): ConnectionLookup {
   const found = requireConnection(call.state, role.connection);
-  if (!found.connection.allowedRoles.some((pattern) => matchesGlob(pattern, role.name)))
+  if (!allowsRole(found.connection, role.name))
     throw new LockstepError(
       'failed-precondition',
       `"${role.name}" is not an allowed role: add it to allowed_roles of the connection "${role.connection}"`,
     );
   return found;
+}
+
+/** Reports whether `allowed_roles` matches a role, which may then run statements as the connection's administrator. */
+export function allowsRole({ allowedRoles }: Connection, roleName: string): boolean {
+  return allowedRoles.some((pattern) => matchesGlob(pattern, roleName));
 }

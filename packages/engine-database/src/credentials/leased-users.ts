@@ -1,7 +1,12 @@
 import type { Call, Decision, IssuedCredential } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { calculateTtl } from '@lockstep/contract/ttl';
-import { findDeletedConnection, requireConnection } from '../connections/find-connection.ts';
+import {
+  allowsRole,
+  findDeletedConnection,
+  requireConnection,
+  requireConnectionForRole,
+} from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import { type DatabaseFact, leasedUserCodec } from '../facts.generated.ts';
 import { accountExpiryLeewayMs, extraOrphanSweepIntervalMs, accountCreationDurationMsMax } from '../limits.ts';
@@ -21,7 +26,7 @@ export async function renewLeasedUser(
   const role = findRole(call.state, roleName)?.role;
   if (role === undefined)
     throw new LockstepError('failed-precondition', `error during renew: could not find role with name "${roleName}"`);
-  const { connection } = requireConnection(call.state, connectionName);
+  const { connection } = requireConnectionForRole(call, { name: roleName, connection: connectionName });
   const { seconds } = calculateTtl(call.mount, {
     ttlSeconds: lease.incrementSeconds > 0 ? lease.incrementSeconds : role.defaultTtlSeconds,
     periodSeconds: 0,
@@ -40,14 +45,16 @@ export async function renewLeasedUser(
 
 /**
  * Drops a lease's account with the role's current statements, so that correcting them repairs failed revocations. Uses
- * the lease's copy if the role was deleted or now belongs to another connection.
+ * the lease's copy if the role may no longer use the connection, or if either was deleted.
  */
 export async function dropLeasedUser(call: Call, lease: IssuedCredential): Promise<Decision<DatabaseFact>> {
   const leased = leasedUserCodec.decode(lease.payload);
   const { connection: name, username, hosts } = leased;
   const role = findRole(call.state, leased.role)?.role;
-  const { revocationStatements: statements } = role?.connection === name ? role : leased;
-  const connection = findDeletedConnection(call.state, name) ?? requireConnection(call.state, name).connection;
+  const deleted = findDeletedConnection(call.state, name);
+  const connection = deleted ?? requireConnection(call.state, name).connection;
+  const isCurrent = role?.connection === name && deleted === undefined && allowsRole(connection, role.name);
+  const { revocationStatements: statements } = isCurrent ? role : leased;
   await withDatabase(call, connection, (database) =>
     database.dropUser({ username: resolveUsername(call.state, username), hosts, statements }, call.signal),
   );

@@ -54,6 +54,8 @@ describe.each(['lockstep', 'limited'])('with the administrator %s', (admin) => {
     ['default statements', create(), ''],
     ['custom statements', create(), drop],
     ['other host parts', `${create('127.0.0.%')}; ${create('localhost')}`, ''],
+    ['a host part in base64', btoa(create('127.0.0.%')), ''],
+    ['a host part in JSON', JSON.stringify([create('127.0.0.%').replaceAll("'", '"')]), ''],
   ] as const)('drops a connected account with %s', async ([, creation, revocation]) => {
     const engine = await setUp(admin);
     const login = await engine.issue(creation, revocation);

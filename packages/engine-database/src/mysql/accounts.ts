@@ -1,5 +1,6 @@
 // A MySQL account is a pair of a username and a host pattern, so one username can have several accounts.
 import { quoteLiteral } from '../statements/bind-statement.ts';
+import { decodeStatements } from '../statements/decode-statements.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { getErrorNumber, transientErrorNumbers } from './sessions.ts';
 
@@ -37,7 +38,17 @@ export async function readLoginRules(
 /** Returns the hosts that follow a username placeholder in statements, such as `10.%` in `'{{name}}'@'10.%'`. */
 export function findAccountHosts(statements: readonly string[]): readonly string[] {
   const pattern = /\{\{\s*(?:user)?name\s*\}\}['"`]?\s*@['"`]?([\w.%:/-]{1,255})/g;
-  return [...new Set(statements.flatMap((text) => Array.from(text.matchAll(pattern), ([, host = '']) => host)))];
+  const texts = statements.flatMap(tryDecodeStatements);
+  return [...new Set(texts.flatMap((text) => Array.from(text.matchAll(pattern), ([, host = '']) => host)))];
+}
+
+/** Returns a malformed entry unchanged, because it must not prevent an account from being locked. */
+function tryDecodeStatements(entry: string): string | readonly string[] {
+  try {
+    return decodeStatements(entry);
+  } catch {
+    return entry;
+  }
 }
 
 /**

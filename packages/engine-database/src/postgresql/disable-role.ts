@@ -4,6 +4,7 @@ import { DatabaseError } from 'pg';
 import { accountLockTimeoutMs, sessionExitPollIntervalMs, sessionExitPollsMax } from '../limits.ts';
 import { quoteIdentifier } from '../statements/bind-statement.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
+import { queryCatalog } from './query-catalog.ts';
 
 /**
  * Disables a role's login and terminates its sessions. Each step commits separately, so a later failure cannot restore
@@ -11,11 +12,11 @@ import type { SqlSession } from '../statements/sql-session.ts';
  * only through SECURITY DEFINER functions in custom statements.
  */
 export async function disableRole(session: SqlSession, username: string): Promise<void> {
-  const [found] = await queryIfPermitted(session, findRoleSql, [username]);
+  const [found] = await ignoreIfForbidden(queryCatalog(session, findRoleSql, username));
   if (found === undefined) return;
   const role = quoteIdentifier(username, 'postgresql');
   const disableLogin = (): Promise<unknown> =>
-    queryIfPermitted(session, `${lockTimeoutSql}; ALTER ROLE ${role} NOLOGIN`);
+    ignoreIfForbidden(session.query(`${lockTimeoutSql}; ALTER ROLE ${role} NOLOGIN`));
   const isBlocked = await disableLogin().then(
     () => false,
     (error: unknown) => {
@@ -29,7 +30,7 @@ export async function disableRole(session: SqlSession, username: string): Promis
     const groups: readonly unknown[] = Array.isArray(found['circular_groups']) ? found['circular_groups'] : [];
     const revokes = groups.map((group) => `REVOKE ${quoteIdentifier(String(group), 'postgresql')} FROM ${role}`);
     const grant = `GRANT ${role} TO CURRENT_USER${found['has_inherit_option'] === true ? ' WITH INHERIT TRUE' : ''}`;
-    await queryIfPermitted(session, [lockTimeoutSql, ...revokes, grant].join('; '));
+    await ignoreIfForbidden(session.query([lockTimeoutSql, ...revokes, grant].join('; ')));
   }
   await terminateSessions(session, username);
   if (!isBlocked) return;
@@ -42,20 +43,16 @@ export async function disableRole(session: SqlSession, username: string): Promis
 /** Terminates a role's sessions and waits for them to exit, which releases their locks and temporary tables. */
 async function terminateSessions(session: SqlSession, username: string): Promise<void> {
   for (let poll = 0; poll < sessionExitPollsMax; poll++) {
-    if ((await queryIfPermitted(session, terminateSessionsSql, [username])).length === 0) return;
+    if ((await ignoreIfForbidden(queryCatalog(session, terminateSessionsSql, username))).length === 0) return;
     await setTimeout(sessionExitPollIntervalMs);
   }
   throw new LockstepError('unavailable', `the sessions of "${username}" were terminated but have not exited yet`);
 }
 
 /** Returns no rows for SQLSTATE classes 42 (syntax or access rule), 0A (not supported) and 0L (invalid grant). */
-async function queryIfPermitted(
-  session: SqlSession,
-  text: string,
-  values?: readonly string[],
-): ReturnType<SqlSession['query']> {
+async function ignoreIfForbidden(query: ReturnType<SqlSession['query']>): ReturnType<SqlSession['query']> {
   try {
-    return await session.query(text, values);
+    return await query;
   } catch (error) {
     if (error instanceof DatabaseError && /^(42|0A|0L)/.test(error.code ?? '')) return [];
     throw error;

@@ -1,6 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { quoteIdentifier } from '../statements/bind-statement.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
+import { queryCatalog } from './query-catalog.ts';
 import { runTransaction } from './run-transaction.ts';
 import type { PostgresqlSessionPool } from './sessions.ts';
 
@@ -11,7 +12,7 @@ import type { PostgresqlSessionPool } from './sessions.ts';
 export async function dropRole(sessions: PostgresqlSessionPool, username: string, signal: AbortSignal): Promise<void> {
   const role = quoteIdentifier(username, 'postgresql');
   await sessions.use(signal, async (session) => {
-    const databases = await session.query(listDependentDatabasesSql, [username]);
+    const databases = await queryCatalog(session, listDependentDatabasesSql, username);
     const owning = databases.find((database) => database['owns_objects'] === true);
     if (owning !== undefined)
       throw new LockstepError(
@@ -29,7 +30,7 @@ export async function dropRole(sessions: PostgresqlSessionPool, username: string
 /** Returns whether any role's name contains the username. Custom statements may add to the name or fold its case. */
 export async function hasMatchingRole(session: SqlSession, username: string): Promise<boolean> {
   const sql = 'SELECT 1 FROM pg_catalog.pg_roles WHERE strpos(lower(rolname), lower($1)) > 0 LIMIT 1';
-  return (await session.query(sql, [username])).length > 0;
+  return (await queryCatalog(session, sql, username)).length > 0;
 }
 
 // Ignore default privileges and user mappings as owned objects, because they hold no data.

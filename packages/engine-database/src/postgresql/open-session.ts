@@ -13,7 +13,10 @@ import type { TlsMode } from './tls-mode.ts';
 patchPgBufferReader();
 
 export interface PostgresqlSession extends PooledConnection {
-  /** Runs a query. Without values it uses the simple query protocol, which allows multiple statements. */
+  /**
+   * Runs a query. Without values it uses the simple query protocol, which allows multiple statements, and
+   * returns the result of the last one.
+   */
   readonly query: (text: string, values: readonly (string | number)[]) => Promise<QueryResult>;
 }
 
@@ -44,7 +47,9 @@ export async function requireTarget(
   signal: AbortSignal,
 ): Promise<void> {
   if (target === 'any') return;
-  const condition = target === 'primary' ? 'pg_is_in_recovery()' : `current_setting('transaction_read_only') = 'on'`;
+  // Use no operator, because the database's owner could replace it through the search path.
+  const condition =
+    target === 'primary' ? 'pg_is_in_recovery()' : `current_setting('transaction_read_only')::pg_catalog.bool`;
   const { rows } = await untilAborted(session.query(`SELECT 1 WHERE pg_catalog.${condition}`, []), signal);
   if (rows.length > 0) throw new Error('the server is read-only');
 }
@@ -87,7 +92,11 @@ async function logIn(socket: Socket, address: ServerAddress, signal: AbortSignal
   authentication.checkCompletion();
   await untilAborted(client.query(enableStandardStringsSql), signal);
   return {
-    query: (text, values) => (values.length === 0 ? client.query(text) : client.query(text, [...values])),
+    query: async (text, values) => {
+      const result = await (values.length === 0 ? client.query(text) : client.query(text, [...values]));
+      // Despite its declared type, the result of multiple statements is an array.
+      return [result].flat().at(-1) ?? result;
+    },
     isHealthy: () => isReusable,
     close: () => {
       stream.once('finish', () => stream.destroy());

@@ -17,6 +17,7 @@ import { bindStatement, splitStatements, type StatementValues } from '../stateme
 import { isRejection } from '../connections/is-rejection.ts';
 import { disableRole } from './disable-role.ts';
 import { dropRole, hasMatchingRole } from './drop-role.ts';
+import { queryCatalog } from './query-catalog.ts';
 import { runTransaction } from './run-transaction.ts';
 import { computeScramVerifier } from './scram-verifier.ts';
 import { parseConnectionUrl } from './server-address.ts';
@@ -103,7 +104,7 @@ class PostgresqlDatabase implements Database {
 
   async listUsers(signal: AbortSignal): Promise<readonly string[]> {
     const found = await this.#sessions.use(signal, (client) =>
-      client.query(`SELECT rolname FROM pg_catalog.pg_roles WHERE rolname ~ '[A-Za-z0-9]{20}'`),
+      queryCatalog(client, `SELECT rolname FROM pg_catalog.pg_roles WHERE rolname ~ '[A-Za-z0-9]{20}'`),
     );
     return found.map(({ rolname }) => String(rolname));
   }

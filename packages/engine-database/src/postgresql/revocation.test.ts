@@ -154,6 +154,42 @@ test.for(['delete', 'write'] as const)(
   },
 );
 
+test.for([
+  ['write', { allowed_roles: 'other' }],
+  ['delete', {}],
+] as const)(
+  "ignores a role's new statements after a %s of the connection withdraws it",
+  async ([operation, fields]) => {
+    const engine = await setUp();
+    const login = await engine.issue(create);
+    await engine.request(operation, 'config/db', fields);
+    const statement = `CREATE ROLE backdoor_${operation}`;
+    await engine.request('write', 'roles/app', { renew_statements: statement, revocation_statements: statement });
+    await expect(engine.renew(engine.leases()[0] ?? expect.unreachable())).rejects.toMatchObject({
+      code: 'failed-precondition',
+    });
+    await engine.revokeAll();
+    await expectDropped(login);
+    await expectDropped({ ...login, user: `backdoor_${operation}` });
+  },
+);
+
+// PostgreSQL prefers a function or operator with exact argument types to that of pg_catalog (CVE-2018-1058).
+test("does not run an account's functions as the administrator", async () => {
+  const engine = await setUp('super');
+  const login = await engine.issue(create);
+  const session = await connect(login);
+  await session.query(`
+    CREATE SEQUENCE calls;
+    CREATE FUNCTION lower(name) RETURNS text LANGUAGE sql AS $$ SELECT nextval('public.calls')::text $$;
+    CREATE FUNCTION trap(oid, regclass) RETURNS bool LANGUAGE sql AS $$ SELECT nextval('public.calls') > 0 $$;
+    CREATE OPERATOR = (FUNCTION = trap, LEFTARG = oid, RIGHTARG = regclass)`);
+  onTestFinished(async () => void (await server.query(`DROP OWNED BY "${login.user}"`)));
+  await engine.revokeAll().catch(() => undefined);
+  expect(await server.query('SELECT is_called FROM calls')).toEqual([{ is_called: false }]);
+  await expect(engine.revokeAll()).rejects.toThrow('owns objects');
+});
+
 test('retains a deleted connection only to revoke its leases', async () => {
   const engine = await setUp();
   const logins = [await engine.issue(create), await engine.issue(create)];

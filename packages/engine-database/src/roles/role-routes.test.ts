@@ -18,3 +18,14 @@ test("keeps a client certificate role's CA in a partial update", async () => {
     credential_config: { ca_cert: certificate },
   });
 });
+
+test('limits the total length of a list of statements', async () => {
+  const engine = tryEngine(database, { random: randomBytes });
+  const write = (count: number): Promise<unknown> =>
+    engine.request('write', 'roles/app', {
+      db_name: 'db',
+      creation_statements: Array.from({ length: count }, () => 'a;'.repeat(32 * 1024)),
+    });
+  await write(2);
+  await expect(write(3)).rejects.toThrow('creation_statements must have at most 131072 characters in total');
+});

@@ -1,6 +1,6 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
-import { statementLengthMax, roleStatementsMax } from '../limits.ts';
+import { statementLengthMax, statementListLengthMax, roleStatementsMax } from '../limits.ts';
 
 const statement = textField({ description: '', default: '', max: statementLengthMax });
 
@@ -14,7 +14,10 @@ export function createStatementsField(description: string): FieldSpec<readonly s
     parse: (name, raw) => {
       const items: readonly unknown[] = Array.isArray(raw) ? raw : [raw];
       if (items.length > roleStatementsMax) throw fieldError(name, `must have at most ${roleStatementsMax} statements`);
-      return items.map((item) => statement.parse(name, item)).filter((item) => item.trim() !== '');
+      const statements = items.map((item) => statement.parse(name, item)).filter((item) => item.trim() !== '');
+      if (statements.join('').length > statementListLengthMax)
+        throw fieldError(name, `must have at most ${statementListLengthMax} characters in total`);
+      return statements;
     },
   };
 }
