@@ -2,6 +2,10 @@
 export const boundNamesPerRoleMax = 256;
 /** Maximum length of a label selector, enough for a few dozen expressions. */
 export const labelSelectorLengthMax = 8192;
+/** Maximum YAML tokens in a label selector, including whitespace. Each malformed one costs about 25 µs to report. */
+export const labelSelectorTokensMax = 2048;
+/** Maximum nesting depth of a label selector. A valid one needs 6. */
+export const labelSelectorDepthMax = 16;
 /**
  * Maximum concurrent TokenReviews per mount and node. Further logins fail with a retryable error, so a slow API server
  * cannot starve other requests.

@@ -35,4 +35,20 @@ describe('a selector', () => {
   ])('%s is refused', (json, message) => {
     expect(() => parseLabelSelector('selector', json)).toThrow(`selector ${message}`);
   });
+
+  // The YAML library needs cubic time for nested keys, and creates an Error for each unexpected token.
+  it.each([
+    ['nested keys', `${'{'.repeat(100)}${'}'.repeat(100)}`],
+    ['nested explicit keys', '? '.repeat(100)],
+    ['nested lists', '['.repeat(1000)],
+    ['too many tokens', ']'.repeat(8192)],
+  ])('with %s is refused before it is parsed', (_, text) => {
+    expect(() => parseLabelSelector('selector', text)).toThrow('selector is nested too deeply or has too many');
+  });
+
+  it('may list hundreds of values', () => {
+    const values = Array.from({ length: 400 }, (_, index) => `team-${index}`);
+    const text = JSON.stringify(expressions({ key: 'team', operator: 'In', values }), null, 1);
+    expect(parseLabelSelector('selector', text)({ team: 'team-399' })).toBe(true);
+  });
 });

@@ -1,6 +1,7 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import { parse } from 'yaml';
+import { Lexer, parse, Parser } from 'yaml';
+import { labelSelectorDepthMax, labelSelectorTokensMax } from './limits.ts';
 
 export interface Labels {
   readonly [key: string]: unknown;
@@ -15,10 +16,18 @@ export function parseLabelSelector(field: string, text: string): Requirement {
   const refuse = (rule: string, cause?: unknown): never => {
     throw fieldError(field, rule, { cause });
   };
+  if (isTooComplex(text)) return refuse('is nested too deeply or has too many elements');
   let selector: unknown;
   try {
     // Label values are strings, even if they look like numbers or booleans. JSON is a subset of YAML.
-    selector = parse(text, { schema: 'failsafe', customTags: ['null'], maxAliasCount: 0, logLevel: 'error' });
+    selector = parse(text, {
+      schema: 'failsafe',
+      customTags: ['null'],
+      maxAliasCount: 0,
+      stringKeys: true,
+      prettyErrors: false,
+      logLevel: 'error',
+    });
   } catch (cause) {
     return refuse('must be a label selector in JSON or YAML, such as {"matchLabels":{"team":"web"}}', cause);
   }
@@ -41,6 +50,17 @@ export function parseLabelSelector(field: string, text: string): Requirement {
   if (requirements.length === 0)
     return refuse('must not be empty; to allow all namespaces, set bound_service_account_namespaces to *');
   return (labels) => requirements.every((matches) => matches(labels));
+}
+
+/** Scans YAML in linear time. The cost of converting it to values grows much faster with its depth. */
+function isTooComplex(text: string): boolean {
+  const parser = new Parser();
+  let count = 0;
+  for (const token of new Lexer().lex(text)) {
+    Array.from(parser.next(token));
+    if (++count > labelSelectorTokensMax || parser.stack.length > labelSelectorDepthMax) return true;
+  }
+  return false;
 }
 
 function parseRequirement(expression: unknown): Requirement | undefined {
