@@ -200,6 +200,13 @@ describe('a request is refused', () => {
       'the subject has more than',
     );
   });
+  // A lenient parser reads these as basicConstraints and commonName, although their bytes differ.
+  test('when an object identifier has padding', () => {
+    const extensions = [sequence(Buffer.from('0604551d8013', 'hex'), octetString(sequence()))];
+    const subject = sequence(buildSubjectAttribute(Buffer.from('060455048003', 'hex'), utf8String('x')));
+    for (const parts of [{ extensions }, { subject }])
+      expect(() => verifyCsrDer(buildCsrDer({ key, ...parts }))).toThrow('an object identifier is malformed');
+  });
   test('when it asks for alternative names twice', () => {
     const san = sequence(oids.subjectAltName, octetString(sequence()));
     expect(() => verifyCsrDer(buildCsrDer({ key, extensions: [san, san] }))).toThrow(

@@ -100,7 +100,7 @@ function readSubject(rdns: DerReader): Pick<VerifiedCsr, 'commonName' | 'serialN
     do {
       if (++count > subjectAttributesMax) set.refuse(`the subject has more than ${subjectAttributesMax} attributes`);
       const attribute = set.enter(0x30);
-      const id = attribute.next(0x06).whole;
+      const id = readOid(attribute).der;
       if (oids.commonName.equals(id)) commonName = readText(attribute);
       else if (oids.serialNumber.equals(id)) serialNumber = readText(attribute);
       else if (oids.userId.equals(id)) userIds.push(readText(attribute));
@@ -148,15 +148,14 @@ function readExtensions(extensions: DerReader): RequestedExtensions {
   while (!extensions.isAtEnd) {
     const whole = extensions.next(0x30);
     const extension = extensions.inside(whole);
-    const id = extension.next(0x06).whole;
-    const kind = Buffer.from(id).toString('hex');
+    const { der: id, dotted: kind } = readOid(extension);
     all.push({ id, der: whole.whole });
     if (extension.peek === 0x01) extension.boolean();
     const value = extension.next(0x04);
     extension.finish();
     // RFC 5280 §4.2 forbids duplicate extensions. Verifiers would reject the certificate or interpret it
     // inconsistently.
-    if (kinds.has(kind)) extensions.refuse(`the extension ${decodeOid(id)} appears twice`);
+    if (kinds.has(kind)) extensions.refuse(`the extension ${kind} appears twice`);
     kinds.add(kind);
     if (!oids.subjectAltName.equals(id)) continue;
     const inner = extension.inside(value);
@@ -205,12 +204,17 @@ function readIpAddress(from: DerReader, content: Uint8Array): Uint8Array {
 }
 
 function readOtherName(from: DerReader): OtherName {
-  const oidDer = from.next(0x06).whole;
+  const { der: oidDer, dotted: oid } = readOid(from);
   const wrapper = from.enter(0xa0);
   from.finish();
   if (wrapper.peek !== 0x0c) wrapper.refuse('in an otherName, a string must be a UTF8String');
   const value = readText(wrapper);
   wrapper.finish();
-  const oid = decodeOid(oidDer);
-  return oid === undefined ? from.refuse('an object identifier is malformed') : { oid, oidDer, value };
+  return { oid, oidDer, value };
+}
+
+/** Requires the canonical encoding. A padded OID would pass comparisons by bytes, and be copied into a certificate. */
+function readOid(from: DerReader): { readonly der: Uint8Array; readonly dotted: string } {
+  const der = from.next(0x06).whole;
+  return { der, dotted: decodeOid(der) ?? from.refuse('an object identifier is malformed') };
 }
