@@ -61,7 +61,7 @@ export const revertedFixes: readonly RevertedFix[] = [
   {
     name: 'renew-deleted-account',
     scenario: 'kubernetes',
-    patches: [patch('auth/src/kubernetes/log-in.ts', "login.jwt !== ''", 'false')],
+    patches: [patch('auth/src/kubernetes/log-in.ts', "login.jwt === ''", 'true')],
   },
   {
     name: 'deleted-group-alias',
