@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { issueNodeCertificate } from '@lockstep/server/features/cluster/cluster-ca';
+import { generateClusterCa, generateNodeKey, issueNodeCertificate } from '@lockstep/server/features/cluster/cluster-ca';
 import { readTestConfig } from '@lockstep/server/node/config.fixture';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
@@ -107,7 +107,7 @@ test.each<[string, string, (directory: string) => void]>([
   expect(node.logged).toMatch(new RegExp(`certificate-reload-failed.*${reason}`));
 });
 
-test('a node renews its own certificate with the same key, names and CA', async () => {
+test('a node renews its own certificate with the same key, names and CA, but not a forged one', async () => {
   const cluster = new DynamicTestCluster();
   onTestFinished(() => cluster.close());
   const member = await cluster.bootstrap('node-1');
@@ -135,4 +135,20 @@ test('a node renews its own certificate with the same key, names and CA', async 
   });
   expect((await fetchCertificate('http', member.address)).raw).toEqual(readDer('node.pem'));
   await member.data('GET', 'sys/mounts');
+
+  // Write access to the data directory must not be enough to get the CA's signature.
+  const options = {
+    name: 'node-1',
+    hosts: ['bank.example.com'],
+    nowMs: Date.now() - 14 * 365 * dayMs,
+    random: randomBytes,
+  };
+  const forged = issueNodeCertificate(await generateClusterCa({ ...options, clusterId: 'other' }), {
+    ...options,
+    publicKey: (await generateNodeKey(randomBytes)).publicKey,
+  });
+  writeFileSync(join(identity, 'node.pem'), encodePem('CERTIFICATE', forged));
+  process.kill(member.process.pid ?? expect.unreachable(), 'SIGHUP');
+  await waitUntil(async () => member.logged.includes('certificate-reload-failed'));
+  expect(readDer('node.pem')).toEqual(forged);
 });

@@ -1,13 +1,20 @@
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
+import { systemFacts } from '@lockstep/engine-system/facts.generated';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { encodeTransaction } from '@lockstep/server/apply/transaction';
+import { generateClusterCa } from '@lockstep/server/features/cluster/cluster-ca';
 import { decodeJoinToken } from '@lockstep/server/features/cluster/join-token';
 import { expect, test } from 'vitest';
 import { openRealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
-test('the cluster CA survives a forced restore and a restart before the unseal', async ({ onTestFinished }) => {
+test('the cluster CA survives a forced restore, a restart before the unseal and a forged file', async ({
+  onTestFinished,
+}) => {
   const source = await openRealNode({ init: { recovery_shares: 1, recovery_threshold: 1 } });
   onTestFinished(() => source.close());
   const target = await openRealNode({ hasTls: true });
@@ -32,9 +39,22 @@ test('the cluster CA survives a forced restore and a restart before the unseal',
   Object.assign(target.config, { seals: [] });
   await target.open();
   await waitUntil(async () => (await target.call('GET', 'sys/seal-status')).body['n'] === 1);
-  await target.call('PUT', 'sys/unseal', { body: { key: Object(source.initResponse['recovery_keys'])[0] } });
+  const unseal = { body: { key: Object(source.initResponse['recovery_keys'])[0] } };
+  await target.call('PUT', 'sys/unseal', unseal);
   target.rootToken = source.rootToken;
-  await waitUntil(async () => !existsSync(join(target.config.dataDirectory, 'membership-carryover')));
+  const file = join(target.config.dataDirectory, 'membership-carryover');
+  await waitUntil(async () => !existsSync(file));
   expect(await readCaPin()).toBe(pin);
   expect(target.logged).not.toContain('state-corrupt');
+
+  // The file is not authenticated, so write access to the disk must not turn it into a log entry.
+  await target.stop();
+  const ca = await generateClusterCa({ clusterId: 'attacker', random: randomBytes, nowMs: Date.now() });
+  const fact = systemFacts.encode({ type: 'clusterCaCreated', ...ca });
+  const facts = [{ mount: rootNamespaceMounts.system, factVersion: 1, fact }];
+  writeFileSync(file, encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex: 0 }));
+  await target.open();
+  await target.call('PUT', 'sys/unseal', unseal);
+  await waitUntil(async () => !existsSync(file));
+  expect(await readCaPin()).toBe(pin);
 }, 90_000);

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
-import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
+import { isIssuedBy, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
 import { isRenewalDue, issueNodeCertificate } from '../features/cluster/cluster-ca.ts';
 import { certificateRenewalIntervalMs } from '../features/cluster/limits.ts';
@@ -44,10 +44,10 @@ async function renewIfDue({ config, sealController, stateCorruption, host, log, 
   const ca = [readClusterCa(host.state(host.mounts.system)), createBootstrapCaReader(config)()].find(
     (candidate) => candidate !== undefined && Buffer.compare(candidate.certificate, issuer.der) === 0,
   );
-  if (ca === undefined) {
-    log.error('certificate-renewal-failed', {
-      reason: 'the cluster has no key for ca.pem; remove this node and add it again',
-    });
+  // The key and names come from the disk. Without the signature check, write access to it would obtain any certificate.
+  if (ca === undefined || !isIssuedBy(current, issuer)) {
+    const problem = ca === undefined ? 'the cluster has no key for ca.pem' : 'the cluster CA did not issue node.pem';
+    log.error('certificate-renewal-failed', { reason: `${problem}; remove this node and add it again` });
     return;
   }
   // Keep the same key, because peers identify this node by the hash of its public key.

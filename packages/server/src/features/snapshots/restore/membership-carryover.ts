@@ -1,11 +1,11 @@
-import { existsSync } from 'node:fs';
-import { readFile, rm } from 'node:fs/promises';
+import { existsSync, readFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
 import { readClusterCa, readDesiredMemberRole } from '@lockstep/engine-system/cluster-state';
 import { type ClusterCa, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
-import { desiredMemberRoleStorageKey } from '@lockstep/engine-system/keys';
+import { clusterCaStorageKey, desiredMemberRoleStorageKey } from '@lockstep/engine-system/keys';
 import { decodeTransaction, encodeTransaction } from '../../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { Host } from '../../../request/host.ts';
@@ -23,35 +23,47 @@ export interface MembershipCarryoverOptions {
   readonly onFault: (error: unknown) => void;
 }
 
+type CarriedFact = SystemFact & { readonly type: 'memberIntentSet' | 'clusterCaCreated' };
+
+interface SavedRecords {
+  readonly facts: readonly CarriedFact[];
+  /** The host's `restoredIndex` before the restore. */
+  readonly restoredIndex: number;
+}
+
 /**
  * Preserves the cluster CA and each member's desired role (voter or learner) across a snapshot restore. A restore keeps
  * the members but replaces the state that holds this data.
  *
- * The leader saves the data to a file before the restore, and writes it back to the state afterwards. The file is not
- * encrypted: a forced restore discards the current keys, and the snapshot's keys may be unavailable until an unseal.
+ * The leader copies the data before the restore, and writes it back to the state afterwards. A forced restore may wait
+ * for an unseal, so its copy is also saved to a file. That file can be neither encrypted nor authenticated, because the
+ * restore discards the current keys. The node therefore reads only these two kinds of fact from it, and uses them only
+ * for a restore that it installs after starting.
  */
 export class MembershipCarryover {
   readonly #options: MembershipCarryoverOptions;
   readonly #file: string;
+  #saved: SavedRecords | undefined;
   #stopTimer: () => void = () => undefined;
   #attempt: Promise<void>;
   #isClosed = false;
 
-  /** If a restart interrupted a restore, resumes writing the saved membership data back to the state. */
+  /** Loads the data of a forced restore that a restart interrupted. Must be called before the node is unsealed. */
   constructor(options: MembershipCarryoverOptions) {
     this.#options = options;
     this.#file = join(options.dataDirectory, 'membership-carryover');
+    if (existsSync(this.#file)) this.#saved = { facts: this.#readFile(), restoredIndex: options.host.restoredIndex };
     this.#attempt = this.#tryFinish();
   }
 
   /** Saves the membership data, runs `restore`, and writes the data back. On a sealed node, the write happens later. */
-  async preserveAcross<T>(restore: () => Promise<T>): Promise<T> {
+  async preserveAcross<T>(restore: () => Promise<T>, { isForced }: { readonly isForced: boolean }): Promise<T> {
     await this.#attempt;
     this.#stopTimer();
     try {
-      await rm(`${this.#file}${partialSuffix}`, { force: true });
-      // Keep an existing file. It was saved before an earlier restore, so it is more accurate than the current state.
-      if (!existsSync(this.#file)) await writeNewFileAtomically(this.#file, (write) => write(this.#encodeRecords()));
+      // Keep existing data. It was saved before an earlier restore, so it is more accurate than the current state.
+      this.#saved ??= { facts: this.#readState(), restoredIndex: this.#options.host.restoredIndex };
+      if (isForced && !existsSync(this.#file)) await this.#writeFile(this.#saved);
       return await restore();
     } finally {
       this.#attempt = this.#tryFinish();
@@ -64,24 +76,46 @@ export class MembershipCarryover {
     this.#stopTimer();
   }
 
-  #encodeRecords(): Uint8Array {
+  #readState(): readonly CarriedFact[] {
     const { host, listMembers, readBootstrapCa } = this.#options;
-    const { factVersion, restoredIndex, mounts } = host;
-    const state = host.state(mounts.system);
-    const records = listMembers().flatMap((node): SystemFact[] => {
+    const state = host.state(host.mounts.system);
+    const roles = listMembers().flatMap((node): CarriedFact[] => {
       const role = readDesiredMemberRole(state, node);
       return role === undefined ? [] : [{ type: 'memberIntentSet', node, isVoter: role.isVoter, isRemoved: false }];
     });
     const ca = readClusterCa(state) ?? readBootstrapCa();
-    if (ca !== undefined) records.push({ type: 'clusterCaCreated', ...ca });
-    const facts = records.map((record) => ({ mount: mounts.system, factVersion, fact: systemFacts.encode(record) }));
-    return encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex });
+    return ca === undefined ? roles : [...roles, { type: 'clusterCaCreated', ...ca }];
+  }
+
+  #readFile(): readonly CarriedFact[] {
+    try {
+      return decodeTransaction(readFileSync(this.#file))
+        .facts.map(({ fact }) => systemFacts.decode(fact))
+        .filter((fact) => fact.type === 'memberIntentSet' || fact.type === 'clusterCaCreated');
+    } catch (error) {
+      this.#options.onFault(error);
+      return [];
+    }
+  }
+
+  async #writeFile({ facts, restoredIndex }: SavedRecords): Promise<void> {
+    const bytes = encodeTransaction({ ...this.#buildChanges(facts), idempotency: undefined, restoredIndex });
+    await rm(`${this.#file}${partialSuffix}`, { force: true });
+    await writeNewFileAtomically(this.#file, (write) => write(bytes));
+  }
+
+  #buildChanges(facts: readonly CarriedFact[]): Parameters<Host['recordFacts']>[0] {
+    const { factVersion, mounts } = this.#options.host;
+    return {
+      facts: facts.map((fact) => ({ mount: mounts.system, factVersion, fact: systemFacts.encode(fact) })),
+      expects: [],
+    };
   }
 
   async #tryFinish(): Promise<void> {
-    if (!existsSync(this.#file)) return;
+    if (this.#saved === undefined) return;
     try {
-      if (!this.#options.isSealed()) return await this.#finish();
+      if (!this.#options.isSealed()) return await this.#finish(this.#saved);
     } catch (error) {
       // A missing leader or quorum is expected until enough nodes are unsealed.
       if (!(error instanceof LockstepError) && !this.#isClosed) this.#options.onFault(error);
@@ -92,26 +126,21 @@ export class MembershipCarryover {
     });
   }
 
-  async #finish(): Promise<void> {
+  async #finish(saved: SavedRecords): Promise<void> {
     const { host } = this.#options;
-    const saved = decodeTransaction(await readFile(this.#file));
     const deadline = performance.now() + requestDeadlineMs;
     await host.confirmRead(deadline);
-    if (saved.restoredIndex !== host.restoredIndex) {
-      const facts = saved.facts
-        .filter(({ fact }) => !this.#isSuperseded(systemFacts.decode(fact)))
-        .map((record) => ({ ...record, factVersion: host.factVersion }));
-      await host.recordFacts({ facts, expects: [] }, deadline);
-    }
-    await rm(this.#file);
+    const facts =
+      saved.restoredIndex === host.restoredIndex ? [] : saved.facts.filter((fact) => !this.#isSuperseded(fact));
+    if (facts.length > 0) await host.recordFacts(this.#buildChanges(facts), deadline);
+    await rm(this.#file, { force: true });
+    this.#saved = undefined;
   }
 
-  /**
-   * Returns true if this saved role is outdated, because an operator promoted or demoted the member after the restore.
-   */
-  #isSuperseded(fact: SystemFact): boolean {
+  /** Returns true if the state's value was written after the restore, for example because an operator promoted a member. */
+  #isSuperseded(fact: CarriedFact): boolean {
     const { host } = this.#options;
-    if (fact.type !== 'memberIntentSet') return false;
-    return host.state(host.mounts.system).version(desiredMemberRoleStorageKey(fact.node)) > host.rollback.version;
+    const key = fact.type === 'memberIntentSet' ? desiredMemberRoleStorageKey(fact.node) : clusterCaStorageKey;
+    return host.state(host.mounts.system).version(key) > host.rollback.version;
   }
 }

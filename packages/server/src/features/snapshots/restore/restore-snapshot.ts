@@ -98,7 +98,9 @@ export class SnapshotRestorer {
         throw error;
       },
     );
-    const index = await carryover.preserveAcross(() => this.#commit({ id, saved, seal, needsShares }));
+    const index = await carryover.preserveAcross(() => this.#commit({ id, saved, seal, needsShares }), {
+      isForced: force,
+    });
     return { index, saved, isSealed: needsShares };
   }
 
