@@ -2,17 +2,19 @@
 import { parseArgs } from 'node:util';
 import { handleUncaughtDriverError } from '@lockstep/contract/driver-errors';
 import type { Secret } from '@lockstep/contract/secret';
-import { type ConfigSource, type NodeConfig, readStartConfig } from './node/config.ts';
+import { type ConfigSource, type NodeConfig, readLogFlagsAndEnvironment, readStartConfig } from './node/config.ts';
 import { OutdatedBuild } from './apply/outdated-build.ts';
 import { shutdownTimeoutMs } from './limits.ts';
 import { exitCodeDiskFailure, exitCodeOutdatedBuild } from './node/exit-codes.ts';
-import { toErrorLogFields, type Logger, createLogger } from './telemetry/log.ts';
+import { toErrorLogFields, type Logger } from './telemetry/log.ts';
 import { resolveNodeConfig } from './node/bootstrap/resolve-node-config.ts';
 import { deriveInitialRootToken } from './features/cluster/auto-join/initial-root-token.ts';
 import { type RunningNode, openNode } from './node/open-node.ts';
 import { formatLocalUrl } from './node/listener-config.ts';
 import { describeStartFailure } from './node/start-failure.ts';
 import { exitCodeInterrupted, onStopSignals } from './node/stop-signals.ts';
+import { createNodeLogger, reloadLogLevel } from './node/node-logger.ts';
+import type { LogFlags } from './telemetry/log-config.ts';
 
 /** Runs a node until SIGTERM or SIGINT, a disk failure (exit 74), or data that needs a newer build (exit 78). */
 export async function runServer(source: ConfigSource, options: ServerOptions = {}): Promise<void> {
@@ -21,11 +23,8 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
   // Node's diagnostic reports include the environment by default, and it may contain cloud credentials.
   process.report.excludeEnv = true;
   const start = readStartConfig(source, options);
-  const log = createLogger({
-    node: start.kind === 'configured' ? start.config.node.name : start.config.name,
-    wallMs: () => Date.now(),
-    write: (line) => process.stderr.write(line),
-  });
+  const logOverrides = readLogFlagsAndEnvironment(options);
+  const log = createNodeLogger(start, logOverrides, () => Date.now());
   let isFatal = false;
   const onFatal = (error: unknown): void => {
     if (isFatal) return;
@@ -60,10 +59,11 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
   process.on('SIGUSR1', () => log.info('signal-ignored', { signal: 'SIGUSR1' }));
   // Register this early, so that SIGHUP doesn't kill a node that is still waiting for a join token.
   process.on('SIGHUP', () => {
+    reloadLogLevel(log, options.rereadConfig ?? (() => source), logOverrides);
     void node?.reloadCertificates();
     node?.reopenAudit().then(
-      () => log.info('audit-reopened'),
-      (error: unknown) => log.error('audit-not-reopened', toErrorLogFields(error)),
+      () => log.named('audit').info('audit-reopened'),
+      (error: unknown) => log.named('audit').error('audit-not-reopened', toErrorLogFields(error)),
     );
   });
   onStopSignals({ stop, forceStop: () => process.exit(exitCodeInterrupted) });
@@ -80,11 +80,13 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
 
 /** Exits after a shutdown timeout. Acknowledged writes are already on disk, so none is lost. */
 function forceExit(log: Logger): void {
-  log.error('stop-timed-out');
+  log.warn('stop-timed-out');
   process.exit(0);
 }
 
-export interface ServerOptions {
+export interface ServerOptions extends LogFlags {
+  /** Rereads a configuration that was passed already parsed. Called on SIGHUP. */
+  readonly rereadConfig?: (() => ConfigSource) | undefined;
   readonly stopsWithStdin?: boolean;
   readonly joinTokenFile?: string | undefined;
   /**

@@ -15,6 +15,7 @@ import { queuedTracesMax } from '@lockstep/server/telemetry/tracing/limits';
 import { parseTraceParent } from '@lockstep/server/telemetry/tracing/trace-parent';
 import { TraceExporter, type TracesConfig } from '@lockstep/server/telemetry/tracing/traces';
 import { createTracesSchema } from '@lockstep/server/telemetry/tracing/traces-config';
+import { createLogger } from '@lockstep/server/telemetry/log';
 
 const [traceId, spanId] = ['0af7651916cd43dd8448eb211c80319c', 'b7ad6b7169203331'];
 const traceparent = `00-${traceId}-${spanId}-01`;
@@ -154,7 +155,7 @@ describe('trace export', () => {
       node: 'a',
       random: (size) => Buffer.alloc(size, 1),
       wallMs: () => Date.now(),
-      log: { info: () => undefined, error: (event, fields) => logged.push(JSON.stringify([event, fields])) },
+      log: createLogger({ node: 'node-1', wallMs: () => 0, write: (line) => logged.push(line) }),
     });
   const recordTrace = (traces: TraceExporter): void => {
     const trace = traces.begin(request);
@@ -187,7 +188,7 @@ describe('trace export', () => {
       await waitUntil(async () => traces.counts.sent + traces.counts.dropped === expected.sent + expected.dropped);
       expect(traces.counts).toEqual(expected);
     }
-    expect(logged).toEqual([expect.stringMatching(/^\["traces-not-sent".*the collector returned status 503/)]);
+    expect(logged).toEqual([expect.stringMatching(/"traces-not-sent".*the collector returned status 503/)]);
     await traces.close();
   });
 

@@ -10,6 +10,8 @@ import type { Terminal } from '../terminal.ts';
 /** Delay before retrying, for example while a database starts or the file is being corrected. */
 const retryDelayMs = 5_000;
 const leaderPollMs = 1_000;
+/** Failures logged as warnings before they become errors. Elections and starting databases cause a few. */
+const toleratedFailuresMax = 6;
 
 /**
  * Configures a new cluster from the cluster file, then revokes the initial root token. After a failure, rereads the
@@ -26,6 +28,7 @@ export async function applyClusterFileOnFirstStart(
   const environment = { VAULT_TOKEN: rootToken.revealText() };
   // Skip TLS verification, because this client connects to a listener in the same process.
   const api = createApiClient(resolveClientSettings({ address, tlsSkipVerify: true }, { ...terminal, environment }));
+  let failures = 0;
   for (;;) {
     try {
       const { data: seal } = await api.call('read', 'sys/seal-status');
@@ -35,7 +38,8 @@ export async function applyClusterFileOnFirstStart(
       }
       await setTimeout(leaderPollMs, undefined, { ref: false });
     } catch (error) {
-      log.error('first-start-retrying', { reason: error instanceof Error ? error.message : String(error) });
+      const level = ++failures > toleratedFailuresMax ? 'error' : 'warn';
+      log[level]('first-start-retrying', { reason: error instanceof Error ? error.message : String(error) });
       await setTimeout(retryDelayMs, undefined, { ref: false });
     }
   }

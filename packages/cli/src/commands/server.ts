@@ -9,6 +9,7 @@ import { readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
 import { formatJson } from '../output.ts';
 import { resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
+import type { ConfigSource } from '@lockstep/server/node/config';
 
 interface ServerOptions {
   readonly config?: string;
@@ -16,6 +17,8 @@ interface ServerOptions {
   readonly node?: string;
   readonly printConfig?: boolean;
   readonly joinTokenFile?: string;
+  readonly logLevel?: string;
+  readonly logFormat?: string;
 }
 
 /** Builds the `lockstep server` command, which runs one node. */
@@ -31,14 +34,20 @@ export function buildServerCommand(terminal: Terminal): Command {
     .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
     .addOption(new Option('--print-config', "with -f: print this node's configuration and exit").conflicts('config'))
     .option('--join-token-file <file>', 'join with this token if the data directory is empty')
+    .option('--log-level <level>', 'trace, debug, info, warn or error (default: info)')
+    .option('--log-format <format>', 'json, or standard for plain text (default: json)')
     .action(async (options: ServerOptions) => {
       if (options.printConfig === true) return terminal.print(formatJson(loadConfigSource(options).content));
-      const { config, file, joinTokenFile } = options;
-      const source = config ?? loadConfigSource(options);
+      const { config, file, joinTokenFile, logLevel, logFormat } = options;
+      const rereadConfig = (): ConfigSource => config ?? loadConfigSource(options);
+      const source = rereadConfig();
       const { runServer } = await import('@lockstep/server/main');
       const { describeStartFailure } = await import('@lockstep/server/node/start-failure');
       const running = runServer(source, {
         joinTokenFile,
+        logLevel,
+        logFormat,
+        rereadConfig,
         firstStart:
           file === undefined
             ? undefined

@@ -5,6 +5,7 @@ import type { Logger } from '../telemetry/log.ts';
 import { BallastFile } from './ballast.ts';
 import { HighWaterMarkFile } from './high-water-mark-file.ts';
 import { readQuarantineReason, writeQuarantineReason } from './quarantine-file.ts';
+import { logConsensusEvent } from '../telemetry/consensus-log.ts';
 
 /** Free disk space thresholds; see docs/operations/disk.md. */
 export interface DiskConfig {
@@ -48,7 +49,7 @@ export async function startDiskMonitoring(
     stopBytes: config.stopFreeBytes,
     freeBytes,
     clock: { setTimer },
-    log: (event, fields) => log.info(event, fields),
+    log: (event, fields) => logConsensusEvent(log, event, fields),
     onMeasured: (measured) => ballast.maybeCreate(measured),
   });
   opened.defer(() => space.stop());

@@ -4,7 +4,7 @@ import { isIssuedBy, type ParsedCertificate, parseCertificate } from '@lockstep/
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
 import { isRenewalDue, issueNodeCertificate } from '../features/cluster/cluster-ca.ts';
 import { certificateRenewalIntervalMs } from '../features/cluster/limits.ts';
-import { toErrorLogFields } from '../telemetry/log.ts';
+import { logTaskFailure } from '../telemetry/log.ts';
 import { NodeIdentityStore } from './bootstrap/node-identity.ts';
 import type { NodeContext } from './node-context.ts';
 import { createBootstrapCaReader } from './open-members.ts';
@@ -18,7 +18,7 @@ export function startCertificateRenewal(node: NodeContext, opened: AsyncDisposab
   let pending: Promise<void> | undefined;
   const check = (): Promise<void> => {
     pending ??= renewIfDue(node)
-      .catch((error: unknown) => node.log.error('certificate-renewal-failed', toErrorLogFields(error)))
+      .catch((error: unknown) => logTaskFailure(node.log, 'certificate-renewal-failed', error))
       .finally(() => {
         pending = undefined;
       });

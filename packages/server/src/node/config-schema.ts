@@ -34,6 +34,7 @@ import {
   createStaticListenerSchema,
 } from './listener-config.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';
+import { logFormatSchema, logLevelSchema } from '../telemetry/log-config.ts';
 
 /** Environment variables for running in a pod: the Kubernetes API server's address and the token directory. */
 const podVariables: readonly string[] = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_SERVICE_PORT', 'LOCKSTEP_POD_FILES'];
@@ -190,6 +191,10 @@ function commonKeys(context: ConfigContext) {
     pod_token_hosts: createListSchema(createPatternSchema(/^https:\/\/[^\s,]+$/, 'an HTTPS URL'))
       .nullish()
       .describe("Additional Kubernetes API servers that may receive the pod's service account token."),
+    log_level: logLevelSchema
+      .optional()
+      .describe('`trace`, `debug`, `info`, `warn` or `error`. Reloaded on SIGHUP. Default: `info`.'),
+    log_format: logFormatSchema.optional().describe('`json`, or `standard` for plain text. Default: `json`.'),
     traces: createTracesSchema(file, env).describe(
       'OpenTelemetry tracing. Overrides the `OTEL_*` environment variables.',
     ),
@@ -211,6 +216,7 @@ function toCommonConfig(given: z.output<z.ZodObject<ReturnType<typeof commonKeys
       ...Object.fromEntries(podVariables.map((name) => [name, env[name]])),
       pod_token_hosts: given.pod_token_hosts?.join(',') ?? '',
     },
+    log: { level: given.log_level, format: given.log_format },
     traces: given.traces,
     databasePlugins: given.database_plugins ?? [],
     pluginDirectory: given.plugin_directory,

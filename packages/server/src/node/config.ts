@@ -12,6 +12,7 @@ import type { AutoJoinConfig } from '../features/cluster/auto-join/protocol.ts';
 import type { TracesConfig } from '../telemetry/tracing/traces.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';
 import type { ProxyConfig } from '../listeners/connection-tracker.ts';
+import { type LogConfig, type LogFlags, readLogOverrides } from '../telemetry/log-config.ts';
 
 /** Absolute paths of PEM files. The files of `chain` are concatenated, leaf first. */
 export interface TlsFiles {
@@ -99,6 +100,7 @@ export interface NodeConfig {
   readonly isDev: boolean;
   /** Environment variables that describe the node's Kubernetes pod. */
   readonly environment: { readonly [name: string]: string | undefined };
+  readonly log?: LogConfig;
   /** Trace export settings. Undefined disables tracing. */
   readonly traces?: TracesConfig | undefined;
   /** External database plugins declared in the configuration; see docs/engines/database-plugins.md. */
@@ -159,4 +161,9 @@ export function readStartConfig(
   if (overrides.joinTokenFile !== undefined)
     throw new LockstepError('invalid-input', `${file}: members must not be given where the node is to join by a token`);
   return { kind: 'configured', config: parseConfig(createStaticNodeSchema(context), content, file) };
+}
+
+/** Reads the log settings that take precedence over the configuration file. */
+export function readLogFlagsAndEnvironment(flags: LogFlags): LogConfig {
+  return readLogOverrides(flags, process.env);
 }

@@ -33,7 +33,7 @@ export async function startListeners(
   };
   logCertificateValidityErrors(config, log, node.wallMs());
   if (config.http.allowsUnauthenticatedGenerateRoot === true)
-    log.info('unauthenticated-generate-root', { port: config.http.port });
+    log.warn('unauthenticated-generate-root', { port: config.http.port });
   const pages = config.hasConsole ? createConsoleHandler(consoleAssetsDirectory) : undefined;
   const { pendingWrites } = node;
   // On shutdown, once the listeners have drained, limit how long background work may wait for Raft.

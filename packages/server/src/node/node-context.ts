@@ -7,7 +7,7 @@ import { isExcludedFromCluster, createExcludedNodeError } from '../features/clus
 import { createCorruptStateError } from '@lockstep/storage/corruption-marker';
 import type { NodeConfig } from './config.ts';
 import type { Host } from '../request/host.ts';
-import type { Logger } from '../telemetry/log.ts';
+import type { RootLogger } from '../telemetry/log.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
 import type { SnapshotRestorer } from '../features/snapshots/restore/restore-snapshot.ts';
 import type { SnapshotSaver } from '../features/snapshots/save-snapshot.ts';
@@ -27,7 +27,7 @@ export interface NodeContext {
   readonly metrics: Metrics;
   /** Undefined if tracing is disabled. */
   readonly traces: TraceExporter | undefined;
-  readonly log: Logger;
+  readonly log: RootLogger;
   readonly wallMs: () => number;
   /** Returns the reason why this node's state is corrupt, or undefined if it is intact. */
   readonly stateCorruption: () => string | undefined;

@@ -20,6 +20,7 @@ import {
 } from '../features/snapshots/snapshot-routes.ts';
 import { vaultApiVersion, version } from '../version.ts';
 import { requireCapability } from '../request/require-capability.ts';
+import { matchLoggersRoute } from './log-routes.ts';
 
 type NodeRoute = (node: NodeContext, request: ApiRequest) => ApiResponse | Promise<ApiResponse>;
 
@@ -50,7 +51,9 @@ const routes: { readonly [operationAndPath: string]: NodeRoute } = {
 
 export function matchNodeRoute(request: Pick<ApiRequest, 'operation' | 'path'>): NodeRoute | undefined {
   const key = `${request.operation} ${request.path}`;
-  return Object.hasOwn(routes, key) ? routes[key] : (findSealManagementRoute(request) ?? matchSubscribeRoute(request));
+  return Object.hasOwn(routes, key)
+    ? routes[key]
+    : (findSealManagementRoute(request) ?? matchLoggersRoute(request) ?? matchSubscribeRoute(request));
 }
 
 function createFlatResponse(status: number, body: JsonObject): ApiResponse {

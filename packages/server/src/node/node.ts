@@ -11,10 +11,14 @@ import { findValidToken } from '../request/authenticate.ts';
 import { handleRequest } from '../request/request.ts';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { parseWrapTtl } from '../features/wrapping/wrap-reply.ts';
+import { requestsLoggedPerSecondMax } from '../telemetry/limits.ts';
+import type { Logger } from '../telemetry/log.ts';
+import { LogRateLimiter } from '../telemetry/log-rate-limiter.ts';
 
 /** Creates the request handler that the HTTP and gRPC listeners share. */
 export function createRequestHandler(node: NodeContext): (request: ApiRequest) => Promise<ApiResponse> {
   let inFlight = 0;
+  const logRequest = createRequestLog(node.log.named('request'));
   return async (request) => {
     const started = performance.now();
     const isOverLimit = inFlight >= requestsInFlightMax;
@@ -33,11 +37,23 @@ export function createRequestHandler(node: NodeContext): (request: ApiRequest) =
         code,
         seconds: (performance.now() - started) / 1000,
       });
+      logRequest(request, code, performance.now() - started);
       return reply;
     } finally {
       inFlight -= 1;
       node.metrics.requestEnded();
     }
+  };
+}
+
+/** Returns a function that logs a request at debug level. It omits the path, which may contain a token or password. */
+function createRequestLog(log: Logger): (request: ApiRequest, code: string, durationMs: number) => void {
+  const limiter = new LogRateLimiter(requestsLoggedPerSecondMax, 1_000);
+  return ({ requestId: request, operation, transport, remoteAddress: client }, code, durationMs) => {
+    const admitted = log.isEnabled('debug') ? limiter.admit(performance.now()) : undefined;
+    if (admitted === undefined) return;
+    const fields = { request, operation, transport, client, code, duration_ms: Math.round(durationMs) };
+    log.debug('request-completed', { ...fields, ...admitted });
   };
 }
 

@@ -4,7 +4,7 @@ import { rootNamespace } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { readAuditDevices, readAuditedHeaders } from '@lockstep/engine-system/audit/records';
 import type { NodeConfig } from './config.ts';
-import { toErrorLogFields, type Logger } from '../telemetry/log.ts';
+import { logTaskFailure, type Logger } from '../telemetry/log.ts';
 import { setTimer } from './open-consensus.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import { RequestAuditor } from '../request/request-auditor.ts';
@@ -56,9 +56,9 @@ export async function openAudit(options: {
         devices,
         host,
         node: consensus.status().id,
-        isReady: () => isReadable() && consensus.status().raft.leader !== undefined,
+        isReady: () => isReadable() && consensus.status().raft.leader !== 0,
         setTimer,
-        onFault: (error) => log.error('audit-heads-publish-failed', toErrorLogFields(error)),
+        onFault: (error) => logTaskFailure(log, 'audit-heads-publish-failed', error),
       });
       opened.defer(() => publisher.close());
     },

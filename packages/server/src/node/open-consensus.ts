@@ -11,11 +11,14 @@ import type { NodeConfig } from './config.ts';
 import type { DataDirectory } from '../disk/data-directory.ts';
 import { version } from '../version.ts';
 import type { DiskMonitoring } from '../disk/node-disk.ts';
-import type { Logger, LogFields } from '../telemetry/log.ts';
+import type { Logger } from '../telemetry/log.ts';
 import type { NodeStateMachine } from '../apply/state-machine.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
 import { listOtherMembers, createSnapshotSource } from '../features/snapshots/open-snapshots.ts';
 import type { RestoreInstaller } from '../features/snapshots/restore/restore-installer.ts';
+import { logConsensusEvent } from '../telemetry/consensus-log.ts';
+import { quorumCheckIntervalMs } from '../telemetry/limits.ts';
+import { QuorumLog } from '../telemetry/quorum-log.ts';
 
 interface ConsensusDependencies {
   readonly config: NodeConfig;
@@ -92,7 +95,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
       proveRefusal: (to, rejection) => events?.proveRefusal?.(to, rejection),
     },
     snapshot: createSnapshotSource({ machine, restores, log }),
-    log: ({ kind, node: peer, ...fields }) => log.info(`peer-${kind}`, omitUndefined({ peer, ...fields })),
+    log: ({ kind, ...fields }) => logConsensusEvent(log.named('raft'), `peer-${kind}`, fields),
   });
   driverResources.defer(() => peers.close());
   const consensus = startNode({
@@ -111,7 +114,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     isJoining: config.isJoining,
     incarnation: identity.incarnation,
     build: { supportedVersion: newestFactVersion, program: version },
-    log: (event, fields) => log.info(event, fields),
+    log: (event, fields) => logConsensusEvent(log.named('raft'), event, fields),
     onFatal,
     diskSpace: disk.diskSpace,
     memory: disk.memory,
@@ -125,10 +128,20 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
   return { consensus, pull: pullSnapshot };
 }
 
-function omitUndefined(fields: { readonly [name: string]: string | number | boolean | undefined }): LogFields {
-  const defined: { [name: string]: string | number | boolean } = {};
-  for (const [name, value] of Object.entries(fields)) if (value !== undefined) defined[name] = value;
-  return defined;
+/** Logs leader changes and the loss of quorum until `opened` is disposed. */
+export function startQuorumLog(consensus: ConsensusNode, log: Logger, opened: AsyncDisposableStack): void {
+  const quorumLog = new QuorumLog(log.named('raft'));
+  const timer = setInterval(() => {
+    const { raft, members, membership, membershipStatus } = consensus.status();
+    const leader = members.find(({ node }) => node === raft.leader)?.name || String(raft.leader);
+    quorumLog.check({
+      leader: raft.leader === 0 ? undefined : leader,
+      term: raft.term,
+      voters: membership.voters.length,
+      isParticipating: membershipStatus === 'member' && consensus.quarantine() === undefined,
+    });
+  }, quorumCheckIntervalMs);
+  opened.defer(() => clearInterval(timer));
 }
 
 /** Schedules `run` on the real clock and returns a function that cancels it. */

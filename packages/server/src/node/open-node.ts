@@ -13,7 +13,7 @@ import { getFreeDiskBytes, startDiskMonitoring } from '../disk/node-disk.ts';
 import { startEventDelivery } from './open-events.ts';
 import { Host } from '../request/host.ts';
 import { stateFsyncIntervalMs } from '../limits.ts';
-import { toErrorLogFields, type Logger } from '../telemetry/log.ts';
+import { logTaskFailure, toErrorLogFields, type Logger, type RootLogger } from '../telemetry/log.ts';
 import { NodeStateMachine } from '../apply/state-machine.ts';
 import { AuditedAutopilotHost, createSystemStateGetter } from '../features/cluster/audited-autopilot-host.ts';
 import { createBootstrapCaReader } from './open-members.ts';
@@ -25,7 +25,7 @@ import { stepDown } from './step-down.ts';
 import { startListeners } from './listen.ts';
 import { autoInitialize } from './initialize-node.ts';
 import type { NodeContext } from './node-context.ts';
-import { hasPeers, openConsensus, openRaftLog, setTimer } from './open-consensus.ts';
+import { hasPeers, openConsensus, openRaftLog, setTimer, startQuorumLog } from './open-consensus.ts';
 import {
   type RestoreServices,
   openRestoreServices,
@@ -37,13 +37,11 @@ import { PendingWrites } from '../apply/pending-writes.ts';
 import { CeremonyRequestHandler } from '../features/seals/ceremony-rpc.ts';
 import { createAutoSeals } from '../features/seals/open-seals.ts';
 import { SealController } from '../apply/seal-controller.ts';
-import { ScheduledJobWorker } from '../features/scheduler/scheduled-job-worker.ts';
+import { startLeaderJobs } from './leader-jobs.ts';
 import { AutoUnsealer } from '../features/seals/auto-unsealer.ts';
 import { TraceExporter } from '../telemetry/tracing/traces.ts';
 import { recordRootToken } from '../features/seals/record-root-token.ts';
 import { startKeyManagement } from '../features/seals/start-key-management.ts';
-import { newSweepCursor, sweepExpiredRecords } from '../features/cleanup/sweep.ts';
-import { ExpirySweeper } from '../features/cleanup/sweeper.ts';
 import { markStateMissing } from '@lockstep/storage/corruption-marker';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
 import { StateScrubber } from '@lockstep/storage/state-scrubber';
@@ -74,7 +72,7 @@ export interface RunningNode {
  */
 export async function openNode(
   config: NodeConfig,
-  log: Logger,
+  log: RootLogger,
   onFatal: (error: unknown) => void,
   system: Partial<ClockAndDiskProbes> = {},
 ): Promise<RunningNode> {
@@ -97,7 +95,7 @@ export interface ClockAndDiskProbes {
 
 interface NodeDependencies extends ClockAndDiskProbes {
   readonly config: NodeConfig;
-  readonly log: Logger;
+  readonly log: RootLogger;
   readonly onFatal: (error: unknown) => void;
   readonly metrics: Metrics;
   /** Resources to close, in reverse order, on shutdown or a failed start. */
@@ -123,14 +121,13 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   };
   const components = await openMachine(dependencies, { directory, canResetState: isMultiNode }, callbacks);
   const { state, sealController, unsealer, machine, snapshots } = components;
-  const { dataDirectory, disk: diskConfig } = config;
-  const diskParts = [directory.stateDirectory];
-  const disk = await startDiskMonitoring(
-    { directory: dataDirectory, subdirectories: diskParts, config: diskConfig, log, setTimer, freeBytes },
-    opened,
-  );
+  const diskPaths = { directory: config.dataDirectory, subdirectories: [directory.stateDirectory] };
+  const diskOptions = { ...diskPaths, config: config.disk, log: log.named('storage'), setTimer, freeBytes };
+  const disk = await startDiskMonitoring(diskOptions, opened);
   const autopilot = createAutopilot(components, log);
-  const ceremonyHandler = new CeremonyRequestHandler((error) => log.error('ceremony-fault', toErrorLogFields(error)));
+  const ceremonyHandler = new CeremonyRequestHandler((error) =>
+    log.named('seal').error('ceremony-fault', toErrorLogFields(error)),
+  );
   const { consensus, pull } = await openConsensus({
     ...dependencies,
     onHostRequest: ceremonyHandler.onHostRequest,
@@ -150,7 +147,7 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   callbacks.corrupt = () => consensus.refetchState();
   callbacks.unsealed = () => {
     machine.restoreTime();
-    log.info('unsealed');
+    log.named('seal').info('unsealed');
     snapshots.restores.wake();
     consensus.resumeApply();
   };
@@ -172,7 +169,7 @@ function createAutopilot({ state, sealController, snapshots }: StateComponents, 
     isRestoring: () => snapshots.restores.pending !== undefined,
     newId: randomUUID,
     nowMs: () => performance.now(),
-    log,
+    log: log.named('raft'),
   });
 }
 
@@ -185,7 +182,7 @@ function createScrubber(
     isUnsealed: () => !sealController.isSealed,
     nowMs: () => performance.now(),
     setTimer,
-    onFault: (error) => log.error('scrub-failed', toErrorLogFields(error)),
+    onFault: (error) => logTaskFailure(log.named('storage'), 'scrub-failed', error),
   });
 }
 
@@ -284,13 +281,14 @@ async function openStateDatabase(
     // A node with peers can discard a corrupt state and fetch a new one. A single node must keep it for repair.
     resetIfCorrupt: canResetState,
     onCorruption: (reason) => {
-      log.error('state-corrupt', { reason });
+      log.named('storage').error('state-corrupt', { reason });
       callbacks.corrupt();
     },
-    onSnapshotFailure: (error) => log.error('snapshot-failed', toErrorLogFields(error)),
+    onSnapshotFailure: (error) => logTaskFailure(log.named('storage'), 'snapshot-failed', error),
   });
   opened.defer(() => state.close());
-  if (state.integrity.corruption !== undefined) log.error('state-corrupt', { reason: state.integrity.corruption });
+  if (state.integrity.corruption !== undefined)
+    log.named('storage').error('state-corrupt', { reason: state.integrity.corruption });
   return state;
 }
 
@@ -307,7 +305,7 @@ interface ServiceDependencies {
   readonly consensus: ConsensusNode;
   readonly scrubber: StateScrubber;
   readonly autopilot: AuditedAutopilotHost;
-  readonly log: Logger;
+  readonly log: RootLogger;
   readonly wallMs: () => number;
   readonly metrics: Metrics;
   readonly opened: AsyncDisposableStack;
@@ -317,7 +315,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   const { config, state, pendingWrites, sealController, consensus, log, wallMs, metrics, opened } = dependencies;
   const offload = new WorkerPool();
   opened.defer(() => offload.close());
-  const { audit, auditRoutes, startHeadPublisher } = await openAudit(dependencies);
+  const { audit, auditRoutes, startHeadPublisher } = await openAudit({ ...dependencies, log: log.named('audit') });
   const resourceCache = new MountResourceCache((error) => log.error('close-failed', toErrorLogFields(error)));
   opened.defer(() => resourceCache.close());
   const members = { ...config, readBootstrapCa: createBootstrapCaReader(config) };
@@ -334,7 +332,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     clusterId: config.clusterId,
     features: (created) => registerFeatures(created, { consensus, auditRoutes, plugins: config, members }),
     logFault: (error, request) =>
-      log.error('request-fault', { request: request.requestId, ...toErrorLogFields(error) }),
+      log.named('request').error('request-fault', { request: request.requestId, ...toErrorLogFields(error) }),
   });
   dependencies.autopilot.connect(host);
   startHeadPublisher(host);
@@ -359,7 +357,8 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   };
   startKeyManagement(node, { ...dependencies, setTimer });
   const { http, grpc, reloadCertificates } = await startListeners(node, opened, () => Date.now());
-  startStateSync({ state, consensus, opened });
+  startStateSync(dependencies);
+  startQuorumLog(consensus, log, opened);
   log.info('listening', { http: http.port, grpc: grpc.port, peer: config.peer.port });
   return {
     httpPort: http.port,
@@ -402,39 +401,14 @@ function openTraces({ config, log, wallMs, metrics, opened }: ServiceDependencie
   return traces;
 }
 
-function startStateSync({
-  state,
-  consensus,
-  opened,
-}: Pick<ServiceDependencies, 'state' | 'consensus' | 'opened'>): void {
+function startStateSync({ state, consensus, log, opened }: ServiceDependencies): void {
   const syncing = setInterval(
-    () => void state.sync().then((index) => consensus.stateSynced(index)),
+    () =>
+      void state.sync().then((index) => {
+        log.named('storage').trace('state-synced', { index });
+        consensus.stateSynced(index);
+      }),
     stateFsyncIntervalMs,
   );
   opened.defer(() => clearInterval(syncing));
-}
-
-/** Starts the leader's background work: removing expired records and running scheduled jobs. */
-function startLeaderJobs(
-  options: Pick<ServiceDependencies, 'sealController' | 'consensus' | 'log' | 'opened'> & { readonly host: Host },
-): {
-  readonly sweeper: ExpirySweeper;
-  readonly due: ScheduledJobWorker;
-} {
-  const { host, log, opened } = options;
-  const cursor = newSweepCursor();
-  const isDue = (): boolean => !options.sealController.isSealed && options.consensus.status().raft.role === 'leader';
-  const sweeper = new ExpirySweeper({
-    shouldRun: isDue,
-    sweep: (deadline) => sweepExpiredRecords(host, deadline, cursor),
-    onFault: (error) => log.error('sweep-failed', toErrorLogFields(error)),
-  });
-  opened.defer(() => sweeper.close());
-  const due = new ScheduledJobWorker({
-    host,
-    shouldRun: isDue,
-    onFault: (error) => log.error('scheduled-job-failed', toErrorLogFields(error)),
-  });
-  opened.defer(() => due.close());
-  return { sweeper, due };
 }

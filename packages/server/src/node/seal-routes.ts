@@ -108,7 +108,7 @@ export async function seal(node: NodeContext, request: ApiRequest): Promise<ApiR
   await requireCapability(node, request, ['update', 'sudo']);
   node.consensus.transferLeader();
   node.sealController.sealManually();
-  node.log.info('sealed', { reason: 'requested' });
+  node.log.named('seal').info('sealed', { reason: 'requested' });
   return { kind: 'reply', requestId: request.requestId, reply: {} };
 }
 

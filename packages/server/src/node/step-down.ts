@@ -11,5 +11,5 @@ export async function stepDown(consensus: ConsensusNode, log: Logger): Promise<v
     setTimeout(resolve, waitMsMax, 'timed-out').unref();
     consensus.requestLeaderTransfer(undefined, ({ kind }) => resolve(kind));
   });
-  log.info('leadership-transfer', { outcome });
+  log.named('raft').info('leadership-transfer', { outcome });
 }

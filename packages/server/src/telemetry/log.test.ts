@@ -55,7 +55,7 @@ test('writes one JSON line per event synchronously and redacts secrets', () => {
   const secret = Secret.fromText(canary);
   log.info('started');
   log.error('failed', { text: 'a\n"%s', secret, nested: [secret] } as never);
-  const common = { time: '1970-01-01T00:00:00.000Z', node: 'a' };
+  const common = { time: '1970-01-01T00:00:00.000Z', node: 'a', logger: 'core' };
   expect(lines.join('')).toMatch(/^(.+\n){2}$/);
   expect(lines.map((line) => JSON.parse(line))).toEqual([
     { ...common, level: 'info', event: 'started' },

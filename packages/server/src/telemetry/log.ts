@@ -1,34 +1,98 @@
-import { assertionPrefix, LockstepError } from '@lockstep/contract/errors';
+import { assertionPrefix, type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { pino } from 'pino';
+import { formatLogLine, type LogFormat } from './log-format.ts';
+import { isLevelEnabled, LoggerLevels, type LoggerName, type LogLevel } from './log-levels.ts';
+import { LogTail } from './log-tail.ts';
 
-export type LogFields = { readonly [name: string]: string | number | boolean };
+/** Fields of a log event. They must not contain secrets. Undefined fields are omitted. */
+export type LogFields = { readonly [name: string]: string | number | boolean | undefined };
 
-/** The operational log: one JSON line per event on standard error. Fields must not contain secrets. */
+type LogMethod = (event: string, fields?: LogFields) => void;
+
+/** The operational log: one line per event. */
 export interface Logger {
-  readonly info: (event: string, fields?: LogFields) => void;
-  readonly error: (event: string, fields?: LogFields) => void;
+  /** Logs a failure that needs an operator. Restarts, elections, upgrades and restores must not cause one. */
+  readonly error: LogMethod;
+  /** Logs an unusual condition that the node tolerates or retries. */
+  readonly warn: LogMethod;
+  /** Logs a routine change, such as a new leader. */
+  readonly info: LogMethod;
+  /** Logs single requests and background tasks. */
+  readonly debug: LogMethod;
+  /** Logs periodic activity. */
+  readonly trace: LogMethod;
+  /** Returns whether an event of this level would reach the output or a monitor. */
+  readonly isEnabled: (level: LogLevel) => boolean;
+  /** Returns the logger of a subsystem. */
+  readonly named: (name: LoggerName) => Logger;
 }
 
+/** The `core` logger of a node, with the state that all of the node's loggers share. */
+export interface RootLogger extends Logger {
+  readonly levels: LoggerLevels;
+  readonly format: LogFormat;
+  readonly tail: LogTail;
+}
+
+/** Creates a node's logger, by default at level `info` in JSON. `write` receives each line, with its newline. */
 export function createLogger(options: {
   readonly node: string;
+  readonly level?: LogLevel | undefined;
+  readonly format?: LogFormat | undefined;
   readonly wallMs: () => number;
   readonly write: (line: string) => void;
-}): Logger {
-  const { node, wallMs, write } = options;
-  const logger = pino(
+}): RootLogger {
+  const { node, format = 'json', wallMs, write } = options;
+  const levels = new LoggerLevels(options.level ?? 'info');
+  const tail = new LogTail();
+  let line = '';
+  const encoder = pino(
     {
       base: null,
+      level: 'trace',
       timestamp: () => `,"time":"${new Date(wallMs()).toISOString()}"`,
       formatters: { level: (level) => ({ level }) },
     },
     // Use a custom writer. pino's default writer retries synchronously if the pipe is full, which blocks the event
     // loop.
-    { write },
+    {
+      write: (encoded) => {
+        line = encoded;
+      },
+    },
   );
-  return {
-    info: (event, fields) => logger.info({ node, event, ...fields }),
-    error: (event, fields) => logger.error({ node, event, ...fields }),
+  const named = (logger: LoggerName): Logger => {
+    const isWritten = (level: LogLevel): boolean => isLevelEnabled(level, levels.get(logger));
+    const isEnabled = (level: LogLevel): boolean => isWritten(level) || tail.accepts(level);
+    const at =
+      (level: LogLevel): LogMethod =>
+      (event, fields) => {
+        if (!isEnabled(level)) return;
+        encoder[level]({ node, logger, event, ...fields });
+        if (isWritten(level)) write(formatLogLine(line, format));
+        tail.append(level, line);
+      };
+    const [error, warn, info, debug, trace] = [at('error'), at('warn'), at('info'), at('debug'), at('trace')];
+    return { error, warn, info, debug, trace, isEnabled, named };
   };
+  return { ...named('core'), levels, format, tail };
+}
+
+/** Errors that elections, restarts, restores and sealing cause. */
+const transientCodes: ReadonlySet<ErrorCode> = new Set([
+  'contended',
+  'deadline-exceeded',
+  'failed-precondition',
+  'no-leader',
+  'outcome-unknown',
+  'sealed',
+  'unavailable',
+]);
+
+/** Logs the failure of a task that will be retried: as a warning if the cause is transient, or else as an error. */
+export function logTaskFailure(log: Logger, event: string, error: unknown): void {
+  if (error instanceof LockstepError && transientCodes.has(error.code)) log.warn(event, { error: error.message });
+  else log.error(event, toErrorLogFields(error));
 }
 
 /**

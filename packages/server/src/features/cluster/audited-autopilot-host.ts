@@ -8,7 +8,7 @@ import type { AutopilotSettings } from '@lockstep/engine-system/facts.generated'
 import type { RequestAuditWriter } from '../../request/request-auditor.ts';
 import type { Host } from '../../request/host.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
+import { logTaskFailure, toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { AutopilotCounts } from '../../telemetry/metrics/metric-rows.ts';
 
@@ -67,7 +67,7 @@ export class AuditedAutopilotHost implements AutopilotHost {
 
   begin(step: AutopilotStep, proceed: (isAllowed: boolean) => void): void {
     const lines = this.#begin(step).catch((error: unknown) => {
-      this.#options.log.error('autopilot-step-not-started', toErrorLogFields(error));
+      logTaskFailure(this.#options.log, 'autopilot-step-not-started', error);
       return undefined;
     });
     this.#lines.set(step, lines);

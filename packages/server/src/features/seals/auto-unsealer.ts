@@ -21,7 +21,7 @@ export class AutoUnsealer {
     readonly setTimer: (ms: number, run: () => void) => () => void;
   }) {
     this.#sealController = options.sealController;
-    this.#log = options.log;
+    this.#log = options.log.named('seal');
     this.#setTimer = options.setTimer;
   }
 

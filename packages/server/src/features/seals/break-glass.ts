@@ -48,7 +48,7 @@ export async function handleBreakGlass(
     const encrypted = await seal.wrap(token, buildSealContext(key), AbortSignal.timeout(unsealTimeoutMs));
     const settings = { token, displayName: 'break-glass', ttlSeconds: breakGlassTokenTtlSeconds };
     (await recordRootToken(host, nowMs, settings)).wipe();
-    log.info('break-glass-token-issued', { request: request.requestId, seal: name });
+    log.named('seal').warn('break-glass-token-issued', { request: request.requestId, seal: name });
     const data = { encrypted_token: Buffer.from(encrypted).toString('base64') };
     return { kind: 'reply', requestId: request.requestId, reply: { data } };
   } finally {

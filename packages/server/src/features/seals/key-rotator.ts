@@ -46,8 +46,8 @@ export class KeyRotator {
       if (this.#isDue()) await this.#rotate();
     } catch (error) {
       // If leadership or the quorum was lost, the next leader retries the rotation.
-      if (error instanceof LockstepError) log.info('keyring-not-rotated', { reason: error.message });
-      else log.error('keyring-not-rotated', toErrorLogFields(error));
+      if (error instanceof LockstepError) log.named('seal').warn('keyring-not-rotated', { reason: error.message });
+      else log.named('seal').error('keyring-not-rotated', toErrorLogFields(error));
     }
   }
 
@@ -76,7 +76,7 @@ export class KeyRotator {
     const caller = { accessor: '', displayName: 'autopilot', policies: [] };
     await lines.request({ caller, mount: { engine: { kind: 'system' }, view: { path: 'sys/' } } });
     await rotateKeyring(this.#deps, wallMs);
-    log.info('keyring-rotated', { reason: 'due' });
+    log.named('seal').info('keyring-rotated', { reason: 'due' });
     await lines.response({});
   }
 }

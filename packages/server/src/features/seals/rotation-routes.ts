@@ -37,7 +37,7 @@ function buildResponse(request: ApiRequest, data?: JsonObject): ApiResponse {
 async function rotate(node: SealContext, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['update', 'sudo']);
   await rotateKeyring(node, node.wallMs);
-  node.log.info('keyring-rotated', { reason: 'requested' });
+  node.log.named('seal').info('keyring-rotated', { reason: 'requested' });
   return buildResponse(request);
 }
 
@@ -57,7 +57,7 @@ async function rotateRoot(node: SealContext, request: ApiRequest): Promise<ApiRe
     }),
   );
   await rotateKeyring(node, node.wallMs);
-  node.log.info('root-key-rotated');
+  node.log.named('seal').info('root-key-rotated');
   return buildResponse(request);
 }
 

@@ -51,7 +51,7 @@ export class SealHealthMonitor {
           (await unwrapRootKeyWithAutoSeal({ clusterId, guarded }, seal, signal)).wipe();
         } catch (error) {
           if (!this.#closing.signal.aborted)
-            this.#deps.log.error('seal-failing', { seal: seal.name, ...toErrorLogFields(error) });
+            this.#deps.log.named('seal').error('seal-failing', { seal: seal.name, ...toErrorLogFields(error) });
         }
       }),
     );

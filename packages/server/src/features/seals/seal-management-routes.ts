@@ -86,7 +86,7 @@ async function add(node: SealContext, request: ApiRequest, name: string): Promis
       return [guarded, ...seals.filter((other) => other.name !== name)].sort(sharesLast);
     }),
   );
-  log.info('seal-added', { seal: name });
+  log.named('seal').info('seal-added', { seal: name });
   return {};
 }
 
@@ -107,7 +107,7 @@ async function addShares(node: SealContext, request: ApiRequest): Promise<Reply>
       return [...current.seals, guard.guarded];
     }),
   );
-  node.log.info('seal-added', { seal: shamirSealType });
+  node.log.named('seal').info('seal-added', { seal: shamirSealType });
   const texts = newShares.map(formatShare);
   return { data: { keys: texts.map(({ hex }) => hex), keys_base64: texts.map(({ base64 }) => base64) } };
 }
@@ -152,7 +152,7 @@ async function remove(node: SealContext, name: string): Promise<Reply> {
     rootKey.wipe();
     await rotateKeyring(node, wallMs);
   }
-  log.info('seal-removed', { seal: name });
+  log.named('seal').info('seal-removed', { seal: name });
   if (!keepsShares || name === shamirSealType) return {};
   const warning = `Anyone with access to "${name}" can still decrypt older copies of the log, and the root key in them. Rekey to replace it.`;
   return { warnings: [warning] };

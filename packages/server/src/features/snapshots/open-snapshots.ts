@@ -3,7 +3,7 @@ import type { ConsensusNode, NodeStatusWithMetrics } from '@lockstep/core/node';
 import type { SnapshotDownloader, SnapshotSource } from '@lockstep/core/peers/snapshot-transfer';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import type { Host } from '../../request/host.ts';
-import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
+import { logTaskFailure, type Logger } from '../../telemetry/log.ts';
 import type { NodeStateMachine } from '../../apply/state-machine.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
 import { MembershipCarryover, type MembershipCarryoverOptions } from './restore/membership-carryover.ts';
@@ -39,10 +39,10 @@ export async function openRestoreServices(options: {
     state,
     sealer: () => sealController.barrier.snapshots(),
     onRestored: (restored) => {
-      log.info('restored', { index: restored.index, saved: restored.restore.savedId });
+      log.named('storage').info('restored', { index: restored.index, saved: restored.restore.savedId });
       onRestored(restored);
     },
-    onFailure: (error) => log.error('restore-failed', toErrorLogFields(error)),
+    onFailure: (error) => logTaskFailure(log.named('storage'), 'restore-failed', error),
     setTimer,
     nowMs: () => performance.now(),
   });
@@ -61,7 +61,7 @@ export function createSnapshotSource(options: {
       const request = parseRestoreResource(id);
       if (request === undefined) return machine.readSnapshot({ id, offset, bytesMax }, done);
       restores.read(request, { offset, bytesMax }).then(done, (error: unknown) => {
-        log.error('restore-failed', toErrorLogFields(error));
+        logTaskFailure(log.named('storage'), 'restore-failed', error);
         done(undefined);
       });
     },
@@ -123,7 +123,7 @@ export function createSnapshotServices(
     listMembers: () => listMemberIds(consensus.status().membership),
     readBootstrapCa,
     setTimer: deps.setTimer,
-    onFault: (error) => deps.log.error('restore-failed', toErrorLogFields(error)),
+    onFault: (error) => logTaskFailure(deps.log.named('storage'), 'restore-failed', error),
   });
   deps.opened.defer(() => carryover.close());
   const restorer = new SnapshotRestorer({

@@ -21,7 +21,7 @@ export async function handleSnapshotSave(node: SnapshotContext, request: ApiRequ
   await requireCapability(node, request, ['read', 'sudo']);
   const { saved, close, ...file } = await node.saver.save();
   const { bytes, chunks } = createSnapshotArchive(file);
-  node.log.info('snapshot-saved', { index: saved.index, bytes });
+  node.log.named('storage').info('snapshot-saved', { index: saved.index, bytes });
   const fileName = `lockstep-${saved.clusterId.slice(0, 8)}-${saved.index}.snapshot`;
   return {
     kind: 'stream',
@@ -61,7 +61,7 @@ async function replaceState(node: SnapshotContext, request: ApiRequest, force: b
     verifiedId,
     signal,
   });
-  node.log.info('restore-committed', { index, snapshot: saved.index, force });
+  node.log.named('storage').info('restore-committed', { index, snapshot: saved.index, force });
   return {
     kind: 'reply',
     requestId,

@@ -58,7 +58,7 @@ export async function joinCluster(
         return identity;
       } catch (error) {
         if (!(error instanceof LockstepError) || !isRetryable(error)) throw error;
-        log.info('join-refused', { by: address, reason: error.message });
+        log.warn('join-refused', { by: address, reason: error.message });
       }
     }
     if (wallMs() > token.expiresMs)

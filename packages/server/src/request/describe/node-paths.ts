@@ -20,6 +20,11 @@ export const metricsFields: FieldSpecs<{ readonly format: string }> = {
   }),
 } as const;
 
+/** Fields of `sys/loggers` and `sys/loggers/:name`. */
+export const loggerFields: FieldSpecs<{ readonly level: string }> = {
+  level: textField({ description: 'Log level: trace, debug, info, warn or error', required: true }),
+} as const;
+
 const route = createRouteFactory<Uint8Array>();
 
 type Row = readonly [Operation, path: string, summary: string, 'public' | 'sudo' | 'token', Fields?];
@@ -62,6 +67,12 @@ const rows: readonly Row[] = [
   ['read', 'key-status', 'Read the version and installation time of the active encryption key', 'token'],
   ['read', 'host-info', "Read this node's processors, memory and data disk", 'token'],
   ['read', 'config/state/sanitized', "Read this node's configuration, without secrets", 'token'],
+  ['read', 'loggers', "Read the levels of this node's loggers", 'token'],
+  ['write', 'loggers', "Set the level of all of this node's loggers", 'token', loggerFields],
+  ['delete', 'loggers', "Revert all of this node's loggers to the configured level", 'token'],
+  ['read', 'loggers/:name', 'Read the level of a logger', 'token'],
+  ['write', 'loggers/:name', 'Set the level of a logger', 'token', loggerFields],
+  ['delete', 'loggers/:name', 'Revert a logger to the configured level', 'token'],
   ['read', 'seals', 'List the configured seals', 'token'],
   ['write', 'seals/:name', 'Add a seal', 'sudo'],
   ['delete', 'seals/:name', 'Remove a seal', 'sudo'],

@@ -151,6 +151,6 @@ export class TraceExporter {
     const nowMs = performance.now();
     if (nowMs - this.#failureLoggedMs < traceFailureLogIntervalMs || this.#stopping.signal.aborted) return;
     this.#failureLoggedMs = nowMs;
-    this.#options.log.error('traces-not-sent', { dropped: this.#dropped, ...toErrorLogFields(error) });
+    this.#options.log.warn('traces-not-sent', { dropped: this.#dropped, ...toErrorLogFields(error) });
   }
 }

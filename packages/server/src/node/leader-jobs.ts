@@ -1,0 +1,36 @@
+import { newSweepCursor, sweepExpiredRecords } from '../features/cleanup/sweep.ts';
+import { ExpirySweeper } from '../features/cleanup/sweeper.ts';
+import { ScheduledJobWorker } from '../features/scheduler/scheduled-job-worker.ts';
+import { toErrorLogFields } from '../telemetry/log.ts';
+import type { NodeContext } from './node-context.ts';
+
+/** Starts the leader's background work: removing expired records and running scheduled jobs. */
+export function startLeaderJobs(
+  options: Pick<NodeContext, 'sealController' | 'consensus' | 'log' | 'host'> & {
+    readonly opened: AsyncDisposableStack;
+  },
+): {
+  readonly sweeper: ExpirySweeper;
+  readonly due: ScheduledJobWorker;
+} {
+  const { host, log, opened } = options;
+  const cursor = newSweepCursor();
+  const isDue = (): boolean => !options.sealController.isSealed && options.consensus.status().raft.role === 'leader';
+  const sweeper = new ExpirySweeper({
+    shouldRun: isDue,
+    sweep: async (deadline) => {
+      const swept = await sweepExpiredRecords(host, deadline, cursor);
+      if (swept.keys > 0) log.named('storage').debug('expired-records-deleted', { keys: swept.keys });
+      return swept;
+    },
+    onFault: (error) => log.error('sweep-failed', toErrorLogFields(error)),
+  });
+  opened.defer(() => sweeper.close());
+  const due = new ScheduledJobWorker({
+    host,
+    shouldRun: isDue,
+    onFault: (error) => log.error('scheduled-job-failed', toErrorLogFields(error)),
+  });
+  opened.defer(() => due.close());
+  return { sweeper, due };
+}

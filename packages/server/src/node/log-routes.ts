@@ -1,0 +1,54 @@
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { parseFields } from '@lockstep/contract/fields';
+import type { ApiRequest, ApiResponse } from '../request/api-request.ts';
+import { loggerFields } from '../request/describe/node-paths.ts';
+import { requireCapability } from '../request/require-capability.ts';
+import { type LoggerName, loggerNames, type LogLevel, logLevels, parseLogLevel } from '../telemetry/log-levels.ts';
+import type { NodeContext } from './node-context.ts';
+
+const loggersPath = /^sys\/loggers(?:\/(.+))?$/;
+
+/** Returns the handler for `sys/loggers` or `sys/loggers/:name`, or undefined for any other request. */
+export function matchLoggersRoute({
+  operation,
+  path,
+}: Pick<ApiRequest, 'operation' | 'path'>):
+  | ((node: NodeContext, request: ApiRequest) => Promise<ApiResponse>)
+  | undefined {
+  if (!loggersPath.test(path)) return undefined;
+  if (operation === 'read') return readLevels;
+  return operation === 'write' || operation === 'delete' ? changeLevels : undefined;
+}
+
+async function readLevels(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
+  await requireCapability(node, request, ['read']);
+  const data = Object.fromEntries(selectLoggers(request).map((name) => [name, node.log.levels.get(name)]));
+  return { kind: 'reply', requestId: request.requestId, reply: { data } };
+}
+
+async function changeLevels(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
+  const isRevert = request.operation === 'delete';
+  await requireCapability(node, request, [isRevert ? 'delete' : 'update']);
+  const level = isRevert ? undefined : requireLogLevel('level', parseFields(loggerFields, request.data).values.level);
+  const names = selectLoggers(request);
+  if (names.length === 0)
+    throw new LockstepError('invalid-input', `logger not found; choose from ${loggerNames.join(', ')}`);
+  const { levels } = node.log;
+  node.log.info('log-level-changed', { loggers: names.join(','), to: level ?? levels.configured });
+  for (const name of names) {
+    if (level === undefined) levels.revert(name);
+    else levels.override(name, level);
+  }
+  return { kind: 'reply', requestId: request.requestId, reply: {} };
+}
+
+function selectLoggers({ path }: ApiRequest): readonly LoggerName[] {
+  const selected = loggersPath.exec(path)?.[1];
+  return loggerNames.filter((name) => selected === undefined || name === selected);
+}
+
+function requireLogLevel(field: string, text: string): LogLevel {
+  const level = parseLogLevel(text);
+  if (level === undefined) throw fieldError(field, `must be one of ${logLevels.join(', ')}`);
+  return level;
+}

@@ -1,0 +1,48 @@
+import { recentLogCharactersMax } from './limits.ts';
+import { isLevelEnabled, type LogLevel } from './log-levels.ts';
+
+interface LogSubscriber {
+  readonly level: LogLevel;
+  readonly onLine: (jsonLine: string) => void;
+}
+
+/**
+ * Keeps the latest log lines of level `info` and above, and passes new lines to subscribers. Neither depends on the
+ * level of the node's output.
+ */
+export class LogTail {
+  readonly #subscribers = new Set<LogSubscriber>();
+  readonly #recent: string[] = [];
+  #recentCharacters = 0;
+
+  get subscriberCount(): number {
+    return this.#subscribers.size;
+  }
+
+  /** Returns whether a line of this level would be kept or passed to a subscriber. */
+  accepts(level: LogLevel): boolean {
+    if (isLevelEnabled(level, 'info')) return true;
+    for (const subscriber of this.#subscribers) if (isLevelEnabled(level, subscriber.level)) return true;
+    return false;
+  }
+
+  append(level: LogLevel, jsonLine: string): void {
+    for (const subscriber of this.#subscribers)
+      if (isLevelEnabled(level, subscriber.level)) subscriber.onLine(jsonLine);
+    if (!isLevelEnabled(level, 'info')) return;
+    this.#recent.push(jsonLine);
+    this.#recentCharacters += jsonLine.length;
+    while (this.#recentCharacters > recentLogCharactersMax) this.#recentCharacters -= this.#recent.shift()?.length ?? 0;
+  }
+
+  /** Returns the latest JSON lines, oldest first. */
+  listRecent(): readonly string[] {
+    return [...this.#recent];
+  }
+
+  /** Passes new lines to `subscriber`, which must not log. Returns a function that unsubscribes. */
+  subscribe(subscriber: LogSubscriber): () => void {
+    this.#subscribers.add(subscriber);
+    return () => void this.#subscribers.delete(subscriber);
+  }
+}
