@@ -6,6 +6,8 @@ packages:
 catalog:
   '@grpc/grpc-js': 1.14.7
   '@grpc/proto-loader': 0.8.1
+  '@grpc/reflection': 1.0.4
+  '@bufbuild/buf': 1.76.0
   jose: 6.3.1
   bcryptjs: 3.0.3
   ldapts: 9.2.0
@@ -66,3 +68,4 @@ allowBuilds:
   ssh2: false
   protobufjs: false
   '@biomejs/biome': false
+  '@bufbuild/buf': false

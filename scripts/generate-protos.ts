@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import protobuf from 'protobufjs';
+import { writeApiFiles } from './generate-api.ts';
 import { loadProtos, listProtoFiles } from './proto-lock.ts';
 import { repositoryRoot } from './source-tree.ts';
 
@@ -44,6 +45,7 @@ type AddImport = (path: string, names: string) => void;
 
 export function writeProtoModules(): void {
   for (const [path, source] of generateProtoModules()) writeFileSync(join(repositoryRoot, path), source);
+  writeApiFiles();
 }
 
 /** Returns the source of one module per proto package, by path from the repository root. */

@@ -59,7 +59,7 @@ export const systemTests: Tasks = {
 /** The names that `npm run generate` accepts. */
 export const generatorTasks: Tasks = {
   engine: { file: 'scripts/new.ts', args: ['engine'], summary: 'Create and register a new engine package' },
-  protos: { file: 'scripts/generate-protos.ts', summary: 'Update the types and codecs of facts and records' },
+  protos: { file: 'scripts/generate-protos.ts', summary: 'Update the files that are generated from protos/' },
   'api-docs': {
     file: vitest,
     args: ['run', 'test/docs/api-page.test.ts', '--update'],

@@ -57,6 +57,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
     'test/integration/audit/trail-under-load.test.ts',
     'test/integration/forwarding/forwarding.test.ts',
     'test/integration/forwarding/revocation.test.ts',
+    'test/integration/listeners/grpcurl.test.ts',
     'test/integration/listeners/haproxy.test.ts',
     'test/integration/node/acme-clients.test.ts',
     'test/integration/request/database-passwords.test.ts',

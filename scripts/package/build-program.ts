@@ -79,12 +79,14 @@ function listRequiredPackages(): ReadonlySet<string> {
 }
 
 function copyCode(member: string, target: string): void {
-  for (const path of listFilesByExtension(['.ts', '.proto'], [member]).filter((file) => !isTestFile(file))) {
-    const text = readFileSync(join(repositoryRoot, path), 'utf8');
+  for (const path of listFilesByExtension(['.ts', '.proto', '.binpb', 'service-config.json'], [member]).filter(
+    (file) => !isTestFile(file),
+  )) {
+    const content = readFileSync(join(repositoryRoot, path));
     const copy = join(target, path.slice(member.length));
     mkdirSync(dirname(copy), { recursive: true });
-    if (path.endsWith('.ts')) writeFileSync(copy.replace(/\.ts$/, '.js'), toJavaScript(path, text));
-    if (path.endsWith('.proto') || withTypes.includes(member)) writeFileSync(copy, text);
+    if (path.endsWith('.ts')) writeFileSync(copy.replace(/\.ts$/, '.js'), toJavaScript(path, content.toString()));
+    if (!path.endsWith('.ts') || withTypes.includes(member)) writeFileSync(copy, content);
   }
   const site = join(repositoryRoot, member, 'dist/site');
   if (existsSync(site)) cpSync(site, join(target, 'dist/site'), { recursive: true });

@@ -63,8 +63,8 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
 
   'dev-cluster': ['contract', 'engine-pki', 'net', 'seal', 'server'],
 
-  // The client needs only the protobuf definitions.
-  client: ['protos'],
+  // The client is published on its own.
+  client: [],
   cli: [
     'audit',
     'client',

@@ -1,7 +1,9 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { checkCompatibility, generateApiFiles, runBuf } from '../../scripts/generate-api.ts';
 import { generateProtoModule, generateProtoModules } from '../../scripts/generate-protos.ts';
 import {
   findBreakingChanges,
@@ -25,6 +27,25 @@ describe('the protos', () => {
       return !packages.has(`.${file.split('/')[0]}`);
     });
     expect(misplaced).toEqual([]);
+  });
+});
+
+describe('buf', { timeout: 60_000 }, () => {
+  it('finds no lint errors', () => {
+    expect(() => runBuf(['lint'])).not.toThrow();
+  });
+
+  it('finds no breaking change since protos/api.binpb was generated', () => {
+    expect(() => checkCompatibility()).not.toThrow();
+  });
+
+  it('reports a renumbered field as a breaking change', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'lockstep-protos-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    cpSync(join(repositoryRoot, 'protos'), folder, { recursive: true });
+    const file = join(folder, 'lockstep/kv/v1/kv.proto');
+    writeFileSync(file, readFileSync(file, 'utf8').replace('cas = 1;', 'cas = 2;'));
+    expect(() => checkCompatibility(folder)).toThrow('"cas"');
   });
 });
 
@@ -89,6 +110,11 @@ describe('proto lock file', () => {
 
 describe('generated codecs', () => {
   const modules = generateProtoModules();
+  const apiFiles = generateApiFiles();
+
+  it.each([...apiFiles])('%s is current (npm run generate -- protos)', (path, content) => {
+    expect(readFileSync(join(repositoryRoot, path)).equals(Buffer.from(content))).toBe(true);
+  });
 
   it.each([...modules.keys()])('%s is current (npm run generate -- protos)', (path) => {
     expect(readFileSync(join(repositoryRoot, path), 'utf8')).toBe(modules.get(path));
@@ -99,7 +125,7 @@ describe('generated codecs', () => {
       listFilesByExtension(['.ts'], ['packages'])
         .filter((path) => path.endsWith('.generated.ts'))
         .toSorted(),
-    ).toEqual([...modules.keys()].toSorted());
+    ).toEqual([...modules.keys(), ...apiFiles.keys()].filter((path) => path.endsWith('.ts')).toSorted());
   });
 
   it.each([

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { type RequestAttemptResult, RequestRetrier, type RequestAttemptContext } from './attempts.ts';
-import type { ClientOptions, Operation } from './client.ts';
+import type { ClientOptions, ErrorCode, Operation } from './client.ts';
 
-const refused = (code: string): RequestAttemptResult<string> => ({ kind: 'refused', code, message: code });
+const refused = (code: ErrorCode): RequestAttemptResult<string> => ({ kind: 'refused', code, message: code });
 const lost: RequestAttemptResult<string> = { kind: 'unknown', message: 'lost' };
 const broken: RequestAttemptResult<string> = { kind: 'unknown', code: 'internal', message: 'broken' };
 const unreached: RequestAttemptResult<string> = { kind: 'not-sent', message: 'unreached' };
@@ -24,7 +24,7 @@ async function run(
 }
 
 describe('does not retry', () => {
-  test.each(['invalid-input', 'denied', 'not-found', 'rate-limited', 'too-large', 'deadline-exceeded'])(
+  test.each<ErrorCode>(['invalid-input', 'denied', 'not-found', 'rate-limited', 'too-large', 'deadline-exceeded'])(
     '%s',
     async (code) => {
       const { outcome, addresses } = await run('write', [refused(code)]);
@@ -46,7 +46,7 @@ describe('does not retry', () => {
 });
 
 describe('retries', () => {
-  test.each(['no-leader', 'sealed', 'unavailable', 'contended'])('%s, at the next address', async (code) => {
+  test.each<ErrorCode>(['no-leader', 'sealed', 'unavailable', 'contended'])('%s, at the next address', async (code) => {
     const { outcome, addresses } = await run('write', [refused(code), refused(code), applied], {
       idempotencyKeys: 'none',
     });

@@ -1,6 +1,14 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { AppliedOutcome, ClientOptions, Operation, Outcome, RefusedOutcome, RequestOptions } from './client.ts';
+import type {
+  AppliedOutcome,
+  ClientOptions,
+  ErrorCode,
+  Operation,
+  Outcome,
+  RefusedOutcome,
+  RequestOptions,
+} from './client.ts';
 import {
   attemptTimeoutMsMin,
   defaultRequestAttemptsMax,
@@ -29,12 +37,19 @@ export interface RequestAttemptContext {
   readonly token: string | undefined;
   readonly idempotencyKey: string | undefined;
   readonly wrapSeconds: number | undefined;
+  readonly signal: AbortSignal | undefined;
 }
 
 export type SendAttempt<Data> = (attemptContext: RequestAttemptContext) => Promise<RequestAttemptResult<Data>>;
 
 /** Error codes for requests that had no effect and may succeed later or on another node. */
-export const transientErrorCodes: ReadonlySet<string> = new Set(['no-leader', 'sealed', 'unavailable', 'contended']);
+export const transientErrorCodes: ReadonlySet<ErrorCode> = new Set(['no-leader', 'sealed', 'unavailable', 'contended']);
+
+export const cancelledOutcome: RefusedOutcome = {
+  kind: 'refused',
+  code: 'cancelled',
+  message: 'the request was cancelled',
+};
 
 /** Retries requests across the configured addresses, starting with the one that responded last. */
 export class RequestRetrier {
@@ -54,8 +69,9 @@ export class RequestRetrier {
     send: SendAttempt<Data>,
   ): Promise<Outcome<Data>> {
     const isRead = operation === 'read' || operation === 'list' || operation === 'scan';
-    const idempotencyKey = isRead ? undefined : this.#getIdempotencyKey(requestOptions);
-    const isRepeatable = isRead || idempotencyKey !== undefined;
+    const { token = this.#options.token, wrapSeconds, signal } = requestOptions;
+    const isCancelled = (): boolean => signal?.aborted === true;
+    let idempotencyKey = isRead ? undefined : this.#getIdempotencyKey(requestOptions);
     const attemptsMax = this.#options.attemptsMax ?? defaultRequestAttemptsMax;
     const deadline =
       performance.now() + (requestOptions.deadlineMs ?? this.#options.deadlineMs ?? requestDeadlineMsDefault);
@@ -65,27 +81,37 @@ export class RequestRetrier {
     };
     let unknownMessage: string | undefined;
     for (let count = 0; count < attemptsMax; count++) {
-      if (count > 0 && count % this.#addressCount === 0 && !(await backOff(count / this.#addressCount, deadline)))
+      if (
+        count > 0 &&
+        count % this.#addressCount === 0 &&
+        !(await backOff(count / this.#addressCount, deadline, signal))
+      )
         break;
       const remainingMs = deadline - performance.now();
-      if (remainingMs <= 0) break;
+      if (remainingMs <= 0 || isCancelled()) break;
+      const isRepeatable = isRead || idempotencyKey !== undefined;
       const address = this.#current;
       // Use half of the remaining time, so that a hung node cannot consume the whole deadline.
       const timeoutMs =
         isRepeatable && this.#addressCount > 1
           ? Math.max(remainingMs / 2, Math.min(remainingMs, attemptTimeoutMsMin))
           : remainingMs;
-      const { token = this.#options.token, wrapSeconds } = requestOptions;
-      last = await send({ address, timeoutMs, token, idempotencyKey, wrapSeconds });
+      last = await send({ address, timeoutMs, token, idempotencyKey, wrapSeconds, signal });
       if (last.kind === 'applied') return last;
+      // A node refuses a key for a credential that it does not store. Drop the key, unless the caller chose it.
+      const isKeyOptional = requestOptions.idempotencyKey === undefined && unknownMessage === undefined;
+      if (last.kind === 'refused' && last.field === 'idempotency-key' && isKeyOptional) {
+        idempotencyKey = undefined;
+        continue;
+      }
       if (last.kind === 'unknown') {
         unknownMessage = last.message;
         // Do not retry internal errors, which are likely to recur.
         if (!isRepeatable || last.code === 'internal') break;
       } else if (last.kind === 'refused' && !transientErrorCodes.has(last.code)) break;
-      if (this.#current === address) this.#current = (address + 1) % this.#addressCount;
+      if (this.#current === address && !isCancelled()) this.#current = (address + 1) % this.#addressCount;
     }
-    return toOutcome(last, isRead ? undefined : unknownMessage);
+    return toOutcome(isCancelled() ? cancelledOutcome : last, isRead ? undefined : unknownMessage);
   }
 
   #getIdempotencyKey(requestOptions: RequestOptions): string | undefined {
@@ -105,11 +131,21 @@ function toOutcome<Data>(last: RequestAttemptResult<Data>, unknownMessage: strin
   return last;
 }
 
-/** Waits before the next round of attempts. Returns false without waiting if the delay would pass the deadline. */
-async function backOff(round: number, deadline: number): Promise<boolean> {
+/** Waits before the next round of attempts. Returns false if the delay would pass the deadline, or `signal` aborts. */
+async function backOff(round: number, deadline: number, signal: AbortSignal | undefined): Promise<boolean> {
   const longest = Math.min(requestBackoffMsInitial * 2 ** (round - 1), requestBackoffMsMax);
   const ms = longest / 2 + randomInt(Math.ceil(longest / 2) + 1);
   if (performance.now() + ms >= deadline) return false;
-  await pause(ms);
-  return true;
+  return await pause(ms, true, { signal }).catch(() => false);
+}
+
+/** Returns the result of `promise`, or undefined as soon as `signal` aborts. */
+export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T | undefined> {
+  if (signal === undefined) return promise;
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => resolve(undefined);
+    if (signal.aborted) onAbort();
+    signal.addEventListener('abort', onAbort);
+    void promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
+  });
 }

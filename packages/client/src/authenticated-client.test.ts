@@ -1,10 +1,10 @@
 import { setImmediate as settled } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import type { Client, Outcome } from './client.ts';
+import type { Client, ErrorCode, Outcome } from './client.ts';
 import { type ScheduleTimer, createAuthenticatedClient } from './authenticated-client.ts';
 
 const applied = { kind: 'applied', data: {}, address: 'a' } as const;
-const refused = (code: string): Outcome => ({ kind: 'refused', code, message: code });
+const refused = (code: ErrorCode): Outcome => ({ kind: 'refused', code, message: code });
 const login = { path: 'auth/approle/login', data: () => ({}) };
 
 /** A clock that tests advance manually. */

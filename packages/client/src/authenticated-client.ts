@@ -1,11 +1,25 @@
-import type { AppliedOutcome, Client, JsonObject, Operation, Outcome, RequestOptions } from './client.ts';
-import { transientErrorCodes } from './attempts.ts';
+import type { EventService, EventSubscribeRequest, EventSubscribeResponse, TypedMethods } from './api.generated.ts';
+import type {
+  AppliedOutcome,
+  CallOptions,
+  Client,
+  JsonObject,
+  Operation,
+  Outcome,
+  RefusedOutcome,
+  RequestOptions,
+  SubscribeOptions,
+  UnknownOutcome,
+} from './client.ts';
+import { cancelledOutcome, transientErrorCodes, unlessAborted } from './attempts.ts';
 import {
   renewalDelayMsMax,
   renewAfterTtlFraction,
   renewalRetryDelayMsInitial,
   renewalRetryDelayMsMax,
 } from './limits.ts';
+import { RequestError } from './request-error.ts';
+import { buildTypedMethods, getUnaryMethod } from './typed-methods.ts';
 
 /**
  * Login path (such as `auth/approle/login`) and credentials. `data` is called for every login, because credentials such
@@ -51,26 +65,46 @@ const scheduleWithTimeout: ScheduleTimer = (ms, work) => {
 };
 
 /**
- * Wraps a client to log in on first use, renew the token, and log in again when the token expires.
+ * Wraps a client to log in on first use, renew the token, and log in again when the token expires. The typed
+ * methods of a gRPC client are wrapped too.
  *
  * @param client - The underlying client. The caller must still close it.
  * @example
  * const service = createAuthenticatedClient(client, {
  * path: 'auth/approle/login', data: () => ({ role_id, secret_id }) });
- * const outcome = await service.request('read', 'secret/data/app');
+ * const outcome = await service.kv.get({ path: 'app' });
  */
 export function createAuthenticatedClient(
+  client: Client & TypedMethods,
+  login: LoginConfig,
+  schedule?: ScheduleTimer,
+): AuthenticatedClient & TypedMethods;
+export function createAuthenticatedClient(
   client: Client,
+  login: LoginConfig,
+  schedule?: ScheduleTimer,
+): AuthenticatedClient;
+export function createAuthenticatedClient(
+  client: Client | (Client & TypedMethods),
   login: LoginConfig,
   schedule: ScheduleTimer = scheduleWithTimeout,
 ): AuthenticatedClient {
   const session = new Session(client, login, schedule);
   return {
+    ...('event' in client &&
+      buildTypedMethods(
+        (rpc) =>
+          (request, options = {}) =>
+            session.withToken(options, (token) => getUnaryMethod(client, rpc)(request, { ...options, token })),
+        (request, options = {}) => session.subscribe(client.event, request, options),
+      )),
     request: async (operation, path, data, options) => await session.request(operation, path, { data, options }),
     maintainLease: (path, onChange) => session.maintainLease(path, onChange),
     close: () => session.close(),
   };
 }
+
+type Failure = RefusedOutcome | UnknownOutcome;
 
 interface RequestParams {
   readonly data?: JsonObject | undefined;
@@ -81,7 +115,7 @@ class Session {
   readonly #client: Client;
   readonly #login: LoginConfig;
   /** The current login, shared by concurrent requests. Resolves to the token or the failed outcome. */
-  #token: Promise<string | Outcome> | undefined;
+  #token: Promise<string | Failure> | undefined;
   readonly #schedule: ScheduleTimer;
   /** Cancel functions of the pending timers. */
   readonly #timers = new Set<() => void>();
@@ -98,21 +132,64 @@ class Session {
     this.#schedule = schedule;
   }
 
-  async request(operation: Operation, path: string, { data, options = {} }: RequestParams): Promise<Outcome> {
-    const used = (this.#token ??= this.#logIn());
-    const token = await used;
-    if (typeof token !== 'string') {
-      // Clear the failed login so that the next request retries it.
-      if (this.#token === used) this.#token = undefined;
-      return token;
+  request(operation: Operation, path: string, { data, options = {} }: RequestParams): Promise<Outcome> {
+    return this.withToken(options, (token) => this.#client.request(operation, path, data, { ...options, token }));
+  }
+
+  /** Sends a request with the session's token, unless `options` has one. Logs in again once if it is no longer valid. */
+  async withToken<Data>(options: CallOptions, send: (token: string) => Promise<Outcome<Data>>): Promise<Outcome<Data>> {
+    if (options.token !== undefined) return await send(options.token);
+    const token = await this.#getToken(options);
+    if (typeof token !== 'string') return token;
+    const outcome = await send(token);
+    if (!(await this.#discardIfInvalid(token, outcome, options))) return outcome;
+    const next = await this.#getToken(options);
+    return typeof next === 'string' ? await send(next) : next;
+  }
+
+  /** Streams events with the session's token. When that expires, logs in again and resumes from the last position. */
+  async *subscribe(
+    events: EventService,
+    request: EventSubscribeRequest,
+    options: SubscribeOptions,
+  ): AsyncGenerator<EventSubscribeResponse> {
+    if (options.token !== undefined) return yield* events.subscribe(request, options);
+    let { after } = request;
+    // A second denial without any message in between is final.
+    for (let denials = 0; ; denials++) {
+      const token = await this.#getToken(options);
+      if (options.signal?.aborted === true) return;
+      if (typeof token !== 'string') throw new RequestError(token);
+      try {
+        for await (const response of events.subscribe({ ...request, after }, { ...options, token })) {
+          [after, denials] = [response.position, 0];
+          yield response;
+        }
+        return;
+      } catch (error) {
+        const canRetry = error instanceof RequestError && denials === 0;
+        if (!canRetry || !(await this.#discardIfInvalid(token, error.outcome, options))) throw error;
+      }
     }
-    const outcome = await this.#client.request(operation, path, data, { ...options, token });
-    if (outcome.kind !== 'refused' || outcome.code !== 'denied' || (await this.#isTokenValid(token))) return outcome;
-    if (this.#token === used) this.#token = undefined;
-    const next = await (this.#token ??= this.#logIn());
-    return typeof next === 'string'
-      ? await this.#client.request(operation, path, data, { ...options, token: next })
-      : next;
+  }
+
+  /** Returns the current token, logging in if there is none. */
+  async #getToken({ signal }: CallOptions): Promise<string | Failure> {
+    const login = (this.#token ??= this.#logIn());
+    const token = await unlessAborted(login, signal);
+    // Clear a failed login so that the next request retries it.
+    if (typeof token === 'object' && this.#token === login) this.#token = undefined;
+    return token ?? cancelledOutcome;
+  }
+
+  /** Discards the token and returns true if `outcome` is a denial because the token has expired or was revoked. */
+  async #discardIfInvalid(token: string, outcome: Outcome<unknown>, { signal }: CallOptions): Promise<boolean> {
+    if (outcome.kind !== 'refused' || outcome.code !== 'denied') return false;
+    const login = this.#token;
+    if ((await unlessAborted(this.#isTokenValid(token), signal)) !== false) return false;
+    if (login !== undefined && (await unlessAborted(login, signal)) === token && this.#token === login)
+      this.#token = undefined;
+    return true;
   }
 
   maintainLease(path: string, onChange: (outcome: Outcome) => void): ManagedLease {
@@ -168,7 +245,7 @@ class Session {
     for (const cancel of this.#timers) cancel();
   }
 
-  async #logIn(): Promise<string | Outcome> {
+  async #logIn(): Promise<string | Failure> {
     let data: JsonObject;
     try {
       data = await this.#login.data();
@@ -176,8 +253,10 @@ class Session {
       return { kind: 'refused', code: 'unavailable', message: `cannot read the login credentials: ${String(error)}` };
     }
     const outcome = await this.#client.request('write', this.#login.path, data);
-    const token = outcome.kind === 'applied' ? outcome.auth?.['client_token'] : undefined;
-    if (outcome.kind !== 'applied' || typeof token !== 'string') return outcome;
+    if (outcome.kind !== 'applied') return outcome;
+    const token = outcome.auth?.['client_token'];
+    if (typeof token !== 'string')
+      return { kind: 'refused', code: 'invalid-input', message: `${this.#login.path} returned no token` };
     this.#renewToken(token, outcome);
     for (const renewNow of this.#leaseRenewers) renewNow();
     return token;

@@ -28,14 +28,45 @@ export interface AppliedOutcome<Data = JsonObject> {
   readonly address: string;
 }
 
+/** The reason that a request failed. A newer server may return codes that this list lacks. */
+export type ErrorCode =
+  /** A field or a login credential is invalid. */
+  | 'invalid-input'
+  /** The current state does not allow the operation. */
+  | 'failed-precondition'
+  /** The token is missing or no longer valid, or no policy allows the request. */
+  | 'denied'
+  | 'not-found'
+  | 'unsupported-operation'
+  | 'unsupported-media-type'
+  | 'too-large'
+  | 'rate-limited'
+  /** The caller has seen a newer state than the cluster has. */
+  | 'state-behind'
+  | 'not-initialized'
+  | 'sealed'
+  | 'no-leader'
+  /** Concurrent writes kept changing the state that the request depends on. */
+  | 'contended'
+  /** No node could be reached, or a system that the request depends on is down. */
+  | 'unavailable'
+  | 'disk-full'
+  | 'corrupt'
+  | 'deadline-exceeded'
+  /** The request's `signal` aborted. */
+  | 'cancelled'
+  | 'internal'
+  | 'outcome-unknown';
+
 /** The request failed and is guaranteed to have had no effect. */
 export interface RefusedOutcome {
   readonly kind: 'refused';
-  /** Server error code, such as `denied`, `not-found` or `sealed`; `unavailable` if no node could be reached. */
-  readonly code: string;
+  readonly code: ErrorCode;
   readonly message: string;
   /** The request field that failed validation, if any. */
   readonly field?: string;
+  /** Time after which a `rate-limited` request may succeed, if the node reported one. */
+  readonly retryAfterMs?: number;
 }
 
 /** The write may have been applied, or may still be applied. Read the state before retrying. */
@@ -44,7 +75,10 @@ export interface UnknownOutcome {
   readonly message: string;
 }
 
-export interface RequestOptions {
+/** Options of a typed method. */
+export interface CallOptions {
+  /** Cancels the request. The outcome is then `refused` with the code `cancelled`, or `unknown` if a write was sent. */
+  readonly signal?: AbortSignal | undefined;
   /** Total time limit for the request, including retries. */
   readonly deadlineMs?: number;
   /**
@@ -52,13 +86,30 @@ export interface RequestOptions {
    */
   readonly idempotencyKey?: string;
   /**
-   * Overrides the client's setting. Use `none` for writes that store nothing, such as issuing from a `no_store` role.
+   * Overrides the client's setting. `none` saves a round trip for credentials that are not stored, such as batch tokens
+   * and certificates of a `no_store` role: a node refuses a key for them, and the client then repeats the write without.
    */
   readonly idempotencyKeys?: 'each-write' | 'none';
   /** Overrides the client's token. */
   readonly token?: string;
+}
+
+export interface RequestOptions extends CallOptions {
   /** Wraps the response in a single-use token with this TTL. */
   readonly wrapSeconds?: number;
+}
+
+/**
+ * Options of an event subscription. After the first message, the client resumes on another node whenever the stream
+ * breaks. A permanent error, or a failure before the first message, is thrown as a `RequestError`.
+ */
+export interface SubscribeOptions {
+  /** Ends the iteration, without an error. */
+  readonly signal?: AbortSignal | undefined;
+  /** Time limit for the first message. */
+  readonly deadlineMs?: number;
+  /** Overrides the client's token. */
+  readonly token?: string;
 }
 
 export interface CertificateRequest {

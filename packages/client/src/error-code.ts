@@ -1,9 +1,11 @@
+import type { ErrorCode } from './client.ts';
+
 /** Returns the Lockstep error code from the google.rpc.ErrorInfo in a `grpc-status-details-bin` trailer, if any. */
-export function decodeErrorCode(details: Buffer): string | undefined {
+export function decodeErrorCode(details: Buffer): ErrorCode | undefined {
   for (const info of findDetails(details, 'ErrorInfo')) {
     const fields = new Map(decodeFields(info));
     if (fields.get(2)?.toString('utf8') === 'lockstep')
-      return fields.get(1)?.toString('utf8').toLowerCase().replaceAll('_', '-');
+      return fields.get(1)?.toString('utf8').toLowerCase().replaceAll('_', '-') as ErrorCode | undefined;
   }
   return undefined;
 }
@@ -18,6 +20,18 @@ export function decodeInvalidField(details: Buffer): string | undefined {
   return undefined;
 }
 
+/** Returns the delay of a google.rpc.RetryInfo in the status details, in milliseconds. */
+export function decodeRetryDelayMs(details: Buffer): number | undefined {
+  for (const retryInfo of findDetails(details, 'RetryInfo')) {
+    const duration = new Map(decodeFields(retryInfo)).get(1);
+    if (duration === undefined) continue;
+    const integers = new Map<number, number>();
+    decodeFields(duration, integers);
+    return (integers.get(1) ?? 0) * 1000 + Math.ceil((integers.get(2) ?? 0) / 1e6);
+  }
+  return undefined;
+}
+
 /** Yields the encoded status details of the given google.rpc type. */
 function* findDetails(details: Buffer, type: string): Generator<Buffer> {
   for (const [number, any] of decodeFields(details)) {
@@ -27,14 +41,20 @@ function* findDetails(details: Buffer, type: string): Generator<Buffer> {
   }
 }
 
-/** Decodes the length-delimited fields of a protobuf message. Stops at the first malformed or unsupported field. */
-function decodeFields(bytes: Buffer): readonly (readonly [number, Buffer])[] {
+/**
+ * Returns the length-delimited fields of a protobuf message, and adds its varint fields to `integers`. Stops at the first
+ * malformed or unsupported field.
+ */
+function decodeFields(bytes: Buffer, integers?: Map<number, number>): readonly (readonly [number, Buffer])[] {
   const fields: (readonly [number, Buffer])[] = [];
   let offset = 0;
   while (offset < bytes.length) {
     const key = readVarint();
     const value = readVarint();
-    if (key % 8 === 0) continue;
+    if (key % 8 === 0) {
+      integers?.set(key / 8, value);
+      continue;
+    }
     if (key % 8 !== 2 || offset + value > bytes.length) break;
     fields.push([Math.floor(key / 8), bytes.subarray(offset, offset + value)]);
     offset += value;

@@ -1,29 +1,8 @@
-import { createRequire } from 'node:module';
-import { dirname } from 'node:path';
 import { checkServerIdentity, createSecureContext } from 'node:tls';
 import { ChannelCredentials, type ChannelOptions, connectivityState, Client as GrpcClient } from '@grpc/grpc-js';
-import { loadSync, type MethodDefinition } from '@grpc/proto-loader';
 import type { Address } from './addresses.ts';
+import { unlessAborted } from './attempts.ts';
 import { connectTimeoutMs, responseBytesMax } from './limits.ts';
-
-export type GrpcMethod = MethodDefinition<object, object>;
-
-/** Loads the definitions of the gRPC methods that the client calls. */
-export function loadGrpcMethods(): { readonly call: GrpcMethod; readonly issueCertificate: GrpcMethod } {
-  const root = dirname(createRequire(import.meta.url).resolve('@lockstep/protos/package.json'));
-  const files = ['lockstep/sys/v1/sys.proto', 'lockstep/pki/v1/pki.proto'];
-  const protos = loadSync(files, { includeDirs: [root], keepCase: true, longs: Number, enums: String, defaults: true });
-  const method = (service: string, name: string): GrpcMethod => {
-    const definition = protos[service];
-    const found = definition === undefined || 'format' in definition ? undefined : definition[name];
-    if (found === undefined) throw new Error(`protos have no ${service}.${name}`);
-    return found;
-  };
-  return {
-    call: method('lockstep.sys.v1.SysService', 'Call'),
-    issueCertificate: method('lockstep.pki.v1.PkiService', 'IssueCertificate'),
-  };
-}
 
 /** Opens a persistent gRPC channel to one node. */
 export function openChannel(address: Address, ca: string | undefined): GrpcClient {
@@ -59,21 +38,25 @@ export function toGrpcDeadline(ms: number): number {
 }
 
 /**
- * Waits for the channel to connect, and returns false on failure or timeout. Connecting before sending lets the caller
- * distinguish an unsent request from a lost response.
+ * Waits for the channel to connect, and returns false on failure, timeout or abort. Connecting before sending lets the
+ * caller distinguish an unsent request from a lost response.
  */
-export async function waitForConnection(client: GrpcClient, timeoutMs: number): Promise<boolean> {
+export async function waitForConnection(
+  client: GrpcClient,
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
   const channel = client.getChannel();
   let state = channel.getConnectivityState(true);
   const until = toGrpcDeadline(Math.min(timeoutMs, connectTimeoutMs));
   while (state !== connectivityState.READY) {
     if (state === connectivityState.TRANSIENT_FAILURE || state === connectivityState.SHUTDOWN) return false;
     const before = state;
-    const hasTimedOut = await new Promise<boolean>((resolve) => {
-      channel.watchConnectivityState(before, until, (error) => resolve(error !== undefined));
+    const hasChanged = new Promise<boolean>((resolve) => {
+      channel.watchConnectivityState(before, until, (error) => resolve(error === undefined));
     });
-    if (hasTimedOut) return false;
+    if ((await unlessAborted(hasChanged, signal)) !== true) return false;
     state = channel.getConnectivityState(true);
   }
-  return true;
+  return signal?.aborted !== true;
 }

@@ -1,10 +1,18 @@
 import { createServer } from 'node:net';
-import { Metadata, Server, ServerCredentials, type ServerUnaryCall, type sendUnaryData, status } from '@grpc/grpc-js';
+import {
+  Metadata,
+  type MethodDefinition,
+  Server,
+  ServerCredentials,
+  type ServerUnaryCall,
+  type sendUnaryData,
+  status,
+} from '@grpc/grpc-js';
 import { afterEach, expect, test } from 'vitest';
-import type { Client, ClientOptions } from './client.ts';
-import { openClient } from './grpc-client.ts';
-import { loadGrpcMethods } from './grpc-channel.ts';
+import type { ClientOptions } from './client.ts';
+import { type GrpcClient, openClient } from './grpc-client.ts';
 import { responseBytesMax } from './limits.ts';
+import { compileCodec } from './message-codec.ts';
 import { encodeStatusDetails } from './test-replies.fixture.ts';
 
 // These tests use real grpc-js servers with scripted handlers.
@@ -17,10 +25,26 @@ afterEach(() => {
   for (const item of opened.splice(0)) item.close();
 });
 
+function defineMethod(path: string, name: string): MethodDefinition<Message, Message> {
+  const [request, response] = [compileCodec(`${name}Request`), compileCodec(`${name}Response`)];
+  return {
+    path,
+    requestStream: false,
+    responseStream: false,
+    requestSerialize: request.serialize,
+    requestDeserialize: request.deserialize,
+    responseSerialize: response.serialize,
+    responseDeserialize: response.deserialize,
+  };
+}
+
 async function startServer(handler: Handler): Promise<string> {
   const server = new Server();
   server.addService(
-    { Call: loadGrpcMethods().call, IssueCertificate: loadGrpcMethods().issueCertificate },
+    {
+      Call: defineMethod('/lockstep.sys.v1.SysService/Call', 'Call'),
+      IssueCertificate: defineMethod('/lockstep.pki.v1.PkiService/IssueCertificate', 'PkiIssueCertificate'),
+    },
     { Call: handler, IssueCertificate: handler },
   );
   const port = await new Promise<number>((resolve, reject) => {
@@ -41,7 +65,7 @@ async function findUnusedAddress(): Promise<string> {
   return `http://127.0.0.1:${typeof address === 'object' && address !== null ? address.port : 0}`;
 }
 
-function createClient(addresses: readonly string[], options: Partial<ClientOptions> = {}): Client {
+function createClient(addresses: readonly string[], options: Partial<ClientOptions> = {}): GrpcClient {
   const created = openClient({ addresses, deadlineMs: 5000, token: 'hvs.x', ...options });
   opened.push(created);
   return created;
@@ -70,7 +94,7 @@ test('sends a request and decodes the response', async () => {
   );
   expect(outcome).toEqual({ kind: 'applied', data: { a: 1 }, warnings: ['w'], address });
   expect(seen?.message).toMatchObject({
-    operation: 'OPERATION_WRITE',
+    operation: 2,
     path: 'kv/data/a',
     data_json: Buffer.from('{"data":{"b":null}}'),
   });
@@ -170,3 +194,25 @@ test('an oversized response leaves the outcome unknown, and an oversized request
     message: expect.stringContaining('larger than'),
   });
 }, 30_000);
+
+test('an abort refuses a read or an unsent write, and leaves a sent write unknown', async () => {
+  let controller = new AbortController();
+  let requestCount = 0;
+  const address = await startServer(() => {
+    requestCount += 1;
+    controller.abort();
+  });
+  const { request, pki } = createClient([address]);
+  const cancelled = { kind: 'refused', code: 'cancelled' };
+  expect(await request('read', 'x', {}, { signal: controller.signal })).toMatchObject(cancelled);
+  expect(await pki.issueCertificate({ role: 'web' }, { signal: controller.signal })).toMatchObject(cancelled);
+  controller = new AbortController();
+  expect(await pki.issueCertificate({ role: 'web' }, { signal: controller.signal })).toMatchObject({ kind: 'unknown' });
+  expect(requestCount).toBe(2);
+});
+
+test('an abort ends the retries', async () => {
+  const client = createClient([await findUnusedAddress()], { deadlineMs: 60_000, attemptsMax: 1000 });
+  const outcome = await client.pki.issueCertificate({ role: 'web' }, { signal: AbortSignal.timeout(50) });
+  expect(outcome).toMatchObject({ kind: 'refused', code: 'cancelled' });
+});

@@ -1,18 +1,58 @@
-import { type CallOptions, type Client as GrpcClient, Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import { parseResponseJson } from './parse-json.ts';
+import { setMaxListeners } from 'node:events';
 import { loadCaPem, parseAddress } from './addresses.ts';
-import { type RequestAttemptResult, RequestRetrier, type RequestAttemptContext } from './attempts.ts';
-import type { AppliedOutcome, Client, ClientOptions, IssuedCertificate, JsonObject, Operation } from './client.ts';
-import { decodeErrorCode, decodeInvalidField } from './error-code.ts';
-import { responseBytesMax } from './limits.ts';
-import { parseWrapInfo } from './wrap-info.ts';
-import { toGrpcDeadline, waitForConnection, loadGrpcMethods, type GrpcMethod, openChannel } from './grpc-channel.ts';
+import type { TypedMethods } from './api.generated.ts';
+import { type RequestAttemptContext, RequestRetrier } from './attempts.ts';
+import type {
+  AppliedOutcome,
+  Client,
+  ClientOptions,
+  JsonObject,
+  Operation,
+  Outcome,
+  RequestOptions,
+} from './client.ts';
+import { type EventSource, streamEvents } from './event-stream.ts';
+import { callUnary, type GrpcMethod, type GrpcNode } from './grpc-call.ts';
+import { openChannel } from './grpc-channel.ts';
+import { compileCodec, type Message } from './message-codec.ts';
+import { parseResponseJson } from './parse-json.ts';
+import { RequestError } from './request-error.ts';
+import type { RpcSchema } from './schema.ts';
+import { fromResponseMessage, jsonSuffix, toRequestMessage } from './typed-message.ts';
+import { buildTypedMethods } from './typed-methods.ts';
+import { parseWrapInfo, type WrapInfo } from './wrap-info.ts';
 
-interface Message {
-  readonly [field: string]: unknown;
-}
+/** A client with typed methods, such as `client.kv.get`, and `request` for all other routes. */
+export interface GrpcClient extends Client, TypedMethods {}
+
+type Rpc = Pick<RpcSchema, 'path' | 'request' | 'response'>;
 
 const defaultPort = 8202;
+const callRpc: Rpc = { path: '/lockstep.sys.v1.SysService/Call', request: 'CallRequest', response: 'CallResponse' };
+const subscribeRpc: Rpc = {
+  path: '/lockstep.sys.v1.EventService/Subscribe',
+  request: 'EventSubscribeRequest',
+  response: 'EventSubscribeResponse',
+};
+
+/** Methods that change the node that receives them. A failover would apply them to another node. */
+const nodeLocalMethods: ReadonlySet<string> = new Set([
+  'sys.init',
+  'sys.seal',
+  'sys.unseal',
+  'cluster.join',
+  'cluster.leave',
+]);
+
+/** The values of the enum lockstep.sys.v1.Operation. */
+const operationNumbers: { readonly [O in Operation]: number } = {
+  read: 1,
+  write: 2,
+  patch: 3,
+  delete: 4,
+  list: 5,
+  scan: 6,
+};
 
 /**
  * Creates a gRPC client that connects on first use. The default port is 8202.
@@ -20,185 +60,127 @@ const defaultPort = 8202;
  * @throws {TypeError} If `addresses` is empty or contains a malformed address.
  * @example
  * const client = openClient({ addresses: ['a:8202', 'b:8202'], caFile: 'ca.pem', token });
- * const outcome = await client.issueCertificate({ role: 'web', common_name: 'a.example' });
- * if (outcome.kind === 'applied') use(outcome.data.certificate);
+ * const outcome = await client.transit.encrypt({ name: 'orders', plaintext: 'hello' }, { signal });
+ * if (outcome.kind === 'applied') store(outcome.data.ciphertext);
  * client.close();
  */
-export function openClient(options: ClientOptions): Client {
-  const attempts = new RequestRetrier(options);
-  const methods = loadGrpcMethods();
-  const ca = loadCaPem(options);
-  const nodes = options.addresses.map((text) => {
-    const address = parseAddress(text, defaultPort);
-    return { address: address.text, channel: openChannel(address, ca) };
-  });
-  const send = async <Data>(
-    method: GrpcMethod,
-    message: Message,
-    {
-      read,
-      sending: attemptContext,
-    }: { readonly read: (reply: Message) => DecodedReply<Data>; readonly sending: RequestAttemptContext },
-  ): Promise<RequestAttemptResult<Data>> => {
-    const node = nodes[attemptContext.address];
-    if (node === undefined) throw new Error(`no address ${attemptContext.address}`);
-    const deadline = toGrpcDeadline(attemptContext.timeoutMs);
-    if (!(await waitForConnection(node.channel, attemptContext.timeoutMs)))
-      return { kind: 'not-sent', message: `cannot connect to ${node.address}` };
-    const result = await callUnary(node.channel, method, message, {
-      metadata: buildMetadata(attemptContext),
-      options: { deadline },
-    });
-    if ('fault' in result) return classifyError(result.fault, node.address);
-    return { kind: 'applied', ...read(result.reply), address: node.address };
-  };
+export function openClient(options: ClientOptions): GrpcClient {
+  const transport = new GrpcTransport(options);
+  const methods = buildTypedMethods(
+    (rpc) => (request, callOptions) => transport.callTyped(rpc, request ?? {}, callOptions ?? {}),
+    (request, subscribeOptions) => streamEvents(transport.getEventSource(), request, subscribeOptions),
+  );
   return {
-    request: (operation, path, data, requestOptions = {}) => {
-      const message = { operation: operationNames[operation], path, data_json: encodeJson(data) };
-      return attempts.run(operation, requestOptions, (attemptContext) =>
-        send(methods.call, message, { read: decodeCallReply, sending: attemptContext }),
-      );
+    ...methods,
+    request: async (operation, path, data, requestOptions = {}) => {
+      const json = Buffer.from(data === undefined ? '' : JSON.stringify(data));
+      const message = { operation: operationNumbers[operation], path, data_json: json };
+      const outcome = await transport.call(callRpc, { operation, message }, requestOptions);
+      return outcome.kind === 'applied' ? { ...outcome, ...decodeCallResponse(outcome.data) } : outcome;
     },
-    issueCertificate: (request, requestOptions = {}) =>
-      attempts.run('write', requestOptions, (attemptContext) =>
-        send(methods.issueCertificate, { ...request }, { read: decodeCertificateReply, sending: attemptContext }),
-      ),
-    close: () => {
-      for (const { channel } of nodes) channel.close();
-    },
+    issueCertificate: methods.pki.issueCertificate,
+    close: () => transport.close(),
   };
 }
 
-const operationNames: { readonly [O in Operation]: string } = {
-  read: 'OPERATION_READ',
-  write: 'OPERATION_WRITE',
-  patch: 'OPERATION_PATCH',
-  delete: 'OPERATION_DELETE',
-  list: 'OPERATION_LIST',
-  scan: 'OPERATION_SCAN',
-};
+class GrpcTransport {
+  readonly #retrier: RequestRetrier;
+  readonly #nodes: readonly GrpcNode[];
+  /** The codecs by gRPC path. They are compiled on first use, because a service calls few of the RPCs. */
+  readonly #methods = new Map<string, GrpcMethod>();
+  readonly #closing = new AbortController();
 
-function encodeJson(data: JsonObject | undefined): Buffer {
-  return data === undefined ? Buffer.alloc(0) : Buffer.from(JSON.stringify(data));
-}
+  constructor(options: ClientOptions) {
+    this.#retrier = new RequestRetrier(options);
+    const ca = loadCaPem(options);
+    const addresses = options.addresses.map((text) => parseAddress(text, defaultPort));
+    this.#nodes = addresses.map((address) => ({ address: address.text, channel: openChannel(address, ca) }));
+    // Each subscription listens to this signal.
+    setMaxListeners(0, this.#closing.signal);
+  }
 
-function buildMetadata(attemptContext: RequestAttemptContext): Metadata {
-  const metadata = new Metadata();
-  if (attemptContext.token !== undefined) metadata.set('authorization', `Bearer ${attemptContext.token.trim()}`);
-  if (attemptContext.idempotencyKey !== undefined) metadata.set('idempotency-key', attemptContext.idempotencyKey);
-  if (attemptContext.wrapSeconds !== undefined) metadata.set('x-vault-wrap-ttl', `${attemptContext.wrapSeconds}s`);
-  return metadata;
-}
-
-type UnaryResult = { readonly reply: Message } | { readonly fault: ServiceError };
-
-function callUnary(
-  channel: GrpcClient,
-  method: GrpcMethod,
-  message: Message,
-  { metadata, options }: { readonly metadata: Metadata; readonly options: CallOptions },
-): Promise<UnaryResult> {
-  return new Promise((resolve) => {
-    channel.makeUnaryRequest(
-      method.path,
-      method.requestSerialize,
-      method.responseDeserialize,
-      message,
-      metadata,
-      options,
-      (error, reply) => resolve(error === null ? { reply: { ...reply } } : { fault: error }),
+  call(
+    rpc: Rpc,
+    { operation, message }: { readonly operation: Operation; readonly message: Message },
+    options: RequestOptions,
+  ): Promise<Outcome<Message>> {
+    const method = this.#getMethod(rpc);
+    return this.#retrier.run(operation, options, (attempt) =>
+      callUnary(this.#getNode(attempt), method, message, attempt),
     );
-  });
-}
+  }
 
-/**
- * Classifies a gRPC error by the server's error code. A transport error does not prove that the request had no effect.
- */
-function classifyError(error: ServiceError, address: string): RequestAttemptResult<never> {
-  const [details] = error.metadata.get('grpc-status-details-bin');
-  const code = Buffer.isBuffer(details) ? decodeErrorCode(details) : undefined;
-  if (code === undefined) return classifyByStatus(error, address);
-  if (code === 'outcome-unknown' || code === 'internal') return { kind: 'unknown', code, message: error.details };
-  const field = Buffer.isBuffer(details) ? decodeInvalidField(details) : undefined;
-  return { kind: 'refused', code, message: error.details, ...(field === undefined ? {} : { field }) };
-}
+  async callTyped(rpc: RpcSchema, request: object, options: RequestOptions): Promise<Outcome<object>> {
+    const name = `${rpc.service}.${rpc.method}`;
+    if (nodeLocalMethods.has(name) && this.#nodes.length > 1)
+      throw new TypeError(`${name} changes the node that receives it; use a client with only that node's address`);
+    let message: Message;
+    try {
+      message = toRequestMessage(rpc.request, request);
+    } catch (error) {
+      if (error instanceof RequestError) return error.outcome;
+      throw error;
+    }
+    const outcome = await this.call(rpc, { operation: rpc.kind === 'read' ? 'read' : 'write', message }, options);
+    if (outcome.kind === 'applied')
+      return { ...outcome, ...decodeEnvelope(outcome.data), data: fromResponseMessage(rpc.response, outcome.data) };
+    if (outcome.kind === 'refused' && outcome.field?.endsWith(jsonSuffix) === true)
+      return { ...outcome, field: outcome.field.slice(0, -jsonSuffix.length) };
+    return outcome;
+  }
 
-function classifyByStatus(error: ServiceError, address: string): RequestAttemptResult<never> {
-  switch (error.code) {
-    // The gRPC server returns UNIMPLEMENTED before any handler runs, so the request had no effect.
-    case status.UNIMPLEMENTED:
-      return { kind: 'refused', code: 'unsupported-operation', message: error.details };
-    case status.RESOURCE_EXHAUSTED:
-      return isRequestTooLarge(error)
-        ? { kind: 'refused', code: 'too-large', message: error.details }
-        : { kind: 'unknown', message: error.details };
-    default:
-      return { kind: 'unknown', message: `no response from ${address}: ${error.details}` };
+  getEventSource(): EventSource {
+    return {
+      retrier: this.#retrier,
+      getNode: (attempt) => this.#getNode(attempt),
+      method: this.#getMethod(subscribeRpc),
+      closed: this.#closing.signal,
+    };
+  }
+
+  close(): void {
+    this.#closing.abort();
+    for (const { channel } of this.#nodes) channel.close();
+  }
+
+  #getNode({ address }: RequestAttemptContext): GrpcNode {
+    const node = this.#nodes[address];
+    if (node === undefined) throw new Error(`no address ${address}`);
+    return node;
+  }
+
+  #getMethod({ path, request, response }: Rpc): GrpcMethod {
+    const method = this.#methods.get(path) ?? {
+      path,
+      request: compileCodec(request),
+      response: compileCodec(response),
+    };
+    this.#methods.set(path, method);
+    return method;
   }
 }
 
-/**
- * Returns whether a gRPC size error was caused by the request rather than the response. grpc-js uses the same wording
- * for both. They are distinguished by the size limit quoted in the message.
- */
-function isRequestTooLarge({ details }: ServiceError): boolean {
-  const [, limit] = /Received message larger than max \(\d+ vs\.? (\d+)\)/.exec(details) ?? [];
-  return limit !== undefined && Number(limit) !== responseBytesMax;
-}
-
-interface DecodedReply<Data> {
-  readonly data: Data;
-  readonly lease?: NonNullable<AppliedOutcome['lease']>;
-  readonly wrapped?: NonNullable<AppliedOutcome['wrapped']>;
-  readonly auth?: JsonObject;
-  readonly raw?: Uint8Array;
-  readonly warnings?: readonly string[];
-}
-
-/** Decodes a CallResponse message. */
-function decodeCallReply(reply: Message): DecodedReply<JsonObject> {
-  const data = getBytes(reply, 'data_json');
-  const auth = getBytes(reply, 'auth_json');
-  const raw = getBytes(reply, 'raw');
-  const wrapped = getBytes(reply, 'wrap_info_json');
+/** Returns the lease and the warnings of a response message, which every outcome reports in the same fields. */
+function decodeEnvelope(message: Message): Pick<AppliedOutcome, 'lease' | 'warnings'> {
+  const { lease_id: id, lease_duration: seconds = 0, renewable, warnings } = message;
+  const hasLease = typeof id === 'string' && id !== '';
   return {
-    data: data.length === 0 ? {} : (parseResponseJson(data.toString('utf8')) as JsonObject),
-    ...(auth.length === 0 ? {} : { auth: JSON.parse(auth.toString('utf8')) }),
-    ...(raw.length === 0 ? {} : { raw }),
-    ...(wrapped.length === 0 ? {} : { wrapped: parseWrapInfo(JSON.parse(wrapped.toString('utf8'))) }),
-    ...decodeLease(reply),
-    ...decodeWarnings(reply),
+    ...(hasLease ? { lease: { id, durationSeconds: Number(seconds), isRenewable: renewable === true } } : {}),
+    ...(Array.isArray(warnings) && warnings.length > 0 ? { warnings } : {}),
   };
 }
 
-function decodeLease(reply: Message): Pick<DecodedReply<JsonObject>, 'lease'> {
-  const id = getString(reply, 'lease_id');
-  if (id === '') return {};
-  return { lease: { id, durationSeconds: Number(reply['lease_duration']), isRenewable: reply['renewable'] === true } };
-}
-
-/** Decodes an IssueCertificateResponse message. */
-function decodeCertificateReply(reply: Message): DecodedReply<IssuedCertificate> {
-  return {
-    data: {
-      certificate: getString(reply, 'certificate'),
-      issuing_ca: getString(reply, 'issuing_ca'),
-      ca_chain: getStrings(reply, 'ca_chain'),
-      private_key: getString(reply, 'private_key'),
-      private_key_type: getString(reply, 'private_key_type'),
-      serial_number: getString(reply, 'serial_number'),
-      expiration: Number(reply['expiration']),
-    },
-    ...decodeWarnings(reply),
+function decodeCallResponse(message: Message): Omit<AppliedOutcome, 'kind' | 'address'> {
+  const getBytes = (field: string): Buffer | undefined => {
+    const bytes = message[field];
+    return Buffer.isBuffer(bytes) && bytes.length > 0 ? bytes : undefined;
   };
-}
-
-// These casts are safe: the protos are loaded with defaults, so every field is present.
-const getBytes = (reply: Message, field: string): Buffer => reply[field] as Buffer;
-const getString = (reply: Message, field: string): string => reply[field] as string;
-const getStrings = (reply: Message, field: string): readonly string[] => reply[field] as readonly string[];
-
-function decodeWarnings(reply: Message): { readonly warnings?: readonly string[] } {
-  const warnings = getStrings(reply, 'warnings');
-  return warnings.length === 0 ? {} : { warnings };
+  const [data, auth, wrapped, raw] = ['data_json', 'auth_json', 'wrap_info_json', 'raw'].map(getBytes);
+  return {
+    data: data === undefined ? {} : (parseResponseJson(data.toString('utf8')) as JsonObject),
+    ...(auth === undefined ? {} : { auth: JSON.parse(auth.toString('utf8')) as JsonObject }),
+    ...(wrapped === undefined ? {} : { wrapped: parseWrapInfo(JSON.parse(wrapped.toString('utf8')) as WrapInfo) }),
+    ...(raw === undefined ? {} : { raw }),
+    ...decodeEnvelope(message),
+  };
 }

@@ -1,7 +1,16 @@
 import { parseResponseJson } from './parse-json.ts';
 import { loadCaPem, parseAddress } from './addresses.ts';
 import { type RequestAttemptResult, RequestRetrier, type RequestAttemptContext } from './attempts.ts';
-import type { AppliedOutcome, Client, ClientOptions, IssuedCertificate, JsonObject, Operation } from './client.ts';
+import type {
+  AppliedOutcome,
+  Client,
+  ClientOptions,
+  ErrorCode,
+  IssuedCertificate,
+  JsonObject,
+  Operation,
+  RefusedOutcome,
+} from './client.ts';
 import { sendHttpRequest, type HttpExchange, type HttpNode, type HttpRequest, openHttpNode } from './http-exchange.ts';
 import { type WrapInfo, parseWrapInfo } from './wrap-info.ts';
 
@@ -77,6 +86,7 @@ function buildHttpRequest(
     headers,
     body: takesBody ? JSON.stringify(data ?? {}) : undefined,
     timeoutMs: attemptContext.timeoutMs,
+    signal: attemptContext.signal,
   };
 }
 
@@ -118,9 +128,9 @@ function parseResponse<Data>(
   const code = headers['x-lockstep-error'];
   if (code !== undefined || (status >= 400 && parsed.errors !== undefined))
     return toFailedAttempt(
-      typeof code === 'string' ? code : statusToErrorCode(status),
+      typeof code === 'string' ? (code as ErrorCode) : statusToErrorCode(status),
       parsed.errors ?? [],
-      getInvalidField(headers),
+      getErrorDetails(headers),
     );
   const isEnveloped = parsed.request_id !== undefined;
   // sys/health uses non-2xx statuses to report the node's state. On other paths, such a status without Vault's JSON
@@ -166,24 +176,27 @@ function parse<Data>(body: Buffer): Envelope<Data> | undefined {
   }
 }
 
-function getInvalidField(headers: { readonly [name: string]: unknown }): { readonly field?: string } {
+type ErrorDetails = Pick<RefusedOutcome, 'field' | 'retryAfterMs'>;
+
+function getErrorDetails(headers: { readonly [name: string]: unknown }): ErrorDetails {
   const field = headers['x-lockstep-field'];
-  return typeof field === 'string' ? { field } : {};
+  const retryAfterMs = Number(headers['retry-after']) * 1000;
+  return { ...(typeof field === 'string' ? { field } : {}), ...(retryAfterMs > 0 ? { retryAfterMs } : {}) };
 }
 
 function toFailedAttempt(
-  code: string,
+  code: ErrorCode,
   errors: readonly string[],
-  field: { readonly field?: string },
+  details: ErrorDetails,
 ): RequestAttemptResult<never> {
   // The server puts hints on separate lines; join them into one.
   const message = errors.join('; ').replaceAll('\n* ', '; ') || code;
   if (code === 'outcome-unknown' || code === 'internal') return { kind: 'unknown', code, message };
-  return { kind: 'refused', code, message, ...field };
+  return { kind: 'refused', code, message, ...details };
 }
 
 /** Infers the error code of a response that lacks one, such as a proxy error or an HTTP parse error. */
-function statusToErrorCode(status: number): string {
+function statusToErrorCode(status: number): ErrorCode {
   if (status === 403) return 'denied';
   if (status === 404) return 'not-found';
   if (status === 405) return 'unsupported-operation';

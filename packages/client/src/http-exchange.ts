@@ -47,6 +47,7 @@ export interface HttpRequest {
   readonly headers: { readonly [name: string]: string };
   readonly body: string | undefined;
   readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export type HttpExchange =
@@ -66,7 +67,7 @@ export function sendHttpRequest({ address, agent }: HttpNode, request: HttpReque
     const { method, target: path, body } = request;
     const headers =
       body === undefined ? request.headers : { ...request.headers, 'Content-Length': Buffer.byteLength(body) };
-    const target = { host: address.host, port: address.port, method, path, headers, agent };
+    const target = { host: address.host, port: address.port, method, path, headers, agent, signal: request.signal };
     const outgoing = address.isPlain ? plainRequest(target) : tlsRequest(target);
     let isConnected = false;
     const timer = setTimeout(

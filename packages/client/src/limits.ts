@@ -20,6 +20,8 @@ export const renewalDelayMsMax: number = 24 * 3_600_000;
 /** Initial delay before retrying a failed renewal or credential read. Doubles after each failure. */
 export const renewalRetryDelayMsInitial = 1_000;
 export const renewalRetryDelayMsMax = 60_000;
+/** Delay before an event subscription is resumed, so that a failing node is not called in a tight loop. */
+export const resubscribeDelayMs = 250;
 /** Maximum size of one event. Events contain only metadata. */
 export const eventBytesMax: number = 1024 * 1024;
 /** Idle timeout for an event stream: three of the node's 30-second ping intervals. */

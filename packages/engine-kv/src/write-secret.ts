@@ -49,7 +49,7 @@ function buildWriteDecision(path: string, data: Uint8Array): Decision<KvFact> {
 }
 
 function requireData(request: WriteRequest): JsonObject {
-  if (request.data === undefined) throw new LockstepError('invalid-input', 'no data provided');
+  if (request.data === undefined) throw new LockstepError('invalid-input', 'no data provided', { field: 'data' });
   return request.data;
 }
 

@@ -67,7 +67,8 @@ export const issueFields: FieldSpecs<IssueRequest> = {
 
 export async function signKey(call: Call, request: SignRequest): Promise<Decision<SshFact>> {
   const role = requireRole(call, request.role);
-  if (request.public_key === '') throw new LockstepError('invalid-input', 'missing public_key');
+  if (request.public_key === '')
+    throw new LockstepError('invalid-input', 'missing public_key', { field: 'public_key' });
   const key = parsePublicKey(request.public_key, 'public_key');
   return { reply: { data: await issueCertificate(call, role, { ...request, key }) } };
 }
@@ -89,7 +90,7 @@ export async function generateAndSignKey(call: Call, request: IssueRequest): Pro
 
 function requireRole(call: Call, name: string): Role {
   const role = readRole(call.state, name);
-  if (role === undefined) throw new LockstepError('invalid-input', `Unknown role: ${name}`);
+  if (role === undefined) throw new LockstepError('invalid-input', `Unknown role: ${name}`, { field: 'role' });
   if (role.keyType !== 'ca')
     throw new LockstepError('invalid-input', `certificates are not allowed by role ${name}: its key_type is otp`);
   return resolveRoleForCaller(call, role);
@@ -121,9 +122,9 @@ function buildCertificateFields(
 ): SshCertificateFields {
   const type = request.cert_type;
   if (type !== 'user' && type !== 'host')
-    throw new LockstepError('invalid-input', "cert_type must be either 'user' or 'host'");
+    throw new LockstepError('invalid-input', "cert_type must be either 'user' or 'host'", { field: 'cert_type' });
   if (!(type === 'user' ? role.allowsUserCertificates : role.allowsHostCertificates))
-    throw new LockstepError('invalid-input', `cert_type '${type}' is not allowed by role`);
+    throw new LockstepError('invalid-input', `cert_type '${type}' is not allowed by role`, { field: 'cert_type' });
   const now = Math.floor(call.now / 1_000);
   return {
     serial: call.random(8).readBigUInt64BE(),
@@ -171,7 +172,8 @@ function resolveKeyId(
   request: Pick<ParsedSignRequest, 'role' | 'key_id'> & { readonly key: ParsedSignRequest['key'] | undefined },
 ): string {
   if (request.key_id !== '') {
-    if (!role.allowsUserKeyIds) throw new LockstepError('invalid-input', 'setting key_id is not allowed by role');
+    if (!role.allowsUserKeyIds)
+      throw new LockstepError('invalid-input', 'setting key_id is not allowed by role', { field: 'key_id' });
     return request.key_id;
   }
   const name = call.caller?.displayName ?? '';
@@ -214,7 +216,8 @@ function resolveOptions(request: StringMap, role: Role, which: 'critical' | 'ext
 
 function resolveTtl({ mount }: Call, role: Role, request: number): number {
   const max = role.maxTtlSeconds || mount.maxLeaseTtlSeconds;
-  if (request > max) throw new LockstepError('invalid-input', `ttl is larger than maximum allowed ${max}`);
+  if (request > max)
+    throw new LockstepError('invalid-input', `ttl is larger than maximum allowed ${max}`, { field: 'ttl' });
   return request || Math.min(role.ttlSeconds || mount.defaultLeaseTtlSeconds, max);
 }
 
@@ -228,7 +231,9 @@ const aliases: { readonly [family: string]: readonly string[] } = {
 function requireKeyLength({ allowedKeyLengths }: Role, { family, algorithm, bits }: SshPublicKey): void {
   if (allowedKeyLengths.length === 0) return;
   const refuse = (rule: string): never => {
-    throw new LockstepError('invalid-input', `public_key failed to meet the key requirements: ${rule}`);
+    throw new LockstepError('invalid-input', `public_key failed to meet the key requirements: ${rule}`, {
+      field: 'public_key',
+    });
   };
   const names = [...(aliases[family] ?? []), algorithm];
   const allowed = allowedKeyLengths.filter(({ type }) => names.includes(type)).flatMap((lengths) => lengths.bits);

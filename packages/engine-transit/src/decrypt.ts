@@ -70,7 +70,7 @@ export async function rewrap(call: Call, request: RewrapRequest): Promise<Decisi
 async function decryptItem(call: Call, key: UsableKey, item: CiphertextItem): Promise<Buffer> {
   requireEncryptionSupport(key);
   if (item.ciphertext === undefined || item.ciphertext === '')
-    throw new LockstepError('invalid-input', 'missing ciphertext to decrypt');
+    throw new LockstepError('invalid-input', 'missing ciphertext to decrypt', { field: 'ciphertext' });
   const context = requireBase64(item.context);
   const associatedData = requireBase64(item.associated_data);
   const parsed = parseVersionedText(item.ciphertext, 'ciphertext');
@@ -87,7 +87,8 @@ async function decryptItem(call: Call, key: UsableKey, item: CiphertextItem): Pr
     ? deriveContextKey(version.secret, context, type.bytes)
     : loadSymmetricKey(version.secret);
   const plaintext = aeadDecrypt(sealed, { name: type.name, key: secret, associatedData });
-  if (plaintext === 'short') throw new LockstepError('invalid-input', 'invalid ciphertext length');
+  if (plaintext === 'short')
+    throw new LockstepError('invalid-input', 'invalid ciphertext length', { field: 'ciphertext' });
   if (plaintext === undefined) throw new LockstepError('invalid-input', 'cipher: message authentication failed');
   return plaintext;
 }

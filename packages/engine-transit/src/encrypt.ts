@@ -86,7 +86,8 @@ async function upsertKey(call: Call, request: EncryptRequest) {
 }
 
 function encryptItem(call: Call, key: UsableKey, item: PlaintextItem): JsonObject {
-  if (item.plaintext === undefined) throw new LockstepError('invalid-input', 'missing plaintext to encrypt');
+  if (item.plaintext === undefined)
+    throw new LockstepError('invalid-input', 'missing plaintext to encrypt', { field: 'plaintext' });
   const plaintext = requireBase64(item.plaintext);
   return encryptPlaintext(call, key, { ...item, plaintext });
 }

@@ -73,7 +73,7 @@ export async function verify(call: Call, request: VerifyRequest): Promise<Decisi
     items,
     fields: { ...itemFields, reference: batchItemReferenceField },
     processItem: (item) => {
-      if (item.input === undefined) throw new LockstepError('invalid-input', 'missing input');
+      if (item.input === undefined) throw new LockstepError('invalid-input', 'missing input', { field: 'input' });
       return verifyItem(item);
     },
     failureFields: field === 'signature' ? { valid: false } : {},

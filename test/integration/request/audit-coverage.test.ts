@@ -182,7 +182,7 @@ describe('audits requests that a listener rejects', () => {
       [
         'grpc',
         'lockstep.sys.v1.SysService/Call',
-        expect.stringContaining('invalid-input: request body is not valid JSON'),
+        expect.stringContaining('invalid-input: data_json is invalid: request body is not valid JSON'),
       ],
     ]);
     expect(node.audited).not.toContain(canary);

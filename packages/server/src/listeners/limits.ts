@@ -127,6 +127,16 @@ export const grpcConnectionIdleMs: number = 10 * 60_000;
 export const healthWatchesMax = 256;
 /** Interval between status checks for health watches. */
 export const healthWatchIntervalMs = 500;
+/** Maximum open reflection streams. A stream whose client does not read holds one response of up to about 70 KiB. */
+export const reflectionStreamsMax = 64;
+/** Maximum open reflection streams per client subnet, so that one client cannot take them all. */
+export const reflectionStreamsPerNetworkMax = 16;
+/** Maximum requests per reflection stream. Describing the whole API takes about one per file. */
+export const reflectionRequestsPerStreamMax = 128;
+/** Maximum reflection requests per second from all clients, which bounds the responses to about 17 MiB per second. */
+export const reflectionRequestsPerSecondMax = 256;
+/** Maximum size of a reflection request, which holds one name and is repeated in the response. */
+export const reflectionRequestBytesMax: number = 1 * KiB;
 /** Maximum size of a gRPC status message. Trailers must fit in the 16 KiB of headers that clients accept. */
 export const grpcStatusMessageBytesMax: number = 1 * KiB;
 /** Maximum number of CA certificates read from a client's chain. Real chains are shorter. */

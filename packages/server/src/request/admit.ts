@@ -1,7 +1,7 @@
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import type { Token } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, CallOrigin, Capability, Engine, Route } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 import type { TimeMs } from '@lockstep/contract/ids';
@@ -81,6 +81,7 @@ export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadl
       needsSudo: route.needsSudo,
       target,
     });
+  requireExpectedMount(request, mount);
   if (request.rawBody !== undefined && !route.takesBody)
     throw new LockstepError('unsupported-media-type', 'this path takes JSON');
   if (parsed.kind === 'refused') throw parsed.error;
@@ -98,6 +99,13 @@ export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadl
     restoredIndex,
     mountsUnchanged,
   };
+}
+
+function requireExpectedMount({ expectedMount }: ApiRequest, { view, engine }: ResolvedMount): void {
+  if (expectedMount === undefined || (expectedMount.path === view.path && expectedMount.kinds.includes(engine.kind)))
+    return;
+  const type = expectedMount.kinds.map((kind) => (kind === 'kv' ? 'kv-v2' : kind)).join(' or ');
+  throw fieldError('mount', `must be the path of a mount of type ${type}`);
 }
 
 /**

@@ -49,6 +49,11 @@ export interface ApiRequest {
    * unauthorized upload is rejected immediately. Iteration throws `invalid-input` if the body is truncated.
    */
   readonly body?: AsyncIterable<Uint8Array>;
+  /**
+   * The mount that a typed RPC addresses, with a trailing slash, and the kinds of engine that it is for. This stops the
+   * RPC's `mount` field from selecting a route of another engine.
+   */
+  readonly expectedMount?: { readonly path: string; readonly kinds: readonly string[] };
   /** Whether the request arrived on a WebSocket upgrade or gRPC stream that can carry events. */
   readonly takesEvents?: boolean;
 }

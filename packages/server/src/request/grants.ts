@@ -121,6 +121,7 @@ function rejectIdempotentBatchLogin(request: ApiRequest, token: LoginToken | und
     throw new LockstepError(
       'invalid-input',
       'an idempotency key cannot be honoured for a batch token: leave the key out',
+      { field: 'idempotency-key' },
     );
 }
 

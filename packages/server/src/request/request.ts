@@ -179,6 +179,7 @@ function requireRevocable(decision: Decision<Uint8Array>): void {
     throw new LockstepError(
       'invalid-input',
       'an idempotency key cannot be honoured here: the issued credential is not stored, so a retry could not revoke it; leave the key out',
+      { field: 'idempotency-key' },
     );
 }
 

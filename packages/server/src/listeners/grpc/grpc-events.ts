@@ -4,15 +4,12 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ApiResponse } from '../../request/api-request.ts';
 import { subscriberPingIntervalMs, slowSubscriberTimeoutMs } from '../limits.ts';
 import { toGrpcError } from './grpc-error.ts';
-import { parseCallContext, type GrpcMessage, type RouteRequest, createTypedRequestParser } from './grpc-request.ts';
+import { parseCallContext, type GrpcMessage, type RouteRequest } from './grpc-request.ts';
 import { toStreamError, unexpectedResponseError, rejectGrpcCall, type GrpcStreamContext } from './grpc-streams.ts';
-import { compilePathTemplate } from './path-template.ts';
 import { UndecodableMessage } from './strict-message.ts';
 import type { PublishedEvent, Subscription } from '../../request/subscription.ts';
 
 type Stream = ServerWritableStream<GrpcMessage, GrpcMessage>;
-
-const parseTarget = createTypedRequestParser('read', compilePathTemplate('sys/events/subscribe/{event_types*}'), []);
 
 /**
  * Serves `EventService.Subscribe` through the same route as the WebSocket, so policies, limits and auditing are
@@ -21,7 +18,10 @@ const parseTarget = createTypedRequestParser('read', compilePathTemplate('sys/ev
 export async function serveGrpcEventStream(
   listener: GrpcStreamContext,
   call: Stream,
-  closing: AbortSignal,
+  {
+    closing,
+    parseTarget,
+  }: { readonly closing: AbortSignal; readonly parseTarget: (message: GrpcMessage) => RouteRequest },
 ): Promise<void> {
   const requestId = listener.newRequestId();
   const abortController = new AbortController();

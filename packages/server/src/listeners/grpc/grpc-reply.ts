@@ -1,28 +1,33 @@
+import type { DescMessage } from '@bufbuild/protobuf';
 import type { Reply } from '@lockstep/contract/engine';
 import type { UnaryResponse } from '../../request/api-request.ts';
 import { formatAuth, formatWrapInfo } from '../../request/response-format.ts';
-import type { GrpcMessage } from './grpc-request.ts';
+import { type GrpcMessage, jsonSuffix } from './grpc-request.ts';
 
 type SuccessResponse = Exclude<UnaryResponse, { kind: 'error' }>;
 
 /**
- * Returns a function that copies a reply's fields into an RPC's response message. Fields that the message lacks are
- * dropped.
+ * Returns a function that maps a reply to a typed RPC's response by field name. Fields that the message lacks are
+ * dropped on encoding, and base64 strings in bytes fields are decoded.
  */
 export function createTypedResponseMapper(
   dataField: string | undefined,
-  jsonFields: readonly string[],
+  output: DescMessage,
 ): (response: SuccessResponse) => GrpcMessage {
+  const jsonFields = output.fields
+    .filter(({ name }) => name.endsWith(jsonSuffix))
+    .map(({ name }) => name.slice(0, -jsonSuffix.length));
   return (response) => {
     if (response.kind === 'flat') return response.body;
-    const { data, auth, warnings, raw, lease } = response.reply;
+    const { data, auth, warnings, raw, lease, wrapped } = response.reply;
     const fields: { [field: string]: unknown } = dataField === undefined ? { ...data } : { [dataField]: data };
     for (const field of jsonFields) {
       const value = fields[field];
       delete fields[field];
-      if (value !== undefined && value !== null) fields[`${field}_json`] = encodeJson(value);
+      if (value !== undefined && value !== null) fields[field + jsonSuffix] = encodeJson(value);
     }
     if (auth !== undefined) fields['auth'] = formatAuth(auth);
+    if (wrapped !== undefined) fields['wrap_info'] = formatWrapInfo(wrapped);
     if (warnings !== undefined) fields['warnings'] = warnings;
     if (lease !== undefined) Object.assign(fields, formatLease(lease));
     if (raw !== undefined) {

@@ -1,43 +1,29 @@
 import type { Metadata } from '@grpc/grpc-js';
-import { LockstepError } from '@lockstep/contract/errors';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { parseClientToken, validateHeaderValue } from '../credentials.ts';
 import type { ApiRequest, RejectedRequest, RequestFields } from '../../request/api-request.ts';
 import { parseJsonObject } from '../json-body.ts';
 import { clientTimeoutMsMax, headerValueBytesMax, idempotencyKeyBytesMax } from '../limits.ts';
 import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
-import { normalizeRequestPath } from '../request-path.ts';
-import type { PathTemplate } from './path-template.ts';
+import { normalizeForField } from './path-template.ts';
 
 /** A decoded protobuf message. Fields that were not sent are absent. */
 export type GrpcMessage = { readonly [field: string]: unknown };
-export type RouteRequest = Pick<ApiRequest, 'operation' | 'path'> & RequestFields;
+export type RouteRequest = Pick<ApiRequest, 'operation' | 'path' | 'expectedMount'> &
+  RequestFields & { readonly wrapTtl?: string };
 
-/** Returns a function that converts an RPC's request message to an operation, path and data. */
-export function createTypedRequestParser(
-  operation: ApiRequest['operation'],
-  fill: PathTemplate,
-  jsonFields: readonly string[],
-): (message: GrpcMessage) => RouteRequest {
-  return (message) => {
-    const { path, rest } = fill(message);
-    let request: RouteRequest = { operation, path, data: rest };
-    for (const field of jsonFields) {
-      const json = rest[`${field}_json`];
-      delete rest[`${field}_json`];
-      if (json === undefined) continue;
-      const { data, readExactData } = parseJsonField(field, json);
-      rest[field] = data;
-      if (readExactData === undefined) continue;
-      const readOtherFields = request.readExactData ?? (() => rest);
-      request = { ...request, readExactData: () => ({ ...readOtherFields(), [field]: readExactData() }) };
-    }
-    return request;
-  };
-}
+/** Suffix of a bytes field that holds JSON for the HTTP field without the suffix. */
+export const jsonSuffix = '_json';
 
-function parseJsonField(field: string, json: unknown): RequestFields {
-  if (!Buffer.isBuffer(json)) throw new LockstepError('invalid-input', `${field}_json must be bytes`);
-  return json.length === 0 ? { data: {} } : parseJsonObject(json);
+/** Parses a bytes field that holds a JSON object. Empty bytes are an empty object. */
+export function parseJsonField(field: string, json: unknown): RequestFields {
+  if (!Buffer.isBuffer(json)) throw fieldError(field, 'must be bytes');
+  try {
+    return json.length === 0 ? { data: {} } : parseJsonObject(json);
+  } catch (cause) {
+    if (!(cause instanceof LockstepError)) throw cause;
+    throw new LockstepError(cause.code, `${field} is invalid: ${cause.message}`, { cause, field });
+  }
 }
 
 const operations: { readonly [name: string]: ApiRequest['operation'] } = {
@@ -54,14 +40,13 @@ export function parseGenericCall(message: GrpcMessage): RouteRequest {
   const name = message['operation'];
   // An unknown enum value is decoded as a number.
   const operation = typeof name === 'string' && Object.hasOwn(operations, name) ? operations[name] : undefined;
-  if (operation === undefined)
-    throw new LockstepError('invalid-input', `operation must be one of ${Object.keys(operations).join(', ')}`);
+  if (operation === undefined) throw fieldError('operation', `must be one of ${Object.keys(operations).join(', ')}`);
   const path = message['path'];
-  if (typeof path !== 'string' || path === '') throw new LockstepError('invalid-input', 'path is required');
+  if (typeof path !== 'string' || path === '') throw fieldError('path', 'is required');
   return {
     operation,
-    path: normalizeRequestPath(path),
-    ...parseJsonField('data', message['data_json'] ?? Buffer.alloc(0)),
+    path: normalizeForField('path', path),
+    ...parseJsonField('data_json', message['data_json'] ?? Buffer.alloc(0)),
   };
 }
 

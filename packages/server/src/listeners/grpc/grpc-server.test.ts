@@ -93,7 +93,7 @@ describe('invalid calls', () => {
   test.each<[string, string, Message, Options, string]>([
     [pki, 'IssueCertificate', {}, {}, 'role is required'],
     [pki, 'IssueCertificate', { role: 'a/b' }, {}, 'role must not contain a slash'],
-    [pki, 'IssueCertificate', { role: '..' }, {}, 'path contains relative segments'],
+    [pki, 'IssueCertificate', { role: '..' }, {}, 'role is invalid: path contains relative segments'],
     [pki, 'IssueCertificate', { role: 'a', mount: '/' }, {}, 'mount is required'],
     [kv, 'Get', { path: 'a/%2e%2e/b' }, {}, 'path contains relative segments'],
     [kv, 'Get', { path: 'a\\b' }, {}, 'path contains a backslash'],
@@ -103,9 +103,9 @@ describe('invalid calls', () => {
       'Put',
       { path: 'a', data_json: Buffer.from('{"__proto__":1}') },
       {},
-      'request body has the forbidden key "__proto__"',
+      'data_json is invalid: request body has the forbidden key "__proto__"',
     ],
-    [kv, 'Put', { path: 'a', data_json: Buffer.from('[') }, {}, 'request body is not valid JSON'],
+    [kv, 'Put', { path: 'a', data_json: Buffer.from('[') }, {}, 'data_json is invalid: request body is not valid JSON'],
     [
       sys,
       'Call',
@@ -126,7 +126,7 @@ describe('invalid calls', () => {
       'Get',
       { path: 'a' },
       { metadata: { 'x-vault-wrap-ttl': '5s' } },
-      'only SysService.Call supports response wrapping (x-vault-wrap-ttl)',
+      'this RPC does not support x-vault-wrap-ttl; use SysService.Call',
     ],
     [sys, 'Call', { operation: 'OPERATION_READ', path: 'a/../b' }, {}, 'path contains relative segments'],
     [
@@ -134,7 +134,7 @@ describe('invalid calls', () => {
       'Call',
       { operation: 'OPERATION_WRITE', path: 'a', data_json: Buffer.from('['.repeat(3000)) },
       {},
-      'request body nests deeper than 64 levels',
+      'data_json is invalid: request body nests deeper than 64 levels',
     ],
     [kv, 'Get', { path: 'a' }, { metadata: { 'x-vault-token': 'a b' } }, 'malformed token'],
     [
@@ -287,8 +287,8 @@ describe('routing', () => {
     expect(lastRequest?.deadlineMs).toBeUndefined();
   });
 
-  /** The generic and streaming methods, which are not in the RPC table. */
-  const unmappedMethods = ['Call', 'SaveSnapshot', 'RestoreSnapshot', 'Subscribe'];
+  /** The generic and snapshot methods, which are not in the RPC table. */
+  const unmappedMethods = ['Call', 'SaveSnapshot', 'RestoreSnapshot'];
 
   test('the RPC table lists exactly the typed methods of each service', () => {
     for (const [service, rpcs] of Object.entries(rpcTable)) {

@@ -1,5 +1,6 @@
 // The gRPC listener. It serves the RPCs defined in rpc-table.ts.
 import { randomUUID } from 'node:crypto';
+import type { DescMethod } from '@bufbuild/protobuf';
 import {
   logVerbosity,
   type sendUnaryData,
@@ -12,7 +13,6 @@ import {
   status,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import type { ServiceDefinition } from '@grpc/proto-loader';
 import { LockstepError } from '@lockstep/contract/errors';
 import { withErrorHandler } from '@lockstep/core/peers/with-error-handler';
 import type { RequestHandler, RejectionHandler } from '../../request/api-request.ts';
@@ -40,14 +40,15 @@ import {
   type GrpcMessage,
   describeRejectedCall,
   type RouteRequest,
-  createTypedRequestParser,
 } from './grpc-request.ts';
 import { serveSnapshotDownload, serveSnapshotUpload } from './grpc-streams.ts';
 import { HealthService } from './health.ts';
+import { createInvalidFieldMapper } from './invalid-field.ts';
 import { createMessageLimitInterceptor } from './message-limits.ts';
-import { compilePathTemplate } from './path-template.ts';
-import { listJsonFields, loadProtos, getServiceDefinition } from './protos.ts';
-import { rpcTable } from './rpc-table.ts';
+import { getServiceDefinition, listMethods, loadDescriptors, loadProtos } from './protos.ts';
+import { addReflectionService } from './reflection.ts';
+import { type RpcRoute, rpcTable } from './rpc-table.ts';
+import { createTypedRequestParser } from './typed-request.ts';
 import { withStrictDecoding, UndecodableMessage } from './strict-message.ts';
 
 export interface GrpcListenerOptions {
@@ -111,11 +112,13 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
     nowMs: options.nowMs,
     onFault: options.onFault,
   };
-  const protos = loadProtos();
+  const descriptors = loadDescriptors();
+  const protos = loadProtos(descriptors);
   for (const name of Object.keys(rpcTable)) {
-    const service = getServiceDefinition(protos, name);
-    server.addService(withStrictDecoding(service), createServiceImplementation(listener, name, service));
+    const handlers = listMethods(descriptors, name).map((method) => [method.name, createHandler(listener, method)]);
+    server.addService(withStrictDecoding(getServiceDefinition(protos, name)), Object.fromEntries(handlers));
   }
+  addReflectionService(server, listener);
   const health = new HealthService(options.isServing, Object.keys(rpcTable), listener.resolveOrigin);
   server.addService(getServiceDefinition(protos, 'grpc.health.v1.Health'), health.implementation);
   const acceptor = await startGrpcAcceptor(server, connections, options);
@@ -158,64 +161,62 @@ interface ListenerContext {
 
 type SuccessResponse = Parameters<typeof toGenericCallResponse>[0];
 interface Method {
-  readonly isTyped: boolean;
+  readonly nameInvalidField: (reply: ErrorReply, message: GrpcMessage) => ErrorReply;
+  /** Whether the response has a field for a wrapping token, which would otherwise be lost. */
+  readonly canWrap: boolean;
   readonly target: (message: GrpcMessage) => RouteRequest;
   readonly response: (result: SuccessResponse, requestId: string) => GrpcMessage;
 }
 
-function createServiceImplementation(
-  listener: ListenerContext,
-  name: string,
-  service: ServiceDefinition,
-): UntypedServiceImplementation {
-  const implementation: UntypedServiceImplementation = {};
-  for (const [method, definition] of Object.entries(service)) {
-    const rpc = rpcTable[name]?.[method];
-    if (definition.requestStream || definition.responseStream) {
-      implementation[method] = createStreamingHandler(listener, `${name}.${method}`);
-      continue;
-    }
-    if (rpc === undefined && method !== 'Call') throw new Error(`the RPC table has no ${name}.${method}`);
-    const served: Method =
-      rpc === undefined
-        ? { isTyped: false, target: parseGenericCall, response: toGenericCallResponse }
-        : {
-            isTyped: true,
-            target: createTypedRequestParser(
-              rpc.operation,
-              compilePathTemplate(rpc.path),
-              listJsonFields(definition.requestType.type),
-            ),
-            response: createTypedResponseMapper(rpc.dataField, listJsonFields(definition.responseType.type)),
-          };
-    implementation[method] = withErrorHandler(
-      (call: ServerUnaryCall<GrpcMessage, GrpcMessage>, callback: sendUnaryData<GrpcMessage>) =>
-        serve(listener, served, call, callback),
-      (error, _call, callback) => {
-        listener.onFault(error, '');
-        callback(fallbackStatus);
-      },
-    );
-  }
-  return implementation;
+type Handler = UntypedServiceImplementation[string];
+
+function createHandler(listener: ListenerContext, rpc: DescMethod): Handler {
+  if (rpc.methodKind !== 'unary') return createStreamingHandler(listener, rpc);
+  const { input, output } = rpc;
+  const method: Method = {
+    nameInvalidField: createInvalidFieldMapper(input),
+    canWrap: output.fields.some(({ name }) => name.startsWith('wrap_info')),
+    ...(rpc.name === 'Call'
+      ? { target: parseGenericCall, response: toGenericCallResponse }
+      : {
+          target: createTypedRequestParser(getRoute(rpc), input),
+          response: createTypedResponseMapper(getRoute(rpc).dataField, output),
+        }),
+  };
+  return withErrorHandler(
+    (call: ServerUnaryCall<GrpcMessage, GrpcMessage>, callback: sendUnaryData<GrpcMessage>) =>
+      serve(listener, method, call, callback),
+    (error, _call, callback) => {
+      listener.onFault(error, '');
+      callback(fallbackStatus);
+    },
+  );
+}
+
+function getRoute({ parent, name }: DescMethod): RpcRoute {
+  const route = rpcTable[parent.typeName]?.[name];
+  if (route === undefined) throw new Error(`the RPC table has no ${parent.typeName}.${name}`);
+  return route;
 }
 
 /** Status sent if building the error response itself fails. */
 const fallbackStatus = { code: status.INTERNAL, details: 'internal error' };
 
-function createStreamingHandler(listener: ListenerContext, name: string): UntypedServiceImplementation[string] {
+function createStreamingHandler(listener: ListenerContext, rpc: DescMethod): Handler {
+  const name = `${rpc.parent.typeName}.${rpc.name}`;
   const path = 'sys/storage/raft/snapshot';
   const onFault = (error: unknown, call: ServerWritableStream<GrpcMessage, GrpcMessage>): void => {
     listener.onFault(error, '');
     call.emit('error', fallbackStatus);
   };
   switch (name) {
-    case 'lockstep.sys.v1.EventService.Subscribe':
+    case 'lockstep.sys.v1.EventService.Subscribe': {
+      const options = { closing: listener.closing, parseTarget: createTypedRequestParser(getRoute(rpc), rpc.input) };
       return withErrorHandler(
-        (call: ServerWritableStream<GrpcMessage, GrpcMessage>) =>
-          serveGrpcEventStream(listener, call, listener.closing),
+        (call: ServerWritableStream<GrpcMessage, GrpcMessage>) => serveGrpcEventStream(listener, call, options),
         onFault,
       );
+    }
     case 'lockstep.sys.v1.SysService.SaveSnapshot':
       return withErrorHandler(
         (call: ServerWritableStream<GrpcMessage, GrpcMessage>) => serveSnapshotDownload(listener, call, path),
@@ -255,13 +256,12 @@ async function serve(
   try {
     const context = parseCallContext(call, listener);
     if (call.request instanceof UndecodableMessage) throw call.request.error;
-    // Only the response of `SysService.Call` has a field for a wrapping token, so other RPCs reject response wrapping.
-    if (method.isTyped && context.wrapTtl !== undefined)
-      throw new LockstepError('invalid-input', 'only SysService.Call supports response wrapping (x-vault-wrap-ttl)');
+    if (!method.canWrap && context.wrapTtl !== undefined)
+      throw new LockstepError('invalid-input', 'this RPC does not support x-vault-wrap-ttl; use SysService.Call');
     target = method.target(call.request);
     const reply = await listener.handle({ ...context, ...target, requestId, signal: abortController.signal });
     hasResponded = true;
-    if (reply.kind === 'error') sendError(reply);
+    if (reply.kind === 'error') sendError(method.nameInvalidField(reply, call.request));
     else if (reply.kind === 'stream') {
       await reply.close();
       sendError({

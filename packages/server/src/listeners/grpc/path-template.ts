@@ -1,13 +1,16 @@
-import { LockstepError } from '@lockstep/contract/errors';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { normalizeRequestPath } from '../request-path.ts';
 
 type Fields = { readonly [name: string]: unknown };
 
 /**
- * Builds a path from a message's fields and returns it with the unused fields. Validates the path as the HTTP listener
- * does.
+ * Builds a path from a message's fields, below `parent` if given, and returns it with the unused fields. Validates the
+ * path as the HTTP listener does.
  */
-export type PathTemplate = (fields: Fields) => { readonly path: string; readonly rest: { [name: string]: unknown } };
+export type PathTemplate = (
+  fields: Fields,
+  parent?: string,
+) => { readonly path: string; readonly rest: { [name: string]: unknown } };
 
 interface Placeholder {
   readonly field: string;
@@ -15,24 +18,37 @@ interface Placeholder {
   readonly defaultValue: string;
 }
 
-/** Compiles a path template. See `RpcRoute` in rpc-table.ts for the syntax. */
-export function compilePathTemplate(template: string): PathTemplate {
+/** Compiles a path template. See `RpcRoute` in rpc-table.ts for the syntax and for `reservedSegment`. */
+export function compilePathTemplate(template: string, reservedSegment?: string): PathTemplate {
   const parts: (string | Placeholder)[] = template
     .split(/(\{[^}]+\})/)
     .filter((part) => part !== '')
     .map((part) => (part.startsWith('{') ? parsePlaceholder(part.slice(1, -1)) : part));
-  return (fields) => {
+  return (fields, parent = '') => {
     const rest = { ...fields };
-    let path = '';
+    let path = `${parent}/`;
     for (const part of parts) {
       if (typeof part === 'string') path += part;
       else {
-        path += fillPlaceholder(part, fields[part.field]);
+        path = normalizeForField(part.field, path + fillPlaceholder(part, fields[part.field]));
+        if (reservedSegment !== undefined && path.endsWith(`/${reservedSegment}`))
+          throw fieldError(part.field, `must not end with "${reservedSegment}"`);
         delete rest[part.field];
       }
     }
     return { path: normalizeRequestPath(path), rest };
   };
+}
+
+/** Normalizes a path, and attributes an error to the field whose value was appended last. */
+export function normalizeForField(field: string, path: string): string {
+  try {
+    return normalizeRequestPath(path);
+  } catch (cause) {
+    if (!(cause instanceof LockstepError)) throw cause;
+    const message = field === 'path' ? cause.message : `${field} is invalid: ${cause.message}`;
+    throw new LockstepError(cause.code, message, { cause, field });
+  }
 }
 
 function parsePlaceholder(text: string): Placeholder {
@@ -45,9 +61,7 @@ function parsePlaceholder(text: string): Placeholder {
 
 function fillPlaceholder({ field, kind, defaultValue }: Placeholder, sent: unknown): string {
   const value = typeof sent === 'string' && sent !== '' ? sent : defaultValue;
-  if (value.replaceAll('/', '') === '' && kind !== 'may-be-empty')
-    throw new LockstepError('invalid-input', `${field} is required`);
-  if (kind === 'one-segment' && value.includes('/'))
-    throw new LockstepError('invalid-input', `${field} must not contain a slash`);
+  if (value.replaceAll('/', '') === '' && kind !== 'may-be-empty') throw fieldError(field, 'is required');
+  if (kind === 'one-segment' && value.includes('/')) throw fieldError(field, 'must not contain a slash');
   return value;
 }

@@ -1,27 +1,29 @@
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
+import { createFileRegistry, type DescMethod, type FileRegistry, fromBinary } from '@bufbuild/protobuf';
+import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { type AnyDefinition, loadSync, type PackageDefinition, type ServiceDefinition } from '@grpc/proto-loader';
 
-const files = [
-  'lockstep/sys/v1/sys.proto',
-  'lockstep/sys/v1/cluster.proto',
-  'lockstep/sys/v1/lease.proto',
-  'lockstep/sys/v1/event.proto',
-  'lockstep/kv/v1/kv.proto',
-  'lockstep/pki/v1/pki.proto',
-  'lockstep/auth/v1/token.proto',
-  'lockstep/auth/v1/login.proto',
-  'lockstep/database/v1/database.proto',
-  'grpc/health/v1/health.proto',
-];
+const protosFolder = dirname(createRequire(import.meta.url).resolve('@lockstep/protos/package.json'));
+
+/** Reads the API's encoded FileDescriptorSet, which `npm run generate -- protos` compiles with buf. */
+export function readDescriptorSet(): Buffer {
+  return readFileSync(join(protosFolder, 'api.binpb'));
+}
+
+/** Loads the API's descriptors. Those of proto-loader lack field presence, and other implementations reject them. */
+export function loadDescriptors(): FileRegistry {
+  return createFileRegistry(fromBinary(FileDescriptorSetSchema, readDescriptorSet()));
+}
 
 /**
- * Loads the public API's protos. Field names keep their case, and unset fields stay absent so that the route's defaults
+ * Loads the codecs of the API. Field names keep their case, and unset fields stay absent so that the route's defaults
  * apply.
  */
-export function loadProtos(): PackageDefinition {
-  const root = dirname(createRequire(import.meta.url).resolve('@lockstep/protos/package.json'));
-  return loadSync(files, { includeDirs: [root], keepCase: true, longs: Number, enums: String });
+export function loadProtos(descriptors: FileRegistry = loadDescriptors()): PackageDefinition {
+  const files = [...descriptors.files].filter((file) => file.services.length > 0).map((file) => file.proto.name);
+  return loadSync(files, { includeDirs: [protosFolder], keepCase: true, longs: Number, enums: String });
 }
 
 export function getServiceDefinition(protos: PackageDefinition, name: string): ServiceDefinition {
@@ -34,13 +36,8 @@ function isService(definition: AnyDefinition): definition is ServiceDefinition {
   return !('format' in definition);
 }
 
-const jsonSuffix = '_json';
-
-/** Returns the names of a message's `*_json` fields, without the suffix. */
-export function listJsonFields(messageType: object): readonly string[] {
-  if (!('field' in messageType) || !Array.isArray(messageType.field)) throw new Error('not a message type');
-  return messageType.field
-    .map((field: { readonly name: string }) => field.name)
-    .filter((name) => name.endsWith(jsonSuffix))
-    .map((name) => name.slice(0, -jsonSuffix.length));
+export function listMethods(descriptors: FileRegistry, service: string): readonly DescMethod[] {
+  const found = descriptors.getService(service);
+  if (found === undefined) throw new Error(`protos have no service ${service}`);
+  return found.methods;
 }

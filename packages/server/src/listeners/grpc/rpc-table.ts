@@ -7,26 +7,41 @@ import type { Operation } from '@lockstep/contract/engine';
  * - `{mount=pki}` is one or more segments, with a default.
  * - `{path?}` may be empty.
  *
- * All other fields are passed to the route under the same names.
+ * All other fields are passed to the route under the same names; see typed-request.ts.
  */
 export interface RpcRoute {
   readonly operation: Operation;
+  /** Path template. It is relative to `mount` if that is set. */
   readonly path: string;
+  /** Template of the mount's path, and the kinds of engine that the RPC is for. */
+  readonly mount?: { readonly path: string; readonly kinds: readonly string[] };
+  /** A segment that a placeholder must not end with, because the path would then select another operation. */
+  readonly reservedSegment?: string;
+  /** The `_json` request field that holds the whole body. */
+  readonly bodyField?: string;
   /**
    * Response field that receives the reply's data. If omitted, the data's fields map to the top level of the response.
    */
   readonly dataField?: string;
 }
 
-const kv = (operation: Operation, path: string): RpcRoute => ({ operation, path: `{mount=secret}/${path}` });
-const pki = (operation: Operation, path: string): RpcRoute => ({ operation, path: `{mount=pki}/${path}` });
-const login = (path: string): RpcRoute => ({ operation: 'write', path: `auth/${path}` });
-const database = (operation: Operation, path: string): RpcRoute => ({
-  operation,
-  path: `{mount=database}/${path}/{role}`,
-});
+function createMountedRoutes(mountPath: string, ...kinds: string[]): (operation: Operation, path: string) => RpcRoute {
+  return (operation, path) => ({ operation, path, mount: { path: mountPath, kinds } });
+}
 
-/** The route of each RPC. `SysService.Call`, streaming RPCs and the health service are handled separately. */
+const kv = createMountedRoutes('{mount=secret}', 'kv');
+const pki = createMountedRoutes('{mount=pki}', 'pki');
+const database = createMountedRoutes('{mount=database}', 'database');
+const transit = createMountedRoutes('{mount=transit}', 'transit');
+const ssh = createMountedRoutes('{mount=ssh}', 'ssh');
+const approle = createMountedRoutes('auth/{mount=approle}', 'approle');
+const kubernetes = createMountedRoutes('auth/{mount=kubernetes}', 'kubernetes');
+const jwt = createMountedRoutes('auth/{mount=jwt}', 'jwt', 'oidc');
+const userpass = createMountedRoutes('auth/{mount=userpass}', 'userpass');
+const cert = createMountedRoutes('auth/{mount=cert}', 'cert');
+const ldap = createMountedRoutes('auth/{mount=ldap}', 'ldap');
+
+/** The route of every typed RPC. `SysService.Call`, the snapshot streams and the health service have none. */
 export const rpcTable: { readonly [service: string]: { readonly [method: string]: RpcRoute } } = {
   'lockstep.sys.v1.SysService': {
     Health: { operation: 'read', path: 'sys/health' },
@@ -54,8 +69,31 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     AutopilotConfiguration: { operation: 'read', path: 'sys/storage/raft/autopilot/configuration' },
     ConfigureAutopilot: { operation: 'write', path: 'sys/storage/raft/autopilot/configuration' },
   },
-  // This service's only method is a stream: see grpc-events.ts.
-  'lockstep.sys.v1.EventService': {},
+  'lockstep.sys.v1.EventService': {
+    Subscribe: { operation: 'read', path: 'sys/events/subscribe/{event_types*}' },
+  },
+  'lockstep.sys.v1.MountService': {
+    EnableEngine: { operation: 'write', path: 'sys/mounts/{path*}', reservedSegment: 'tune' },
+    ListEngines: { operation: 'read', path: 'sys/mounts', dataField: 'mounts' },
+    TuneEngine: { operation: 'write', path: 'sys/mounts/{path*}/tune' },
+    DisableEngine: { operation: 'delete', path: 'sys/mounts/{path*}' },
+    EnableAuthMethod: { operation: 'write', path: 'sys/auth/{path*}', reservedSegment: 'tune' },
+    ListAuthMethods: { operation: 'read', path: 'sys/auth', dataField: 'mounts' },
+    TuneAuthMethod: { operation: 'write', path: 'sys/auth/{path*}/tune' },
+    DisableAuthMethod: { operation: 'delete', path: 'sys/auth/{path*}' },
+  },
+  'lockstep.sys.v1.PolicyService': {
+    PutPolicy: { operation: 'write', path: 'sys/policies/acl/{name*}' },
+    GetPolicy: { operation: 'read', path: 'sys/policies/acl/{name*}' },
+    ListPolicies: { operation: 'list', path: 'sys/policies/acl' },
+    DeletePolicy: { operation: 'delete', path: 'sys/policies/acl/{name*}' },
+  },
+  'lockstep.sys.v1.WrappingService': {
+    Wrap: { operation: 'write', path: 'sys/wrapping/wrap', bodyField: 'data_json' },
+    Unwrap: { operation: 'write', path: 'sys/wrapping/unwrap', dataField: 'data' },
+    RewrapToken: { operation: 'write', path: 'sys/wrapping/rewrap' },
+    LookupWrapping: { operation: 'write', path: 'sys/wrapping/lookup' },
+  },
   'lockstep.sys.v1.LeaseService': {
     LookupLease: { operation: 'write', path: 'sys/leases/lookup', dataField: 'lease' },
     RenewLease: { operation: 'write', path: 'sys/leases/renew' },
@@ -90,6 +128,8 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     RevokeCertificate: pki('write', 'revoke'),
     GetCrl: pki('read', 'crl/pem'),
     GetCa: pki('read', 'ca/pem'),
+    ListIssuers: pki('list', 'issuers'),
+    GetIssuer: pki('read', 'issuer/{issuer_ref}/json'),
     GenerateRoot: pki('write', 'root/generate/internal'),
     PutRole: pki('write', 'roles/{name}'),
     GetRole: pki('read', 'roles/{name}'),
@@ -117,15 +157,74 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     DeleteTokenRole: { operation: 'delete', path: 'auth/token/roles/{role_name}' },
   },
   'lockstep.auth.v1.LoginService': {
-    AppRoleLogin: login('{mount=approle}/login'),
-    KubernetesLogin: login('{mount=kubernetes}/login'),
-    JwtLogin: login('{mount=jwt}/login'),
-    UserpassLogin: login('{mount=userpass}/login/{username}'),
-    CertificateLogin: login('{mount=cert}/login'),
+    AppRoleLogin: approle('write', 'login'),
+    KubernetesLogin: kubernetes('write', 'login'),
+    JwtLogin: jwt('write', 'login'),
+    UserpassLogin: userpass('write', 'login/{username}'),
+    CertificateLogin: cert('write', 'login'),
+    LdapLogin: ldap('write', 'login/{username}'),
+  },
+  'lockstep.auth.v1.AuthRoleService': {
+    PutKubernetesRole: kubernetes('write', 'role/{name}'),
+    GetKubernetesRole: kubernetes('read', 'role/{name}'),
+    ListKubernetesRoles: kubernetes('list', 'role'),
+    DeleteKubernetesRole: kubernetes('delete', 'role/{name}'),
+    PutJwtRole: jwt('write', 'role/{name}'),
+    GetJwtRole: jwt('read', 'role/{name}'),
+    ListJwtRoles: jwt('list', 'role'),
+    DeleteJwtRole: jwt('delete', 'role/{name}'),
+    PutCertificateRole: cert('write', 'certs/{name}'),
+    GetCertificateRole: cert('read', 'certs/{name}'),
+    ListCertificateRoles: cert('list', 'certs'),
+    DeleteCertificateRole: cert('delete', 'certs/{name}'),
+  },
+  'lockstep.approle.v1.AppRoleService': {
+    PutRole: approle('write', 'role/{role_name}'),
+    GetRole: approle('read', 'role/{role_name}'),
+    ListRoles: approle('list', 'role'),
+    DeleteRole: approle('delete', 'role/{role_name}'),
+    GetRoleId: approle('read', 'role/{role_name}/role-id'),
+    GenerateSecretId: approle('write', 'role/{role_name}/secret-id'),
+    DestroySecretId: approle('write', 'role/{role_name}/secret-id-accessor/destroy'),
   },
   'lockstep.database.v1.DatabaseService': {
-    GetCredentials: database('read', 'creds'),
-    GetStaticCredentials: database('read', 'static-creds'),
-    RotateStaticCredentials: database('write', 'rotate-role'),
+    GetCredentials: database('read', 'creds/{role}'),
+    GetStaticCredentials: database('read', 'static-creds/{role}'),
+    RotateStaticCredentials: database('write', 'rotate-role/{role}'),
+    PutRole: database('write', 'roles/{name}'),
+    GetRole: database('read', 'roles/{name}'),
+    ListRoles: database('list', 'roles'),
+    DeleteRole: database('delete', 'roles/{name}'),
+    PutStaticRole: database('write', 'static-roles/{name}'),
+    GetStaticRole: database('read', 'static-roles/{name}'),
+    ListStaticRoles: database('list', 'static-roles'),
+    DeleteStaticRole: database('delete', 'static-roles/{name}'),
+  },
+  'lockstep.transit.v1.TransitService': {
+    Encrypt: transit('write', 'encrypt/{name}'),
+    Decrypt: transit('write', 'decrypt/{name}'),
+    EncryptBatch: transit('write', 'encrypt/{name}'),
+    DecryptBatch: transit('write', 'decrypt/{name}'),
+    Rewrap: transit('write', 'rewrap/{name}'),
+    GenerateDataKey: transit('write', 'datakey/plaintext/{name}'),
+    Sign: transit('write', 'sign/{name}'),
+    Verify: transit('write', 'verify/{name}'),
+    GenerateHmac: transit('write', 'hmac/{name}'),
+    CreateKey: transit('write', 'keys/{name}'),
+    GetKey: transit('read', 'keys/{name}'),
+    ListKeys: transit('list', 'keys'),
+    ConfigureKey: transit('write', 'keys/{name}/config'),
+    RotateKey: transit('write', 'keys/{name}/rotate'),
+    DeleteKey: transit('delete', 'keys/{name}'),
+  },
+  'lockstep.ssh.v1.SshService': {
+    SignKey: ssh('write', 'sign/{role}'),
+    IssueCertificate: ssh('write', 'issue/{role}'),
+    ConfigureCa: ssh('write', 'config/ca'),
+    GetCa: ssh('read', 'config/ca'),
+    PutRole: ssh('write', 'roles/{role}'),
+    GetRole: ssh('read', 'roles/{role}'),
+    ListRoles: ssh('list', 'roles'),
+    DeleteRole: ssh('delete', 'roles/{role}'),
   },
 };

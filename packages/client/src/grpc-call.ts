@@ -1,0 +1,99 @@
+// One attempt of a gRPC call on one node.
+import { type Client as Channel, Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import type { RequestAttemptContext, RequestAttemptResult } from './attempts.ts';
+import { decodeErrorCode, decodeInvalidField, decodeRetryDelayMs } from './error-code.ts';
+import { toGrpcDeadline, waitForConnection } from './grpc-channel.ts';
+import { responseBytesMax } from './limits.ts';
+import type { Message, MessageCodec } from './message-codec.ts';
+
+export interface GrpcNode {
+  /** The address as listed in `ClientOptions.addresses`. */
+  readonly address: string;
+  readonly channel: Channel;
+}
+
+export interface GrpcMethod {
+  readonly path: string;
+  readonly request: MessageCodec;
+  readonly response: MessageCodec;
+}
+
+/** Sends a unary request. The data of an applied result is the response message. */
+export async function callUnary(
+  { address, channel }: GrpcNode,
+  method: GrpcMethod,
+  message: Message,
+  attempt: RequestAttemptContext,
+): Promise<RequestAttemptResult<Message>> {
+  const { timeoutMs, signal } = attempt;
+  const deadline = toGrpcDeadline(timeoutMs);
+  if (!(await waitForConnection(channel, timeoutMs, signal)))
+    return { kind: 'not-sent', message: `cannot connect to ${address}` };
+  return await new Promise((resolve) => {
+    const cancel = (): void => call.cancel();
+    const call = channel.makeUnaryRequest(
+      method.path,
+      method.request.serialize,
+      method.response.deserialize,
+      message,
+      buildMetadata(attempt),
+      { deadline },
+      (error, data = {}) => {
+        signal?.removeEventListener('abort', cancel);
+        resolve(error === null ? { kind: 'applied', data, address } : classifyError(error, address));
+      },
+    );
+    signal?.addEventListener('abort', cancel);
+  });
+}
+
+export function buildMetadata(attemptContext: RequestAttemptContext): Metadata {
+  const metadata = new Metadata();
+  if (attemptContext.token !== undefined) metadata.set('authorization', `Bearer ${attemptContext.token.trim()}`);
+  if (attemptContext.idempotencyKey !== undefined) metadata.set('idempotency-key', attemptContext.idempotencyKey);
+  if (attemptContext.wrapSeconds !== undefined) metadata.set('x-vault-wrap-ttl', `${attemptContext.wrapSeconds}s`);
+  return metadata;
+}
+
+/**
+ * Classifies a gRPC error by the server's error code. A transport error does not prove that the request had no effect.
+ */
+export function classifyError(error: ServiceError, address: string): RequestAttemptResult<never> {
+  const [details] = error.metadata.get('grpc-status-details-bin');
+  if (!Buffer.isBuffer(details)) return classifyByStatus(error, address);
+  const code = decodeErrorCode(details);
+  if (code === undefined) return classifyByStatus(error, address);
+  if (code === 'outcome-unknown' || code === 'internal') return { kind: 'unknown', code, message: error.details };
+  const field = decodeInvalidField(details);
+  const retryAfterMs = decodeRetryDelayMs(details);
+  return {
+    kind: 'refused',
+    code,
+    message: error.details,
+    ...(field === undefined ? {} : { field }),
+    ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
+  };
+}
+
+function classifyByStatus(error: ServiceError, address: string): RequestAttemptResult<never> {
+  switch (error.code) {
+    // The gRPC server returns UNIMPLEMENTED before any handler runs, so the request had no effect.
+    case status.UNIMPLEMENTED:
+      return { kind: 'refused', code: 'unsupported-operation', message: error.details };
+    case status.RESOURCE_EXHAUSTED:
+      return isRequestTooLarge(error)
+        ? { kind: 'refused', code: 'too-large', message: error.details }
+        : { kind: 'unknown', message: error.details };
+    default:
+      return { kind: 'unknown', message: `no response from ${address}: ${error.details}` };
+  }
+}
+
+/**
+ * Returns whether a gRPC size error was caused by the request rather than the response. grpc-js uses the same wording
+ * for both. They are distinguished by the size limit quoted in the message.
+ */
+function isRequestTooLarge({ details }: ServiceError): boolean {
+  const [, limit] = /Received message larger than max \(\d+ vs\.? (\d+)\)/.exec(details) ?? [];
+  return limit !== undefined && Number(limit) !== responseBytesMax;
+}

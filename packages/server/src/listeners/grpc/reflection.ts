@@ -1,0 +1,107 @@
+import {
+  type handleBidiStreamingCall,
+  type Server,
+  type ServerDuplexStream,
+  type ServiceDefinition,
+  status,
+} from '@grpc/grpc-js';
+import type { PackageDefinition } from '@grpc/proto-loader';
+import { ReflectionService } from '@grpc/reflection';
+import { message, repeatedBytes } from '@lockstep/contract/wire';
+import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
+import {
+  reflectionRequestBytesMax,
+  reflectionRequestsPerSecondMax,
+  reflectionRequestsPerStreamMax,
+  reflectionStreamsMax,
+  reflectionStreamsPerNetworkMax,
+} from '../limits.ts';
+import type { CallOriginResolver } from './grpc-request.ts';
+import { readDescriptorSet } from './protos.ts';
+
+type Call = ServerDuplexStream<object, object>;
+type Handler = handleBidiStreamingCall<object, object>;
+
+interface ReflectionContext {
+  readonly resolveOrigin: CallOriginResolver;
+  readonly nowMs: () => number;
+}
+
+/** google.protobuf.FileDescriptorSet, with its files left encoded. */
+const fileDescriptorSet = message({ file: repeatedBytes(1) });
+
+/**
+ * Adds server reflection (v1 and v1alpha). It needs no token, because the descriptors are the same in every cluster.
+ * The library has no limits, and a request of a few bytes returns a whole file, so each stream passes a limiter.
+ */
+export function addReflectionService(server: Server, listener: ReflectionContext): void {
+  const fileDescriptorProtos = fileDescriptorSet.decode(readDescriptorSet()).file.map((file) => Buffer.from(file));
+  // The library reads only `fileDescriptorProtos`.
+  const api: PackageDefinition = {
+    api: { format: 'Protocol Buffer 3 EnumDescriptorProto', type: {}, fileDescriptorProtos },
+  };
+  const limiter = new ReflectionLimiter(listener);
+  new ReflectionService(api).addToServer({
+    addService: (service, { ServerReflectionInfo: serve }) =>
+      server.addService(withRequestSizeLimit(service), {
+        ServerReflectionInfo: (call: Call) => limiter.serve(call, serve as Handler),
+      }),
+  });
+}
+
+function withRequestSizeLimit(service: ServiceDefinition): ServiceDefinition {
+  return Object.fromEntries(
+    Object.entries(service).map(([name, method]) => {
+      const requestDeserialize = (bytes: Buffer): unknown => {
+        if (bytes.length > reflectionRequestBytesMax)
+          throw new RangeError(`a reflection request must be at most ${reflectionRequestBytesMax} bytes`);
+        return method.requestDeserialize(bytes);
+      };
+      return [name, { ...method, requestDeserialize }];
+    }),
+  );
+}
+
+/** Bounds the open reflection streams and the rate of their requests. */
+class ReflectionLimiter {
+  readonly #listener: ReflectionContext;
+  /** The client subnet of each open stream. */
+  readonly #networks = new Map<Call, string>();
+  #second = 0;
+  #requestsInSecond = 0;
+
+  constructor(listener: ReflectionContext) {
+    this.#listener = listener;
+  }
+
+  serve(call: Call, handler: Handler): void {
+    const network = getNetworkPrefix({ remoteAddress: this.#listener.resolveOrigin(call).address });
+    const sameNetwork = [...this.#networks.values()].filter((other) => other === network).length;
+    if (this.#networks.size >= reflectionStreamsMax || sameNetwork >= reflectionStreamsPerNetworkMax)
+      return reject(call, 'too many reflection streams are open');
+    if (!this.#admitRequest()) return reject(call, 'too many reflection requests');
+    this.#networks.set(call, network);
+    // This event also fires when the stream of a completed call closes.
+    call.once('cancelled', () => this.#networks.delete(call));
+    handler(call);
+    let requestCount = 0;
+    // This listener runs after the library has responded, so it admits the next request.
+    call.on('data', () => {
+      requestCount += 1;
+      if (requestCount >= reflectionRequestsPerStreamMax || !this.#admitRequest())
+        reject(call, 'too many reflection requests');
+    });
+  }
+
+  #admitRequest(): boolean {
+    const second = Math.floor(this.#listener.nowMs() / 1000);
+    this.#requestsInSecond = second === this.#second ? this.#requestsInSecond + 1 : 1;
+    this.#second = second;
+    return this.#requestsInSecond <= reflectionRequestsPerSecondMax;
+  }
+}
+
+function reject(call: Call, reason: string): void {
+  call.pause().removeAllListeners('data');
+  call.emit('error', { code: status.RESOURCE_EXHAUSTED, details: `${reason}; try again later` });
+}

@@ -1,0 +1,99 @@
+// Converts the message of a typed RPC to the request that the HTTP API receives for the same call.
+import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
+import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
+import { parseDuration } from '@lockstep/contract/duration';
+import { fieldError } from '@lockstep/contract/errors';
+import { isObject } from '@lockstep/contract/fields';
+import type { RequestFields } from '../../request/api-request.ts';
+import { type GrpcMessage, jsonSuffix, parseJsonField, type RouteRequest } from './grpc-request.ts';
+import { compilePathTemplate } from './path-template.ts';
+import type { RpcRoute } from './rpc-table.ts';
+
+/** Returns a function that converts a message of the type `input` to a request for `route`. */
+export function createTypedRequestParser(route: RpcRoute, input: DescMessage): (message: GrpcMessage) => RouteRequest {
+  const { operation, mount, reservedSegment } = route;
+  const fillMount = mount && compilePathTemplate(mount.path);
+  const fillPath = compilePathTemplate(route.path, reservedSegment);
+  return (message) => {
+    const { wrap_ttl: wrapTtl, empty_fields: emptyFields, ...fields } = collectSentFields(input, message);
+    const mounted = fillMount?.(fields);
+    const { path, rest } = fillPath(mounted?.rest ?? fields, mounted?.path);
+    if (Array.isArray(emptyFields)) addEmptyFields(input, emptyFields, rest);
+    return {
+      operation,
+      path,
+      ...(route.bodyField === undefined ? parseJsonFields(rest) : parseBody(route.bodyField, rest)),
+      ...(mount && mounted && { expectedMount: { path: `${mounted.path}/`, kinds: mount.kinds } }),
+      ...(typeof wrapTtl === 'string' && { wrapTtl: validateWrapTtl(wrapTtl) }),
+    };
+  };
+}
+
+/** Returns the fields that count as sent, with bytes in base64. */
+function collectSentFields(type: DescMessage, message: GrpcMessage): { [name: string]: unknown } {
+  const sent: { [name: string]: unknown } = {};
+  for (const field of type.fields) {
+    const value = message[field.name];
+    if (!isSent(field, value)) continue;
+    sent[field.name] = Array.isArray(value)
+      ? value.map((item) => convertValue(field, item))
+      : convertValue(field, value);
+  }
+  return sent;
+}
+
+/**
+ * Returns whether a decoded value counts as sent. A field without presence does not count if it has its default value:
+ * only some encoders write it, and the ACL's parameter rules must not depend on the encoder.
+ */
+export function isSent(field: DescField, value: unknown): boolean {
+  if (value === undefined) return false;
+  if (field.presence !== FeatureSet_FieldPresence.IMPLICIT) return true;
+  if (Array.isArray(value) || Buffer.isBuffer(value)) return value.length > 0;
+  return value !== '' && value !== 0 && value !== false;
+}
+
+function convertValue(field: DescField, value: unknown): unknown {
+  if (field.fieldKind === 'map') return value;
+  if (field.message !== undefined && isObject(value)) return collectSentFields(field.message, value);
+  const isBinary = field.scalar === ScalarType.BYTES && !field.name.endsWith(jsonSuffix);
+  return isBinary && Buffer.isBuffer(value) ? value.toString('base64') : value;
+}
+
+/** Adds the lists and maps that `empty_fields` names, because protobuf does not encode an empty one. */
+function addEmptyFields(type: DescMessage, names: readonly unknown[], data: { [name: string]: unknown }): void {
+  for (const name of names) {
+    const field = type.fields.find((one) => one.name === name && one.name !== 'empty_fields');
+    if (field?.fieldKind !== 'list' && field?.fieldKind !== 'map')
+      throw fieldError('empty_fields', 'must name only list and map fields of the request');
+    if (field.name in data)
+      throw fieldError('empty_fields', `names ${field.name} twice, or ${field.name} is not empty`);
+    data[field.name] = field.fieldKind === 'list' ? [] : {};
+  }
+}
+
+/** Replaces each `NAME_json` field with the parsed field `NAME`. */
+function parseJsonFields(fields: { [name: string]: unknown }): RequestFields {
+  let result: RequestFields = { data: fields };
+  for (const jsonName of Object.keys(fields).filter((name) => name.endsWith(jsonSuffix))) {
+    const name = jsonName.slice(0, -jsonSuffix.length);
+    const { data, readExactData } = parseJsonField(jsonName, fields[jsonName]);
+    delete fields[jsonName];
+    fields[name] = data;
+    if (readExactData === undefined) continue;
+    const readOtherFields = result.readExactData ?? (() => fields);
+    result = { data: fields, readExactData: () => ({ ...readOtherFields(), [name]: readExactData() }) };
+  }
+  return result;
+}
+
+function parseBody(name: string, fields: GrpcMessage): RequestFields {
+  if (fields[name] === undefined) throw fieldError(name, 'is required');
+  return parseJsonField(name, fields[name]);
+}
+
+/** Rejects a value that would turn wrapping off, because the caller may pass the response on as if it were wrapped. */
+function validateWrapTtl(text: string): string {
+  if (parseDuration('wrap_ttl', text) < 1) throw fieldError('wrap_ttl', 'must be at least 1s');
+  return text;
+}

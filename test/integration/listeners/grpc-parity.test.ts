@@ -1,0 +1,336 @@
+// Checks every RPC of the RPC table against its HTTP route: fields, authorization, auditing and validation.
+import { closeSync, openSync, readFileSync } from 'node:fs';
+import { type DescField, type DescMessage, type DescMethod, ScalarType } from '@bufbuild/protobuf';
+import { FeatureSet_FieldPresence, MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt';
+import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import { decodeInvalidField } from '@lockstep/client/error-code';
+import { isRequiredField } from '@lockstep/server/listeners/grpc/invalid-field';
+import { getServiceDefinition, listMethods, loadDescriptors, loadProtos } from '@lockstep/server/listeners/grpc/protos';
+import { type RpcRoute, rpcTable } from '@lockstep/server/listeners/grpc/rpc-table';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { RealNode } from '../../support/real-node.fixture.ts';
+import { openGrpcNode } from './grpc-node.fixture.ts';
+
+type Fields = { readonly [name: string]: unknown };
+
+interface Rpc {
+  readonly name: string;
+  readonly method: DescMethod;
+  readonly route: RpcRoute;
+  /** The path template, including the mount. */
+  readonly template: string;
+  /** The request fields that fill the path, and those that are sent in the HTTP body or query. */
+  readonly pathFields: readonly string[];
+  readonly dataFields: readonly DescField[];
+}
+
+const descriptors = loadDescriptors();
+const protos = loadProtos(descriptors);
+const rpcs = Object.entries(rpcTable).flatMap(([service, routes]) =>
+  listMethods(descriptors, service).flatMap((method): readonly Rpc[] => {
+    const route = routes[method.name];
+    if (route === undefined) return [];
+    const template = route.mount === undefined ? route.path : `${route.mount.path}/${route.path}`;
+    const pathFields = [...template.matchAll(/\{(\w+)/g)].map(([, name = '']) => name);
+    const others = [...pathFields, 'wrap_ttl', 'empty_fields'];
+    const dataFields = method.input.fields.filter(({ name }) => !others.includes(name));
+    return [{ name: `${method.parent.name}.${method.name}`, method, route, template, pathFields, dataFields }];
+  }),
+);
+const unaryRpcs = rpcs.filter(({ method }) => method.methodKind === 'unary');
+
+let node: RealNode;
+let client: Client;
+let auditFile: number;
+let openApi: { readonly [path: string]: { readonly [verb: string]: OpenApiOperation } };
+
+beforeAll(async () => {
+  node = await openGrpcNode();
+  const credentials = ChannelCredentials.createSsl(readFileSync(node.caFile));
+  client = new Client(node.files.grpc, credentials, { 'grpc.ssl_target_name_override': 'localhost' });
+  auditFile = openSync(node.auditFile, 'r');
+  openApi = (await node.call('GET', 'sys/internal/specs/openapi')).body['paths'] as typeof openApi;
+}, 120_000);
+afterAll(async () => {
+  client.close();
+  closeSync(auditFile);
+  await node.close();
+});
+
+const isRequired = ({ method }: Rpc, name: string): boolean =>
+  method.input.fields.some((field) => field.name === name && isRequiredField(field));
+const toHttpName = (field: DescField): string => field.name.replace(/_json$/, '');
+const buildPath = ({ template }: Rpc): string =>
+  template.replaceAll(/\{\w+(?:=(\w+))?[*?]?\}/g, (_match, mount?: string) => mount ?? 'x');
+
+/** Returns a value for a field, as a protobuf value and as the equivalent JSON of the HTTP API. */
+function buildSample(field: DescField): readonly [grpc: unknown, http: unknown] {
+  if (field.fieldKind === 'map') return [{ k: 'v' }, { k: 'v' }];
+  const [grpc, http] = field.message === undefined ? buildScalarSample(field) : buildMessageSample(field.message);
+  return field.fieldKind === 'list' ? [[grpc], [http]] : [grpc, http];
+}
+
+function buildScalarSample({ name, scalar }: DescField): readonly [unknown, unknown] {
+  if (name.endsWith('_json')) return [Buffer.from('{"k":"v"}'), { k: 'v' }];
+  if (scalar === ScalarType.BYTES) return [Buffer.from('hello'), 'aGVsbG8='];
+  if (name === 'wrap_ttl') return ['1m', '1m'];
+  const value = scalar === ScalarType.STRING ? 'x' : scalar === ScalarType.BOOL ? true : 1;
+  return [value, value];
+}
+
+function buildMessageSample({ fields }: Pick<DescMessage, 'fields'>): readonly [Fields, Fields] {
+  return [
+    Object.fromEntries(fields.map((field) => [field.name, buildSample(field)[0]])),
+    Object.fromEntries(fields.map((field) => [toHttpName(field), buildSample(field)[1]])),
+  ];
+}
+
+/** Calls an RPC with "x" in each path field except the mount, and returns its error if it fails. */
+function callRpc({ method, pathFields }: Rpc, fields: Fields, token: string): Promise<ServiceError | null> {
+  const { path, requestSerialize } = getServiceDefinition(protos, method.parent.typeName)[method.name]!;
+  const names = Object.fromEntries(pathFields.filter((name) => name !== 'mount').map((name) => [name, 'x']));
+  const metadata = new Metadata();
+  if (token !== '') metadata.set('x-vault-token', token);
+  return new Promise((resolve) => {
+    client.makeUnaryRequest(path, requestSerialize, (bytes) => bytes, { ...names, ...fields }, metadata, resolve);
+  });
+}
+
+async function callRoute(rpc: Rpc, data: Fields, token: string): Promise<number> {
+  const { operation, bodyField } = rpc.route;
+  if (operation === 'write' || operation === 'patch') {
+    const body = bodyField === undefined ? data : (data['data'] as Fields);
+    const headers = operation === 'patch' ? { 'content-type': 'application/merge-patch+json' } : {};
+    return (await node.call(operation === 'write' ? 'POST' : 'PATCH', buildPath(rpc), { body, token, headers })).status;
+  }
+  const query = new URLSearchParams(
+    Object.entries(data).map(([name, value]): [string, string] => [name, String(value)]),
+  );
+  if (operation === 'list' || operation === 'scan') query.set(operation, 'true');
+  return (
+    await node.call(operation === 'delete' ? 'DELETE' : 'GET', `${buildPath(rpc)}?${query.toString()}`, { token })
+  ).status;
+}
+
+/** Returns the audit lines written since the last call, without the parts that differ between any two requests. */
+function readAuditLines({ route }: Rpc): readonly unknown[] {
+  const lines = readFileSync(auditFile, 'utf8').split('\n').slice(0, -1);
+  return lines.flatMap((line) => {
+    const { type, auth, request } = JSON.parse(line);
+    if (request?.transport === undefined) return [];
+    const { id: _id, transport: _transport, data = {}, ...rest } = request;
+    // The values of an HTTP query are all strings, so only the names are comparable.
+    const hasBody = route.operation === 'write' || route.operation === 'patch';
+    return [{ type, auth, ...rest, data: hasBody ? data : Object.keys(data).toSorted() }];
+  });
+}
+
+interface OpenApiSchema {
+  readonly type?: string;
+  readonly required?: readonly string[];
+  readonly properties?: { readonly [name: string]: OpenApiSchema };
+}
+interface OpenApiOperation {
+  readonly parameters?: readonly { readonly name: string; readonly schema: OpenApiSchema }[];
+  readonly requestBody?: { readonly content: { readonly [type: string]: { readonly schema: OpenApiSchema } } };
+}
+
+/** Returns the fields of an RPC's route, from the most specific path of the OpenAPI document that matches. */
+function findRouteSchema(rpc: Rpc): OpenApiSchema {
+  const verbs = { write: 'post', patch: 'patch', delete: 'delete', read: 'get', list: 'get', scan: 'get' };
+  const verb = verbs[rpc.route.operation];
+  // The route of a mount also serves its `tune` path.
+  const target = `/${buildPath(rpc).replace(/\/tune$/, '')}`;
+  const path = Object.keys(openApi)
+    .filter((one) => new RegExp(`^${one.replaceAll(/\{\w+\}/g, '[^/]+')}$`).test(target))
+    .filter((one) => openApi[one]?.[verb] !== undefined)
+    .toSorted((a, b) => a.split('{').length - b.split('{').length)[0];
+  const { parameters = [], requestBody } = openApi[path ?? '']?.[verb] ?? expect.fail(`no route for ${rpc.template}`);
+  const [body] = Object.values(requestBody?.content ?? {});
+  return body?.schema ?? { properties: Object.fromEntries(parameters.map(({ name, schema }) => [name, schema])) };
+}
+
+function getJsonType(field: DescField): string {
+  // A list also accepts one string with commas, which `alt_names` uses as in Vault.
+  if (field.fieldKind === 'list' || field.name === 'alt_names') return 'array';
+  if (field.fieldKind !== 'scalar' || field.name.endsWith('_json')) return 'object';
+  if (field.scalar === ScalarType.BOOL) return 'boolean';
+  return field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES ? 'string' : 'integer';
+}
+
+describe('protos and routes', () => {
+  test('the RPC table has every service of the API', () => {
+    const services = [...descriptors].filter(
+      ({ kind, typeName }) => kind === 'service' && typeName.startsWith('lockstep.'),
+    );
+    expect(Object.keys(rpcTable).toSorted()).toEqual(services.map(({ typeName }) => typeName).toSorted());
+  });
+
+  // A node parses these two requests outside any route table, so the OpenAPI document lacks their fields.
+  const undocumented = ['ClusterService.Join', 'EventService.Subscribe'];
+
+  test.each(rpcs.filter(({ name }) => !undocumented.includes(name)))('$name has the fields of its route', (rpc) => {
+    const { properties = {}, required = [] } = findRouteSchema(rpc);
+    const fields = rpc.dataFields.filter(({ name }) => name !== rpc.route.bodyField);
+    expect(fields.map((field) => `${toHttpName(field)}: ${getJsonType(field)}`)).toEqual(
+      fields.map((field) => `${toHttpName(field)}: ${properties[toHttpName(field)]?.type}`),
+    );
+    const requiredInPath = [...rpc.template.matchAll(/\{(\w+)\*?\}/g)].map(([, name = '']) => name);
+    const unmarked = [...requiredInPath, ...required].filter(
+      (name) => !isRequired(rpc, name) && !isRequired(rpc, `${name}_json`),
+    );
+    expect(unmarked).toEqual([]);
+  });
+
+  test('only reads and operations that store nothing are marked as free of side effects', () => {
+    const isMarked = ({ method }: Rpc): boolean =>
+      method.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS;
+    const exceptions = rpcs.filter((rpc) => isMarked(rpc) !== ['read', 'list', 'scan'].includes(rpc.route.operation));
+    expect(exceptions.map(({ name }) => name).toSorted()).toEqual([
+      // A read that creates a database user.
+      'DatabaseService.GetCredentials',
+      'LeaseService.LookupLease',
+      ...['IssueCertificate', 'SignKey'].map((name) => `SshService.${name}`),
+      ...['Lookup', 'LookupAccessor'].map((name) => `TokenService.${name}`),
+      ...['Decrypt', 'DecryptBatch', 'GenerateDataKey', 'GenerateHmac', 'Rewrap', 'Sign', 'Verify'].map(
+        (name) => `TransitService.${name}`,
+      ),
+      'WrappingService.LookupWrapping',
+    ]);
+  });
+});
+
+describe('authorization and auditing', { timeout: 60_000 }, () => {
+  const tokensByRules = new Map<string, string>();
+
+  /** Returns a token with the given rules on every path. It is a batch token, which RevokeSelf cannot revoke. */
+  async function getToken(rules: string): Promise<string> {
+    if (!tokensByRules.has(rules)) {
+      const name = `parity-${tokensByRules.size}`;
+      await node.call('POST', `sys/policies/acl/${name}`, { body: { policy: `path "*" { ${rules} }` } });
+      const body = { policies: [name], no_default_policy: true, type: 'batch', ttl: '1h' };
+      const { auth } = (await node.call('POST', 'auth/token/create', { body })).body;
+      tokensByRules.set(rules, (auth as { client_token: string }).client_token);
+    }
+    return tokensByRules.get(rules)!;
+  }
+
+  /** Sends a request over both transports, checks that they are treated alike, and returns whether it is denied. */
+  async function compare(rpc: Rpc, rules: string, [message, data]: readonly [Fields, Fields]): Promise<boolean> {
+    const token = await getToken(rules);
+    readAuditLines(rpc);
+    const http = { isDenied: (await callRoute(rpc, data, token)) === 403, audit: readAuditLines(rpc) };
+    const error = await callRpc(rpc, message, token);
+    expect({ isDenied: error?.code === status.PERMISSION_DENIED, audit: readAuditLines(rpc) }, rules).toEqual(http);
+    if (http.isDenied) expect(http.audit).not.toEqual([]);
+    return http.isDenied;
+  }
+
+  const capabilities = '"create", "read", "update", "patch", "delete", "list", "scan"';
+  const withSudo = `capabilities = [${capabilities}, "sudo"]`;
+
+  test.each(unaryRpcs)('$name is treated like its route', async (rpc) => {
+    const sample = buildMessageSample({ fields: [...rpc.dataFields] });
+    const isProtected = await compare(rpc, 'capabilities = ["deny"]', sample);
+    await compare(rpc, `capabilities = [${capabilities}]`, sample);
+    // With sudo, this would seal the node.
+    if (rpc.name === 'SysService.Seal') return;
+    await compare(rpc, withSudo, sample);
+    if (!isProtected || rpc.dataFields.length === 0 || rpc.route.bodyField !== undefined) return;
+    // protobufjs encodes default values, which other libraries omit.
+    const implicit = rpc.dataFields.filter(
+      ({ fieldKind, presence }) => fieldKind === 'scalar' && presence === FeatureSet_FieldPresence.IMPLICIT,
+    );
+    const zeros: Fields = { string: '', object: '', integer: 0, boolean: false };
+    const defaults = Object.fromEntries(implicit.map((field) => [field.name, zeros[getJsonType(field)]]));
+    const denyAll = `${withSudo} denied_parameters = { "*" = [] }`;
+    const requireOne = `${withSudo} required_parameters = ["${toHttpName(implicit[0] ?? rpc.dataFields[0]!)}"]`;
+    const isDenied = [
+      await compare(rpc, denyAll, sample),
+      await compare(rpc, denyAll, [defaults, {}]),
+      await compare(rpc, requireOne, [defaults, {}]),
+    ];
+    if (rpc.route.operation === 'write') expect(isDenied).toEqual([true, false, true]);
+  });
+
+  test('an optional field counts as sent even with its default value, and so does an entry of empty_fields', async () => {
+    const rpc = rpcs.find(({ name }) => name === 'AppRoleService.PutRole')!;
+    const rules = `${withSudo} denied_parameters = { "bind_secret_id" = [], "token_policies" = [] }`;
+    expect(await compare(rpc, rules, [{ bind_secret_id: false }, { bind_secret_id: false }])).toBe(true);
+    expect(await compare(rpc, rules, [{ empty_fields: ['token_policies'] }, { token_policies: [] }])).toBe(true);
+  });
+});
+
+describe('invalid input', { timeout: 60_000 }, () => {
+  beforeAll(async () => {
+    // These routes look up the role before they check their other fields.
+    await node.call('POST', 'auth/approle/role/x', { body: {} });
+    await node.call('POST', 'ssh/roles/x', { body: { key_type: 'ca', allow_user_certificates: true } });
+  });
+
+  /** Returns the status of a call with the root token, and the field that its google.rpc.BadRequest names. */
+  async function findViolation(rpc: Rpc, fields: Fields): Promise<string> {
+    const error = await callRpc(rpc, fields, node.rootToken);
+    const [details] = error?.metadata.get('grpc-status-details-bin') ?? [];
+    return `${status[error?.code ?? status.OK]} ${Buffer.isBuffer(details) ? decodeInvalidField(details) : ''}`;
+  }
+  const getRpc = (name: string): Rpc => rpcs.find((rpc) => rpc.name === name)!;
+
+  test.each(unaryRpcs.filter(({ pathFields }) => pathFields.length > 0))(
+    '$name rejects path injection',
+    async (rpc) => {
+      for (const field of rpc.pathFields) {
+        const values = [
+          '../../sys/seal',
+          'a/%2e%2e',
+          'a\n',
+          ...(rpc.template.includes(`{${field}}`) ? ['a/b', ''] : []),
+        ];
+        const violations = await Promise.all(values.map((value) => findViolation(rpc, { [field]: value })));
+        expect(violations).toEqual(values.map(() => `INVALID_ARGUMENT ${field}`));
+      }
+    },
+  );
+
+  test.each([
+    ['KvService.Delete', { mount: 'sys/mounts' }, 'mount'],
+    ['TransitService.Encrypt', { mount: 'secret/data' }, 'mount'],
+    ['KvService.Get', { mount: 'secret/metadata' }, 'mount'],
+    ['DatabaseService.DeleteRole', { mount: 'pki' }, 'mount'],
+    ['AppRoleService.DeleteRole', { mount: 'jwt' }, 'mount'],
+    ['MountService.EnableEngine', { path: 'pki/tune', type: 'pki' }, 'path'],
+    ['AppRoleService.PutRole', { empty_fields: ['token_ttl'] }, 'empty_fields'],
+    ['AppRoleService.PutRole', { empty_fields: ['token_policies'], token_policies: ['a'] }, 'empty_fields'],
+    ['TokenService.Create', { wrap_ttl: '0' }, 'wrap_ttl'],
+    ['KvService.Put', { data_json: Buffer.from('[]') }, 'data_json'],
+  ])('%s rejects %o', async (name, fields, field) => {
+    expect(await findViolation(getRpc(name), fields)).toBe(`INVALID_ARGUMENT ${field}`);
+  });
+
+  // A member refuses Join before it reads the fields.
+  const validated = unaryRpcs.filter(({ name }) => name !== 'ClusterService.Join');
+  const listRequired = (rpc: Rpc): readonly DescField[] =>
+    rpc.method.input.fields.filter(({ name }) => isRequired(rpc, name) && !rpc.pathFields.includes(name));
+
+  test.each(validated)('$name names an invalid field', async (rpc) => {
+    const [required] = buildMessageSample({ fields: [...listRequired(rpc)] });
+    const strings = rpc.dataFields.filter(
+      ({ scalar, fieldKind }) => scalar === ScalarType.STRING && fieldKind !== 'map',
+    );
+    const violations = await Promise.all(
+      strings.map(({ name, fieldKind }) =>
+        findViolation(rpc, { ...required, [name]: fieldKind === 'list' ? ['\0'] : '\0' }),
+      ),
+    );
+    expect(violations).toEqual(strings.map(({ name }) => `INVALID_ARGUMENT ${name}`));
+  });
+
+  test.each(validated.filter((rpc) => listRequired(rpc).length > 0))('$name names a missing field', async (rpc) => {
+    const required = listRequired(rpc);
+    const [sample] = buildMessageSample({ fields: [...required] });
+    const violations = await Promise.all(
+      required.map(({ name }) => findViolation(rpc, { ...sample, [name]: undefined })),
+    );
+    expect(violations).toEqual(required.map(({ name }) => `INVALID_ARGUMENT ${name}`));
+  });
+});
