@@ -109,7 +109,7 @@ export class DevCluster {
     return await pollUntil('a leader', async () => await this.leader());
   }
 
-  /** Waits until the node is unsealed and serving requests. */
+  /** Waits until the node is unsealed, has a leader and has caught up. */
   async waitUntilReady(node: DevNode): Promise<void> {
     await pollUntil(`${node.name} to be ready`, async () => {
       if (!node.process.isRunning) throw nodeStoppedError(node);

@@ -217,3 +217,17 @@ export const requestPathSegmentsMax = 64;
  * them.
  */
 export const recoveryHistoryEntriesMax = 16;
+/** Interval between the linearizable reads that confirm a node's readiness. */
+export const readinessCheckIntervalMs = 500;
+/** Time for which one confirmation counts. Covers an election, during which requests wait instead of failing. */
+export const readinessGraceMs = 3_000;
+/** Maximum time that `sys/health` waits for a confirmation. Below the default probe timeout of Kubernetes, 1 s. */
+export const readinessWaitMs = 500;
+/** Interval at which the leader rewrites the CA's ConfigMap. Bounds the delay after a change to either side. */
+export const caPublishIntervalMs = 30_000;
+/** Interval at which a node checks whether it should write the CA's ConfigMap, and retries after a failure. */
+export const caPublishRetryMs = 2_000;
+/** Timeout for writing the CA's ConfigMap. Shorter than the interval, so that writes do not overlap. */
+export const caPublishTimeoutMs = 10_000;
+/** Maximum number of configured names in a node's certificate, which is sent in every TLS handshake. */
+export const nodeCertificateNamesMax = 64;

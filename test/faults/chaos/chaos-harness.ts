@@ -103,11 +103,13 @@ export class ChaosHarness {
     writeFaultFile(node.configFile, { ...createHealthyFaultFile(endpoint.source), ...faults });
   }
 
-  /** Waits until the node is healthy, tolerating restarts. Throws on timeout. */
+  /** Waits until the node is unsealed and intact. Another fault may deny it a leader. Throws on timeout. */
   async waitUntilReady(node: DevNode): Promise<void> {
     const isReady = await pollUntil(nodeReadyTimeoutMs, async () => {
       if (!node.process.isRunning) return false;
-      const response = await this.cluster.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined);
+      const response = await this.cluster
+        .call(node, 'GET', 'sys/health?standbyok=true&haunhealthycode=200')
+        .catch(() => undefined);
       return response?.status === 200;
     });
     if (!isReady) throw new Error(`${node.name} is not ready after ${nodeReadyTimeoutMs} ms; see ${node.logFile}`);

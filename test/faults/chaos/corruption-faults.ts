@@ -76,7 +76,9 @@ async function restore(
 }
 
 async function isReady(harness: ChaosHarness, node: DevNode): Promise<boolean> {
-  const response = await harness.cluster.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined);
+  const response = await harness.cluster
+    .call(node, 'GET', 'sys/health?standbyok=true&haunhealthycode=200')
+    .catch(() => undefined);
   return response?.status === 200;
 }
 

@@ -202,8 +202,9 @@ test(
       await cluster.waitUntilResponding(node);
       for (const key of [newKeys[1], newKeys[2]])
         expect((await cluster.call(node, 'PUT', 'sys/unseal', { key })).status).toBe(200);
-      await cluster.waitUntilReady(node);
     }
+    // A node is ready only with an unsealed leader.
+    for (const node of cluster.nodes) await cluster.waitUntilReady(node);
     await cluster.waitForLeader();
     expect(await callOk('GET', 'secret/data/kept')).toMatchObject({ data: { data: { a: '1' } } });
   },

@@ -56,7 +56,7 @@ async function recover(options: RecoverCommandOptions, isConfirmed: boolean): Pr
   const { recoverNode } = await import('@lockstep/server/node/recovery/recover-node');
   const targetFlag = 'configFile' in at ? `--config ${at.configFile}` : `--dir ${at.directory}`;
   const commandLine = ['lockstep cluster recover', targetFlag, ...surviving.map((node) => `--surviving ${node}`)];
-  const by = `${userInfo().username}@${hostname()}`;
+  const by = `${getUserName()}@${hostname()}`;
   const uid = process.getuid?.();
   try {
     return await recoverNode({
@@ -71,6 +71,15 @@ async function recover(options: RecoverCommandOptions, isConfirmed: boolean): Pr
   } catch (error) {
     const { describeStartFailure } = await import('@lockstep/server/node/start-failure');
     throw new CliError(1, describeStartFailure(error).message);
+  }
+}
+
+function getUserName(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    // A container's user may have no entry in /etc/passwd.
+    return String(process.getuid?.());
   }
 }
 

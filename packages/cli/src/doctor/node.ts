@@ -43,6 +43,13 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorF
     );
   if (health['sealed'] === true)
     found.push(createProblemFinding(`${name} is sealed`, `lockstep unseal -address=${address}`));
+  else if (health['ha_connection_healthy'] === false)
+    found.push(
+      createProblemFinding(
+        `${name} has no leader or has not caught up`,
+        'lockstep cluster members; check that the nodes can reach each other on the peer port',
+      ),
+    );
   if (health['quarantined'] === true)
     found.push(
       createProblemFinding(

@@ -6,11 +6,13 @@ import { isRenewalDue, issueNodeCertificate } from '../features/cluster/cluster-
 import { certificateRenewalIntervalMs } from '../features/cluster/limits.ts';
 import { logTaskFailure } from '../telemetry/log.ts';
 import { NodeIdentityStore } from './bootstrap/node-identity.ts';
+import { listMissingNames } from './listener-certificate.ts';
 import type { NodeContext } from './node-context.ts';
 import { createBootstrapCaReader } from './open-members.ts';
 
 /**
- * Periodically renews the certificate that the cluster CA issued to this node. The listeners reload it from its file.
+ * Periodically renews the certificate that the cluster CA issued to this node, and adds the configured names that it
+ * lacks. The listeners reload it from its file.
  *
  * @returns A function that renews the certificate immediately if it needs renewal. It never rejects.
  */
@@ -39,7 +41,8 @@ async function renewIfDue({ config, sealController, stateCorruption, host, log, 
   const current = parsePemCertificate(certificatePem, 'node.pem');
   const issuer = parsePemCertificate(authorityPem, 'ca.pem');
   const nowMs = wallMs();
-  if (!isRenewalDue(current, issuer, nowMs)) return;
+  const missing = listMissingNames(certificatePem, config.certificateNames ?? []);
+  if (missing.length === 0 && !isRenewalDue(current, issuer, nowMs)) return;
   // Clients trust ca.pem, so no other CA may sign the certificate.
   const ca = [readClusterCa(host.state(host.mounts.system)), createBootstrapCaReader(config)()].find(
     (candidate) => candidate !== undefined && Buffer.compare(candidate.certificate, issuer.der) === 0,
@@ -51,7 +54,8 @@ async function renewIfDue({ config, sealController, stateCorruption, host, log, 
     return;
   }
   // Keep the same key, because peers identify this node by the hash of its public key.
-  const { publicKey, names: hosts } = current;
+  const { publicKey } = current;
+  const hosts = [...current.names, ...missing];
   const renewed = issueNodeCertificate(ca, { publicKey, hosts, name: config.node.name, nowMs, random: randomBytes });
   await store.writeCertificate(encodePem('CERTIFICATE', renewed));
   log.info('certificate-renewed');

@@ -30,6 +30,10 @@ test('pod_token_hosts is a list of HTTPS URLs', () => {
   expect(() => read(['http://127.0.0.2'])).toThrow('pod_token_hosts[0] must be an HTTPS URL');
 });
 
+test.each(['*.example.com', 'vault:8200', 'Vault', 'a..b', 'fe80::1%lo'])('rejects the certificate name %s', (name) => {
+  expect(() => readTestConfig({ node_certificate_names: [name] })).toThrow('node_certificate_names[0] must be an IP');
+});
+
 writeFileSync(join(directory, 'secret'), `${'x'.repeat(32)}\n`);
 writeFileSync(join(directory, 'short'), `${'x'.repeat(31)}\n`);
 const own = 'https://node-1:8200';

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import { NodeId } from '@lockstep/contract/ids';
 import { z } from 'zod';
 import { createAuditApiRestrictionsSchema, createAuditDevicesSchema } from '../features/audit/audit-config.ts';
@@ -10,8 +11,9 @@ import {
 } from '../disk/limits.ts';
 import { createAutoJoinSchema } from '../features/cluster/auto-join/read-config.ts';
 import { type ConfigContext, type EnvironmentVariables, createSealsSchema } from '../features/seals/seal-config.ts';
+import { nodeCertificateNamesMax } from '../limits.ts';
 import { createTracesSchema } from '../telemetry/tracing/traces-config.ts';
-import type { DynamicNodeConfig, MemberConfig, NodeConfig } from './config.ts';
+import type { CaConfigMap, DynamicNodeConfig, MemberConfig, NodeConfig } from './config.ts';
 import {
   areUnique,
   withConfigErrors,
@@ -66,6 +68,12 @@ export function createDynamicNodeSchema(context: ConfigContext): z.ZodType<Dynam
     http: createDynamicListenerSchema('http', context).describe('Listener for the HTTP API.'),
     grpc: createDynamicListenerSchema('grpc', context).describe('Listener for the gRPC API.'),
     peer: dynamicPeerSchema.describe('Listener for traffic between nodes.'),
+    node_certificate_names: certificateNamesSchema
+      .optional()
+      .describe("Additional host names and IP addresses for the node's certificate from the cluster CA."),
+    ca_config_map: createCaConfigMapSchema(context.file)
+      .optional()
+      .describe("Publish the CA certificate in a ConfigMap of the pod's namespace, under the key `ca.crt`."),
     join_token_file: createFilePathSchema(context.file)
       .optional()
       .describe('File with a token for joining an existing cluster.'),
@@ -94,9 +102,29 @@ export function createDynamicNodeSchema(context: ConfigContext): z.ZodType<Dynam
         peer: peer.listener,
         advertised: { peer: peer.advertised, api, grpc: grpc.advertised },
         joinTokenFile: given.join_token_file,
+        certificateNames: given.node_certificate_names,
+        caConfigMap: given.ca_config_map,
       };
     }),
   );
+}
+
+const dnsNamePattern = /^(?=.{1,253}$)[a-z0-9][a-z0-9-]{0,62}(\.[a-z0-9][a-z0-9-]{0,62})*$/;
+
+const certificateNamesSchema = createListSchema(
+  nonEmptyStringSchema.refine(
+    (name) => dnsNamePattern.test(name) || (isIP(name) !== 0 && !name.includes('%')),
+    'must be an IP address or a host name in lower case, without a wildcard or a port',
+  ),
+).max(nodeCertificateNamesMax, `must have at most ${nodeCertificateNamesMax} names`);
+
+function createCaConfigMapSchema(file: string): z.ZodType<CaConfigMap> {
+  return createConfigSectionSchema({
+    name: createPatternSchema(dnsNamePattern, 'a Kubernetes object name').describe(
+      "Name of an existing ConfigMap that the pod's service account may patch.",
+    ),
+    ca_file: createFilePathSchema(file).optional().describe('PEM file to publish. Default: the cluster CA.'),
+  }).transform(({ name, ca_file }) => ({ name, caFile: ca_file }));
 }
 
 const identityKeys = {

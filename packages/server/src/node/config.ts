@@ -54,6 +54,13 @@ export interface MemberConfig {
   readonly grpcAddress: string;
 }
 
+/** The Kubernetes ConfigMap in which the leader publishes the CA certificate for clients. */
+export interface CaConfigMap {
+  readonly name: string;
+  /** PEM file to publish. Undefined means the cluster CA. */
+  readonly caFile: string | undefined;
+}
+
 /** A node's validated configuration. */
 export interface NodeConfig {
   /**
@@ -81,6 +88,9 @@ export interface NodeConfig {
    * Raft log is created.
    */
   readonly incarnation: number | undefined;
+  /** Host names and IP addresses for the node's certificate, in addition to the advertised ones. */
+  readonly certificateNames?: readonly string[] | undefined;
+  readonly caConfigMap?: CaConfigMap | undefined;
   /** Settings for bootstrapping or joining a cluster automatically; see docs/operations/membership.md. */
   readonly autoJoin?: AutoJoinConfig | undefined;
   /**

@@ -5,13 +5,14 @@ import { type HttpListener, startHttpListener } from '../listeners/http/http-ser
 import { shutdownRequestWaitMs, shutdownBackgroundWaitMs } from '../limits.ts';
 import { createTlsResolverForJoiningNodes } from './open-members.ts';
 import { startCertificateReloaders } from './certificate-reloader.ts';
+import { startCaPublisher } from './publish-ca.ts';
 import { startCertificateRenewal } from './certificate-renewal.ts';
 import { registerCertificateGauges } from '../telemetry/metrics/certificate-gauges.ts';
 import type { ListenerConfig } from './config.ts';
 import { logCertificateValidityErrors } from './listener-certificate.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
 import { createTokenChecker, createRequestHandler, createRejectionHandler } from './node.ts';
-import type { NodeContext } from './node-context.ts';
+import { getHealthCondition, type NodeContext } from './node-context.ts';
 
 /** Starts the HTTP and gRPC listeners. `nowMs` is the clock for gRPC deadlines. */
 export async function startListeners(
@@ -23,7 +24,7 @@ export async function startListeners(
   readonly grpc: GrpcListener;
   readonly reloadCertificates: () => Promise<void>;
 }> {
-  const { config, sealController, log } = node;
+  const { config, log } = node;
   const common = {
     handle: createRequestHandler(node),
     onRefused: createRejectionHandler(node),
@@ -52,11 +53,7 @@ export async function startListeners(
   const closing = [http.close];
   // Close the listeners concurrently, since each waits for its requests in flight.
   opened.defer(async () => void (await Promise.all(closing.map((close) => close()))));
-  const isServing = (): boolean =>
-    sealController.isInitialized &&
-    !sealController.isSealed &&
-    node.consensus.quarantine() === undefined &&
-    node.stateCorruption() === undefined;
+  const isServing = (): boolean => ['active', 'standby'].includes(getHealthCondition(node));
   const grpc = await startGrpcListener({ ...common, ...toListenerOptions(config.grpc), isServing, nowMs });
   closing.push(grpc.close);
   // On shutdown, before the listeners drain, limit how long requests may wait for Raft.
@@ -68,6 +65,9 @@ export async function startListeners(
     await renewIfDue();
     await Promise.all(reloaders.map((reloader) => reloader.reload()));
   };
+  // A node that has just joined needs the replicated CA to add the configured names to its certificate.
+  opened.use(node.readiness.start(reloadCertificates));
+  startCaPublisher(node, opened);
   return { http, grpc, reloadCertificates };
 }
 

@@ -1,4 +1,5 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import { createSecureContext } from 'node:tls';
 import type { ListenerTls, NodeConfig } from './config.ts';
 import type { Logger } from '../telemetry/log.ts';
@@ -45,6 +46,15 @@ export function findValidityProblem(certPem: string, nowMs: number): string | un
 /** Returns the expiry of the first certificate of a PEM chain, in milliseconds since the Unix epoch. */
 export function getCertificateExpiryMs(certPem: string): number {
   return new X509Certificate(certPem).validToDate.getTime();
+}
+
+/** Returns the host names and IP addresses that the first certificate of a PEM chain does not cover. */
+export function listMissingNames(certificatePem: string, names: readonly string[]): readonly string[] {
+  const certificate = new X509Certificate(certificatePem);
+  return names.filter(
+    (name) =>
+      (isIP(name) === 0 ? certificate.checkHost(name, { subject: 'never' }) : certificate.checkIP(name)) === undefined,
+  );
 }
 
 function tryParse<T>(parse: () => T): T | undefined {

@@ -6,6 +6,8 @@ import type { Subscriptions } from '../features/events/subscriptions.ts';
 import { isExcludedFromCluster, createExcludedNodeError } from '../features/cluster/excluded-node.ts';
 import { createCorruptStateError } from '@lockstep/storage/corruption-marker';
 import type { NodeConfig } from './config.ts';
+import type { HealthCondition } from './health-status.ts';
+import type { ReadinessMonitor } from './readiness.ts';
 import type { Host } from '../request/host.ts';
 import type { RootLogger } from '../telemetry/log.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
@@ -23,6 +25,7 @@ export interface NodeContext {
   readonly unsealer: AutoUnsealer;
   readonly consensus: ConsensusNode;
   readonly host: Host;
+  readonly readiness: ReadinessMonitor;
   readonly pendingWrites: PendingWrites;
   readonly metrics: Metrics;
   /** Undefined if tracing is disabled. */
@@ -55,6 +58,17 @@ export function requireReadableState(
     throw new LockstepError('not-initialized', 'the cluster is not initialized yet: run lockstep init first');
   // Clients match this exact Vault message.
   if (node.sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
+}
+
+/** Returns the condition that HTTP and gRPC health checks report. Only an `active` or `standby` node is ready. */
+export function getHealthCondition(node: NodeContext): HealthCondition {
+  const { consensus, sealController } = node;
+  if (isExcludedFromCluster(consensus.membershipStatus())) return 'removed';
+  if (consensus.quarantine() !== undefined || node.stateCorruption() !== undefined) return 'sealed';
+  if (!sealController.isInitialized) return 'uninit';
+  if (sealController.isSealed) return 'sealed';
+  if (!node.readiness.isCaughtUp) return 'haunhealthy';
+  return consensus.status().raft.role === 'leader' ? 'active' : 'standby';
 }
 
 export function getClusterName({ config }: Pick<NodeContext, 'config'>): string {

@@ -1,5 +1,5 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { integerField, parseBoolean, parseFields } from '@lockstep/contract/fields';
+import { parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { metricsFields } from '../request/describe/node-paths.ts';
 import type { ApiResponse, ApiRequest } from '../request/api-request.ts';
@@ -7,7 +7,8 @@ import { matchSubscribeRoute } from '../features/events/subscribe-route.ts';
 import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
 import { formatMetricsJson } from '../telemetry/metrics/metrics-json.ts';
 import { handleHostInfo, handleSanitizedConfig } from './diagnostic-routes.ts';
-import { getClusterName, type NodeContext } from './node-context.ts';
+import { getHealthStatusCode } from './health-status.ts';
+import { getClusterName, getHealthCondition, type NodeContext } from './node-context.ts';
 import { handleBreakGlass } from '../features/seals/break-glass.ts';
 import { keyCeremonyRoutes } from '../features/seals/ceremony-routes.ts';
 import { keyRotationRoutes } from '../features/seals/rotation-routes.ts';
@@ -64,40 +65,19 @@ function createFlatResponse(status: number, body: JsonObject): ApiResponse {
  * Serves `sys/health` without authentication. The body has the same format for every status code, because Vault's Go
  * client always parses it.
  */
-function handleHealth(node: NodeContext, request: ApiRequest): ApiResponse {
-  const isSealed = node.sealController.isSealed;
+async function handleHealth(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
+  const isCaughtUp = await node.readiness.check();
+  const { isSealed } = node.sealController;
   const status = node.consensus.status();
   const isStandby = status.raft.role !== 'leader';
-  const getStatusCode = (name: string, fallback: number): number => {
-    const given = request.data[name];
-    return given === undefined
-      ? fallback
-      : integerField({ description: name, default: fallback, min: 200, max: 599 }).parse(name, given);
-  };
-  const isStandbyOk =
-    request.data['standbyok'] !== undefined &&
-    parseBoolean('standbyok', request.data['standbyok'] === '' ? 'true' : request.data['standbyok']);
-  const active = getStatusCode('activecode', 200);
   const isQuarantined = node.consensus.quarantine() !== undefined;
   const isRemoved = isExcludedFromCluster(status.membershipStatus);
   const isCorrupt = node.stateCorruption() !== undefined;
-  const code = isRemoved
-    ? getStatusCode('removedcode', 530)
-    : isQuarantined || isCorrupt
-      ? getStatusCode('sealedcode', 503)
-      : !node.sealController.isInitialized
-        ? getStatusCode('uninitcode', 501)
-        : isSealed
-          ? getStatusCode('sealedcode', 503)
-          : isStandby
-            ? isStandbyOk
-              ? active
-              : getStatusCode('standbycode', 429)
-            : active;
-  return createFlatResponse(code, {
+  return createFlatResponse(getHealthStatusCode(getHealthCondition(node), request.data), {
     initialized: node.sealController.isInitialized,
     sealed: isSealed,
     standby: isStandby,
+    ha_connection_healthy: isCaughtUp,
     performance_standby: false,
     replication_performance_mode: 'disabled',
     replication_dr_mode: 'disabled',

@@ -21,6 +21,7 @@ import { createMetricsSource } from './metrics-source.ts';
 import { Metrics } from '../telemetry/metrics/metrics.ts';
 import { registerMountGauges } from '../features/usage/mount-gauges.ts';
 import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
+import { ReadinessMonitor } from './readiness.ts';
 import { stepDown } from './step-down.ts';
 import { startListeners } from './listen.ts';
 import { autoInitialize } from './initialize-node.ts';
@@ -344,6 +345,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     sealController,
     consensus,
     host,
+    readiness: new ReadinessMonitor(host, sealController),
     pendingWrites,
     metrics,
     traces: openTraces(dependencies),

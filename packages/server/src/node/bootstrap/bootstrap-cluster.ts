@@ -47,7 +47,7 @@ export async function bootstrapCluster(
 
 /** Generates the cluster CA and the first node's identity, and writes both durably to the data directory. */
 export async function createBootstrapIdentity(
-  { dataDirectory, name, advertised }: DynamicNodeConfig,
+  { dataDirectory, name, advertised, certificateNames = [] }: DynamicNodeConfig,
   { clusterId, nowMs }: { readonly clusterId: string; readonly nowMs: number },
 ): Promise<NodeIdentity> {
   const folder = new NodeIdentityStore(dataDirectory);
@@ -58,7 +58,7 @@ export async function createBootstrapIdentity(
   const certificate = issueNodeCertificate(ca, {
     publicKey: key.publicKey,
     name,
-    hosts: listAdvertisedHosts(advertised),
+    hosts: [...listAdvertisedHosts(advertised), ...certificateNames],
     nowMs,
     random,
   });

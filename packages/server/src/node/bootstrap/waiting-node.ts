@@ -15,6 +15,7 @@ import { autoJoinRequestField } from '../../features/cluster/auto-join/handle-au
 import { openAutoJoinRequest, sealAutoJoinResponse } from '../../features/cluster/auto-join/protocol.ts';
 import { listAdvertisedHosts } from '../../features/cluster/hosts.ts';
 import { startCertificateReloaders } from '../certificate-reloader.ts';
+import { getHealthStatusCode } from '../health-status.ts';
 import { joinCluster } from './join-cluster.ts';
 import { decodeJoinToken, type JoinToken } from '../../features/cluster/join-token.ts';
 import type { NodeIdentity } from './node-identity.ts';
@@ -102,7 +103,7 @@ async function handleRequest(waiting: WaitingNode, request: ApiRequest): Promise
       case 'read sys/health':
         return {
           kind: 'flat',
-          status: 501,
+          status: getHealthStatusCode('uninit', request.data),
           body: { ...buildStatusFields(), standby: true, membership_status: 'waiting' },
         };
       case 'read sys/seal-status':

@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest';
+import { getHealthStatusCode, type HealthCondition } from './health-status.ts';
+
+test.each<[HealthCondition, string, number]>([
+  ['active', '', 200],
+  ['standby', '', 429],
+  ['standby', 'standbyok', 200],
+  ['standby', 'standbyok=false&standbycode=204', 204],
+  ['standby', 'standbyok=true&activecode=204', 204],
+  ['uninit', 'standbyok=true&uninitcode=204', 204],
+  ['haunhealthy', 'standbyok=true', 474],
+  ['haunhealthy', 'standbycode=200', 474],
+  ['haunhealthy', 'uninitcode=299&sealedcode=299&standbycode=299', 299],
+  ['haunhealthy', 'sealedcode=204&haunhealthycode=474', 474],
+])('%s with ?%s is %i', (condition, query, status) => {
+  expect(getHealthStatusCode(condition, Object.fromEntries(new URLSearchParams(query)))).toBe(status);
+});
+
+test('rejects a code that is not an HTTP status', () => {
+  expect(() => getHealthStatusCode('haunhealthy', { haunhealthycode: '99' })).toThrow('haunhealthycode');
+});

@@ -1,0 +1,69 @@
+import { readinessCheckIntervalMs, readinessGraceMs, readinessWaitMs, requestDeadlineMs } from '../limits.ts';
+import type { Host } from '../request/host.ts';
+import type { SealController } from '../apply/seal-controller.ts';
+
+/**
+ * Tracks whether this node has a leader and has caught up, by completing a linearizable read at a fixed interval.
+ *
+ * Knowing the leader is not enough. After a change of address, a node receives heartbeats long before the leader can
+ * receive its responses.
+ */
+export class ReadinessMonitor implements Disposable {
+  readonly #host: Pick<Host, 'confirmRead'>;
+  readonly #sealController: Pick<SealController, 'isSealed'>;
+  #timer: NodeJS.Timeout | undefined;
+  #prepare: (() => Promise<void>) | undefined;
+  #pending: Promise<void> | undefined;
+  /** Start of the last completed read. The state includes every write acknowledged before this time. */
+  #confirmedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(host: Pick<Host, 'confirmRead'>, sealController: Pick<SealController, 'isSealed'>) {
+    this.#host = host;
+    this.#sealController = sealController;
+  }
+
+  get isCaughtUp(): boolean {
+    return performance.now() - this.#confirmedMs < readinessGraceMs;
+  }
+
+  /** Starts the periodic reads. `prepare` runs once, after the node has caught up and before it reports so. */
+  start(prepare: () => Promise<void>): this {
+    this.#prepare = prepare;
+    this.#timer = setInterval(() => void this.#confirm(), readinessCheckIntervalMs).unref();
+    return this;
+  }
+
+  /** Returns `isCaughtUp`, after waiting up to `readinessWaitMs` for it to become true. */
+  async check(): Promise<boolean> {
+    if (this.isCaughtUp) return true;
+    const timeout = Promise.withResolvers<void>();
+    const timer = setTimeout(timeout.resolve, readinessWaitMs);
+    await Promise.race([this.#confirm(), timeout.promise]);
+    clearTimeout(timer);
+    return this.isCaughtUp;
+  }
+
+  [Symbol.dispose](): void {
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+  }
+
+  async #confirm(): Promise<void> {
+    if (this.#timer === undefined || this.#sealController.isSealed) return;
+    this.#pending ??= this.#read()
+      // A failed read leaves the last confirmation to expire.
+      .catch(() => undefined)
+      .finally(() => {
+        this.#pending = undefined;
+      });
+    await this.#pending;
+  }
+
+  async #read(): Promise<void> {
+    const startedMs = performance.now();
+    await this.#host.confirmRead(startedMs + requestDeadlineMs);
+    await this.#prepare?.();
+    this.#prepare = undefined;
+    this.#confirmedMs = startedMs;
+  }
+}
