@@ -23,6 +23,8 @@ kubectl() {
   'create secret') IFS== read -r _ key file <<<"$5" && install -D -m 400 "$file" "secrets/$4/$key" ;;
   'exec -i') sh "containers/$3/exec" "${@:5}" ;;
   exec*) sh "containers/$2/exec" "${@:4}" </dev/null ;;
+  # The pods have no API server to publish the CA in.
+  'get configmap') cat containers/vault-0/data/identity/ca.pem ;;
   logs*) cat "containers/$2/log" ;;
   wait*) for word; do if [[ $word == pod/* ]]; then probe "${word#pod/}" ready && probe "${word#pod/}" live; fi; done ;;
   'delete pod')

@@ -56,6 +56,41 @@ describe('the chart', () => {
     expect(markers(stdout)).toEqual(markers(values));
   });
 
+  const render = (context: TestContext, values: object, kind: string) =>
+    parseAllDocuments(run(context, `${template} -f -`, JSON.stringify(values)).stdout)
+      .map((one) => one.toJS())
+      .find((one) => one?.kind === kind).spec;
+
+  it.for([
+    [1, 1],
+    [2, 1],
+    [3, 1],
+    [5, 2],
+  ])('with %i replicas, allows a drain to evict %i', ([replicas, evictions], context) => {
+    expect(render(context, { server: { ha: { replicas } } }, 'PodDisruptionBudget').maxUnavailable).toBe(evictions);
+  });
+
+  it("makes readiness depend on a leader, and liveness not, with the probe path of Vault's guides", (context) => {
+    const path = '/v1/sys/health?standbyok=true&sealedcode=204';
+    const server = { readinessProbe: { path, port: 8200 }, livenessProbe: { path } };
+    expect(render(context, { server }, 'StatefulSet').template.spec.containers[0]).toMatchObject({
+      readinessProbe: { httpGet: { path: `${path}&haunhealthycode=474`, port: 8200 } },
+      livenessProbe: { httpGet: { path: `${path}&haunhealthycode=200`, port: 'http' } },
+    });
+  });
+
+  it('sets load balancer options only on a Service of that type', (context) => {
+    const options = { externalTrafficPolicy: 'Local', loadBalancerSourceRanges: ['192.0.2.0/24'] };
+    const renderService = (type: string) => render(context, { server: { service: { type, ...options } } }, 'Service');
+    expect(renderService('LoadBalancer')).toMatchObject(options);
+    expect(Object.keys(renderService('ClusterIP')).toSorted()).toEqual(['ports', 'selector', 'type']);
+  });
+
+  it('passes the log settings to the nodes', (context) => {
+    const { stdout } = run(context, `${template} --set server.logLevel=debug,server.logFormat=standard`);
+    expect(stdout).toMatch(/"log_format": "standard",\s+"log_level": "debug"/);
+  });
+
   it('accepts the former name of server.autoJoinSecretName', (context) => {
     const { stdout } = run(context, `${template} --set server.gatherSecretName=existing`);
     expect(stdout).toContain('secretName: existing,');

@@ -4,7 +4,7 @@ global:
 fullnameOverride: ''   # default: the release's name
 
 server:
-  # These seven values are Lockstep's own.
+  # The values up to `maintenance` are Lockstep's own.
   # One seal or a list (docs/operations/seals.md). Without one, operators unseal each pod with key shares after each start.
   seal: null
   # Applied at the cluster's first start (docs/operations/cluster-file.md). Requires auto-unseal.
@@ -13,6 +13,12 @@ server:
   autoJoinSecretName: ''
   # A Secret with tls.crt, tls.key and ca.crt for the client listeners. Default: certificates from the cluster's own CA.
   tlsSecretName: ''
+  # More host names and IP addresses for the certificates from the cluster's CA. The Services' names, localhost and the hosts of
+  # server.ingress are always included.
+  extraCertificateNames: []
+  clusterDomain: cluster.local
+  # The leader keeps the CA certificate in the ConfigMap NAME-ca, under the key ca.crt.
+  caConfigMap: { enabled: true }
   # "rotate" in docs/operations/audit.md. Old files are compressed, and kept unless keep_files or keep_for is set.
   auditRotation:
     max_age: 24h
@@ -20,6 +26,8 @@ server:
   metricsTokenSha256: ''
   # Merged into each node's configuration, for example { ui: false }.
   extraConfig: {}
+  # Pods start without a server, so that you can work on their disks (docs/operations/recovery.md).
+  maintenance: false
 
   image:
     repository: lockstep   # no image is published: build and push your own
@@ -29,11 +37,14 @@ server:
     replicas: 3            # one of three may fail, or two of five
     disruptionBudget:
       enabled: true
-      maxUnavailable: null # default: as many as leave a quorum
+      maxUnavailable: null # default: as many as leave a quorum, and at least one
   updateStrategyType: OnDelete   # RollingUpdate suits clusters with auto-unseal
+  logLevel: ''    # trace, debug, info (default), warn or error
+  logFormat: ''   # json (default) or standard
   resources: {}
   dataStorage: { size: 10Gi, storageClass: null, accessMode: ReadWriteOnce, annotations: {}, labels: {} }
   auditStorage: { size: 10Gi, storageClass: null, accessMode: ReadWriteOnce, annotations: {}, labels: {} }
+  persistentVolumeClaimRetentionPolicy: {}   # { whenDeleted: Retain, whenScaled: Retain }
 
   extraEnvironmentVars: {}
   extraSecretEnvironmentVars: []   # - { envName: AWS_SECRET_ACCESS_KEY, secretName: kms, secretKey: secret }
@@ -42,13 +53,18 @@ server:
   volumeMounts: []
   extraContainers: []
   extraInitContainers: []
+  extraPorts: []
+  hostAliases: []
+  shareProcessNamespace: false
 
+  # A pod is ready if it is unsealed, has a leader and has caught up. Each probe also accepts `port`, `execCommand` and the timing
+  # fields of Kubernetes.
   readinessProbe:
     enabled: true
     path: /v1/sys/health?standbyok=true
     periodSeconds: 3
     timeoutSeconds: 3
-  # This path also returns 200 on a pod that is sealed or waits to join. An empty path checks only the TCP port.
+  # This path also returns 200 on a pod that is sealed, waits to join or has no leader. An empty path checks only the TCP port.
   livenessProbe:
     enabled: true
     path: /v1/sys/seal-status
@@ -57,28 +73,45 @@ server:
     failureThreshold: 6
   # Time for Services to drop the pod before it gets SIGTERM.
   preStopSleepSeconds: 5
+  preStop: []     # a command that replaces the sleep
+  postStart: []
   terminationGracePeriodSeconds: 30
 
-  service: { type: ClusterIP, port: 8200, nodePort: null, annotations: {} }
+  service:
+    type: ClusterIP
+    port: 8200
+    nodePort: null
+    clusterIP: ''
+    annotations: {}
+    publishNotReadyAddresses: false
+    ipFamilyPolicy: ''
+    ipFamilies: []
+    externalTrafficPolicy: Cluster   # for NodePort and LoadBalancer; Local keeps the client's address
+    loadBalancerIP: ''
+    loadBalancerClass: ''
+    loadBalancerSourceRanges: []
   # The backend uses HTTPS: set the matching annotation for your ingress controller.
   ingress:
     enabled: false
     ingressClassName: ''
     annotations: {}
+    labels: {}
     pathType: Prefix
+    extraPaths: []
     hosts: []   # - { host: vault.example.com, paths: [/] }
     tls: []
-  # The pods can always reach each other. If you set egress, allow DNS.
+  # The pods can always reach each other. If you set egress, allow DNS and the Kubernetes API server.
   networkPolicy:
     enabled: false
     ingress:
       - from: [{ namespaceSelector: {} }]
         ports: [{ port: 8200 }, { port: 8202 }]
     egress: []
-  serviceAccount: { create: true, name: '', annotations: {} }
-  # Lets Lockstep review the tokens of pods (docs/auth/kubernetes.md).
+  serviceAccount: { create: true, name: '', annotations: {}, extraLabels: {} }
+  # Lets Lockstep review the tokens of pods, and read a namespace's labels for selectors (docs/auth/kubernetes.md).
   authDelegator:
     enabled: true
+    readServiceAccounts: false   # for use_annotations_as_alias_metadata
 
   # One pod per host. Set it to '' on a single-host cluster.
   affinity: |
@@ -95,6 +128,8 @@ server:
   extraLabels: {}
   statefulSet:
     annotations: {}
+    # The wait after each pod of a rolling update, so that every DNS cache has its new address. CoreDNS caches for 30 s.
+    minReadySeconds: 30
     securityContext:
       pod:
         runAsNonRoot: true
@@ -109,7 +144,38 @@ server:
         capabilities: { drop: [ALL] }
 
 # An additional Service, NAME-ui. The main Service also serves the console.
-ui: { enabled: false, serviceType: ClusterIP, externalPort: 8200, annotations: {} }
+ui:
+  enabled: false
+  serviceType: ClusterIP
+  externalPort: 8200
+  serviceNodePort: null
+  annotations: {}
+  publishNotReadyAddresses: false
+  serviceIPFamilyPolicy: ''
+  serviceIPFamilies: []
+  externalTrafficPolicy: Cluster
+  loadBalancerIP: ''
+  loadBalancerClass: ''
+  loadBalancerSourceRanges: []
+
+# A CronJob that runs `lockstep snapshot backup` (docs/operations/kubernetes.md). It uses the server's image and security contexts.
+snapshots:
+  enabled: false
+  schedule: 17 2 * * *
+  keep: 14
+  # The Kubernetes auth method and role that the job logs in with. Its token has the audience lockstep-snapshot.
+  authPath: kubernetes
+  role: snapshot
+  # s3://bucket/prefix. Default: the volume below.
+  location: ''
+  storage: { size: 20Gi, storageClass: null, accessMode: ReadWriteOnce, existingClaim: '' }
+  extraArgs: []   # for example [-region=eu-central-1]
+  extraEnvironmentVars: {}
+  extraSecretEnvironmentVars: []
+  serviceAccount: { annotations: {} }
+  resources: {}
+  nodeSelector: {}
+  tolerations: []
 
 # For the Prometheus Operator (docs/operations/monitoring.md). `selectors` are the labels that your Prometheus selects by.
 serverTelemetry:

@@ -3,7 +3,24 @@ fullnameOverride: my-name
 global: { enabled: true, tlsDisable: false, imagePullSecrets: [my-pull, { name: my-registry }] }
 injector: { enabled: false }
 csi: { enabled: false }
-ui: { enabled: true, serviceType: LoadBalancer, externalPort: 443, annotations: { a: my-ui } }
+ui:
+  enabled: true
+  serviceType: LoadBalancer
+  externalPort: 443
+  targetPort: 8200
+  serviceNodePort: 30443
+  activeVaultPodOnly: false
+  externalTrafficPolicy: Local
+  loadBalancerClass: example.com/my-balancer
+  loadBalancerSourceRanges: [192.0.2.0/24]
+  serviceIPFamilyPolicy: PreferDualStack
+  annotations: { a: my-ui }
+snapshots:
+  enabled: true
+  location: s3://my-bucket/lockstep
+  role: my-backup
+  extraArgs: [-region=my-region]
+  extraSecretEnvironmentVars: [{ envName: AWS_SECRET_ACCESS_KEY, secretName: my-credentials, secretKey: key }]
 server:
   image: { repository: my-image, tag: my-tag }
   standalone: { enabled: false }
@@ -24,15 +41,25 @@ server:
   volumeMounts: [{ name: more, mountPath: /my-mount }]
   extraContainers: [{ name: my-sidecar, image: busybox }]
   extraInitContainers: [{ name: my-init, image: busybox }]
-  readinessProbe: { enabled: true, path: /my-ready }
-  livenessProbe: { enabled: true, path: /my-live, initialDelaySeconds: 30 }
-  service: { enabled: true, type: NodePort, nodePort: 30200, annotations: { a: my-service } }
-  serviceAccount: { create: true, name: my-account, annotations: { a: my-role } }
+  readinessProbe: { enabled: true, path: /my-ready, port: 8200, failureThreshold: 2 }
+  livenessProbe: { enabled: true, execCommand: [/my-live], initialDelaySeconds: 30 }
+  preStop: [/my-stop]
+  postStart: [/my-start]
+  extraPorts: [{ name: my-port, containerPort: 8300 }]
+  hostAliases: [{ ip: 192.0.2.1, hostnames: [my-alias] }]
+  shareProcessNamespace: true
+  persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Delete }
+  extraCertificateNames: [my-balancer.example.com]
+  clusterDomain: my-domain
+  service: { enabled: true, type: NodePort, nodePort: 30200, externalTrafficPolicy: Local, annotations: { a: my-service } }
+  serviceAccount: { create: true, name: my-account, annotations: { a: my-role }, extraLabels: { a: my-team } }
   ingress:
     enabled: true
     ingressClassName: my-controller
     annotations: |
       a: my-ingress
+    labels: { a: my-traffic }
+    extraPaths: [{ path: /my-path, pathType: Exact, backend: { service: { name: other, port: { number: 80 } } } }]
     hosts: [{ host: my-host.example.com, paths: [] }]
     tls: [{ secretName: my-certificate }]
   networkPolicy: { enabled: true, egress: [{ ports: [{ port: my-egress }] }] }

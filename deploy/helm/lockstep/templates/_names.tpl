@@ -1,3 +1,4 @@
+{{- /* A CronJob's name has at most 52 characters, so templates/snapshots.yaml shortens this further. */ -}}
 {{- define "lockstep.name" -}}
 {{- .Values.fullnameOverride | default .Release.Name | trunc 50 | trimSuffix "-" -}}
 {{- end -}}
@@ -27,4 +28,23 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end -}}
 {{- define "lockstep.serviceHost" -}}
 {{ include "lockstep.name" . }}.{{ .Release.Namespace }}.svc
+{{- end -}}
+{{- /* The names that clients use, as a list in JSON. A wildcard host of the Ingress is left out. */ -}}
+{{- define "lockstep.certificateNames" -}}
+{{- $name := include "lockstep.name" . -}}
+{{- $server := .Values.server -}}
+{{- $suffix := printf "%s.svc" .Release.Namespace -}}
+{{- $names := list "localhost" "127.0.0.1" -}}
+{{- range concat (list $name (printf "@POD@.%s-internal" $name)) (ternary (list (printf "%s-ui" $name)) list .Values.ui.enabled) -}}
+{{- $names = concat $names (list . (printf "%s.%s" . $.Release.Namespace) (printf "%s.%s" . $suffix) (printf "%s.%s.%s" . $suffix $server.clusterDomain)) -}}
+{{- end -}}
+{{- range ternary $server.ingress.hosts list $server.ingress.enabled -}}
+{{- if not (contains "*" .host) }}{{ $names = append $names .host }}{{ end -}}
+{{- end -}}
+{{- concat $names $server.extraCertificateNames | compact | uniq | toJson -}}
+{{- end -}}
+{{- /* The snapshot job's pods must not match the selector of the Services. */ -}}
+{{- define "lockstep.snapshotSelector" -}}
+app.kubernetes.io/name: lockstep-snapshot
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}

@@ -10,21 +10,78 @@
 {{ index $ 1 }}: {{- include "lockstep.yaml" (list (first $) .) | nindent 2 }}
 {{- end -}}
 {{- end -}}
+{{- define "lockstep.image" -}}
+{{ .Values.server.image.repository }}:{{ .Values.server.image.tag | default .Chart.AppVersion }}
+{{- end -}}
+{{- define "lockstep.imagePullSecrets" -}}
+{{- with .Values.global.imagePullSecrets -}}
+imagePullSecrets:
+  {{- range . }}
+  - {{ kindIs "string" . | ternary (dict "name" .) . | toJson }}
+  {{- end }}
+{{- end -}}
+{{- end -}}
+{{- /* The entries of `env` for .Values.server or .Values.snapshots. */ -}}
+{{- define "lockstep.extraEnv" -}}
+{{- range $name, $value := .extraEnvironmentVars }}
+- { name: {{ $name }}, value: {{ $value | quote }} }
+{{- end }}
+{{- range .extraSecretEnvironmentVars }}
+- name: {{ .envName }}
+  valueFrom: { secretKeyRef: { name: {{ .secretName }}, key: {{ .secretKey }} } }
+{{- end }}
+{{- end -}}
+{{- /* The optional fields of a Service's spec. Kubernetes rejects those that do not apply to its type. */ -}}
+{{- define "lockstep.serviceOptions" -}}
+{{- $keys := list "type" "clusterIP" "publishNotReadyAddresses" "ipFamilyPolicy" "ipFamilies" -}}
+{{- if ne .type "ClusterIP" }}{{ $keys = append $keys "externalTrafficPolicy" }}{{ end -}}
+{{- if eq .type "LoadBalancer" }}{{ $keys = concat $keys (list "loadBalancerIP" "loadBalancerClass" "loadBalancerSourceRanges") }}{{ end -}}
+{{- range $key := $keys }}
+{{- with get $ $key }}
+{{ $key }}: {{ toJson . }}
+{{- end }}
+{{- end }}
+{{- end -}}
+{{- /* (list PROBE CODE): a probe. CODE is the status of sys/health without a leader, unless the path sets it. */ -}}
+{{- define "lockstep.probe" -}}
+{{- $probe := first . -}}
+{{- $path := $probe.path | default "" -}}
+{{- if and (hasPrefix "/v1/sys/health" $path) (not (contains "haunhealthycode=" $path)) -}}
+{{- $path = printf "%s%shaunhealthycode=%d" $path (contains "?" $path | ternary "&" "?") (last .) -}}
+{{- end -}}
+{{- $port := $probe.port | default "http" -}}
+{{- if $probe.execCommand -}}
+exec: { command: {{ toJson $probe.execCommand }} }
+{{- else if $path -}}
+httpGet: { path: {{ $path | quote }}, port: {{ $port }}, scheme: HTTPS }
+{{- else -}}
+tcpSocket: { port: {{ $port }} }
+{{- end }}
+{{- range $key, $value := omit $probe "enabled" "path" "port" "execCommand" }}
+{{ $key }}: {{ $value }}
+{{- end }}
+{{- end -}}
 {{- /* A node's configuration. start.sh replaces @POD@ with the pod's name. */ -}}
 {{- define "lockstep.config" -}}
 {{- $server := .Values.server -}}
 {{- $pod := printf "@POD@.%s-internal.%s.svc" (include "lockstep.name" .) .Release.Namespace -}}
 {{- $tls := empty $server.tlsSecretName | ternary dict (dict "tls_cert_file" "/run/tls/tls.crt" "tls_key_file" "/run/tls/tls.key") -}}
-{{- /* A node's certificate names its advertised hosts. gRPC advertises the Service, so that clients can verify that name too. */ -}}
 {{- $config := dict
   "node" (dict "name" "@POD@")
   "data_dir" "/var/lib/lockstep"
+  "node_certificate_names" (include "lockstep.certificateNames" . | fromJsonArray)
   "http" (merge (dict "address" "0.0.0.0:8200" "advertise" (printf "%s:8200" $pod)) $tls)
   "grpc" (merge (dict "address" "0.0.0.0:8202" "advertise" (printf "%s:8202" (include "lockstep.serviceHost" .))) $tls)
   "peer" (dict "address" "0.0.0.0:8201" "advertise" (printf "%s:8201" $pod))
   "auto_join" (dict "nodes" (include "lockstep.nodes" . | fromJsonArray) "secret_file" "/run/auto-join/secret")
   "audit" (list (dict "type" "file" "path" "/var/log/lockstep/audit.log" "rotate" $server.auditRotation))
 -}}
+{{- if $server.caConfigMap.enabled -}}
+{{- $file := empty $server.tlsSecretName | ternary dict (dict "ca_file" "/run/tls/ca.crt") -}}
+{{- $_ := set $config "ca_config_map" (set $file "name" (printf "%s-ca" (include "lockstep.name" .))) -}}
+{{- end -}}
+{{- with $server.logLevel }}{{ $_ := set $config "log_level" . }}{{ end -}}
+{{- with $server.logFormat }}{{ $_ := set $config "log_format" . }}{{ end -}}
 {{- with $server.seal }}{{ $_ := set $config "seal" . }}{{ end -}}
 {{- with $server.metricsTokenSha256 }}{{ $_ := set $config "metrics_token_sha256" . }}{{ end -}}
 {{- mergeOverwrite $config $server.extraConfig | toPrettyJson -}}

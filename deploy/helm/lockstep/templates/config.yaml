@@ -11,7 +11,15 @@ data:
     # For fsGroup, the kubelet may open a volume's files to the group. A node refuses such an audit file.
     find /var/lib/lockstep /var/log/lockstep -mindepth 1 -name lost+found -prune -o -user "$(id -u)" -perm /077 -exec chmod go= {} +
     sed "s/@POD@/$POD_NAME/g" /etc/lockstep/node.json > /tmp/node.json
+    {{- if .Values.server.maintenance }}
+    echo 'server.maintenance is set, so the server does not start'
+    # PID 1 ignores signals that it does not handle.
+    trap 'kill $!; exit 0' TERM
+    sleep infinity &
+    wait
+    {{- else }}
     exec lockstep server --config /tmp/node.json {{- if .Values.server.declared }} -f /etc/lockstep/cluster.yaml {{- end }}
+    {{- end }}
   {{- with .Values.server.declared }}
   cluster.yaml: |
     {{- toYaml . | nindent 4 }}

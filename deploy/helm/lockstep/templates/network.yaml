@@ -6,6 +6,7 @@ kind: Ingress
 metadata:
   name: {{ include "lockstep.name" $ }}
   labels: {{- include "lockstep.labels" $ | nindent 4 }}
+    {{- include "lockstep.yaml" (list $ $ingress.labels) | nindent 4 }}
   {{- include "lockstep.field" (list $ "annotations" $ingress.annotations) | nindent 2 }}
 spec:
   {{- include "lockstep.field" (list $ "ingressClassName" $ingress.ingressClassName) | nindent 2 }}
@@ -15,6 +16,7 @@ spec:
     - host: {{ .host | quote }}
       http:
         paths:
+          {{- include "lockstep.yaml" (list $ $ingress.extraPaths) | nindent 10 }}
           {{- range .paths | default (list "/") }}
           - path: {{ . | quote }}
             pathType: {{ $ingress.pathType }}
@@ -37,6 +39,10 @@ spec:
   podSelector: {{ $pods }}
   ingress:
     - from: [{ podSelector: {{ $pods }} }]
+    {{- if .Values.snapshots.enabled }}
+    - from: [{ podSelector: { matchLabels: {{ include "lockstep.snapshotSelector" . | fromYaml | toJson }} } }]
+      ports: [{ port: 8200 }]
+    {{- end }}
     {{- include "lockstep.yaml" (list $ $policy.ingress) | nindent 4 }}
   {{- with $policy.egress }}
   egress:

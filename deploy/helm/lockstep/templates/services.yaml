@@ -6,7 +6,7 @@ metadata:
   labels: {{- include "lockstep.labels" . | nindent 4 }}
   {{- include "lockstep.field" (list $ "annotations" .Values.server.service.annotations) | nindent 2 }}
 spec:
-  type: {{ .Values.server.service.type }}
+  {{- include "lockstep.serviceOptions" .Values.server.service | indent 2 }}
   selector: {{- include "lockstep.selector" . | nindent 4 }}
   ports:
     - name: http
@@ -17,7 +17,7 @@ spec:
       {{- end }}
     - { name: grpc, port: 8202, targetPort: grpc }
 ---
-# Headless Service for traffic between nodes. Includes sealed pods.
+# Headless Service for traffic between nodes. Includes pods that are not ready, because they need their peers to become ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -41,10 +41,16 @@ metadata:
   labels: {{- include "lockstep.labels" $ | nindent 4 }}
   {{- include "lockstep.field" (list $ "annotations" .Values.ui.annotations) | nindent 2 }}
 spec:
-  type: {{ .Values.ui.serviceType }}
+  {{- $ui := .Values.ui }}
+  {{- include "lockstep.serviceOptions" (merge (dict "type" $ui.serviceType "ipFamilyPolicy" $ui.serviceIPFamilyPolicy "ipFamilies" $ui.serviceIPFamilies) $ui) | indent 2 }}
   selector: {{- include "lockstep.selector" . | nindent 4 }}
   ports:
-    - { name: http, port: {{ .Values.ui.externalPort }}, targetPort: http }
+    - name: http
+      port: {{ $ui.externalPort }}
+      targetPort: http
+      {{- with $ui.serviceNodePort }}
+      nodePort: {{ . }}
+      {{- end }}
 {{- end }}
 {{- $budget := .Values.server.ha.disruptionBudget }}
 {{- if $budget.enabled }}
@@ -55,7 +61,8 @@ metadata:
   name: {{ include "lockstep.name" . }}
   labels: {{- include "lockstep.labels" . | nindent 4 }}
 spec:
-  maxUnavailable: {{ kindIs "invalid" $budget.maxUnavailable | ternary (div (sub (int .Values.server.ha.replicas) 1) 2) $budget.maxUnavailable }}
+  {{- /* One or two pods tolerate no failure, but a budget of zero would block every drain. */}}
+  maxUnavailable: {{ kindIs "invalid" $budget.maxUnavailable | ternary (max 1 (div (sub (int .Values.server.ha.replicas) 1) 2)) $budget.maxUnavailable }}
   selector:
     matchLabels: {{- include "lockstep.selector" . | nindent 6 }}
 {{- end }}

@@ -8,7 +8,14 @@ spec:
   serviceName: {{ include "lockstep.name" . }}-internal
   replicas: {{ .Values.server.ha.replicas }}
   podManagementPolicy: Parallel
-  updateStrategy: { type: {{ .Values.server.updateStrategyType }} }
+  minReadySeconds: {{ .Values.server.statefulSet.minReadySeconds }}
+  updateStrategy:
+    type: {{ .Values.server.updateStrategyType }}
+    {{- if eq .Values.server.updateStrategyType "RollingUpdate" }}
+    # Without a partition, a pod that is deleted by hand may return with the previous template.
+    rollingUpdate: { partition: 0 }
+    {{- end }}
+  {{- include "lockstep.field" (list $ "persistentVolumeClaimRetentionPolicy" .Values.server.persistentVolumeClaimRetentionPolicy) | nindent 2 }}
   selector:
     matchLabels: {{- include "lockstep.selector" . | nindent 6 }}
   template:
@@ -21,12 +28,9 @@ spec:
     spec:
       serviceAccountName: {{ include "lockstep.account" . }}
       terminationGracePeriodSeconds: {{ .Values.server.terminationGracePeriodSeconds }}
-      {{- with .Values.global.imagePullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - {{ kindIs "string" . | ternary (dict "name" .) . | toJson }}
-        {{- end }}
-      {{- end }}
+      {{- include "lockstep.imagePullSecrets" . | nindent 6 }}
+      {{- include "lockstep.field" (list $ "hostAliases" .Values.server.hostAliases) | nindent 6 }}
+      {{- include "lockstep.field" (list $ "shareProcessNamespace" .Values.server.shareProcessNamespace) | nindent 6 }}
       {{- include "lockstep.field" (list $ "securityContext" .Values.server.statefulSet.securityContext.pod) | nindent 6 }}
       {{- include "lockstep.field" (list $ "affinity" .Values.server.affinity) | nindent 6 }}
       {{- include "lockstep.field" (list $ "topologySpreadConstraints" .Values.server.topologySpreadConstraints) | nindent 6 }}
@@ -36,13 +40,14 @@ spec:
       {{- include "lockstep.field" (list $ "initContainers" .Values.server.extraInitContainers) | nindent 6 }}
       containers:
         - name: lockstep
-          image: "{{ .Values.server.image.repository }}:{{ .Values.server.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "lockstep.image" . | quote }}
           imagePullPolicy: {{ .Values.server.image.pullPolicy }}
           command: ["/bin/sh", "/etc/lockstep/start.sh"]
           ports:
             - { name: http, containerPort: 8200 }
             - { name: peer, containerPort: 8201 }
             - { name: grpc, containerPort: 8202 }
+            {{- include "lockstep.yaml" (list $ .Values.server.extraPorts) | nindent 12 }}
           env:
             - { name: LOCKSTEP_ADDR, value: "https://127.0.0.1:8200" }
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
@@ -50,27 +55,19 @@ spec:
             - { name: LOCKSTEP_CACERT, value: {{ empty .Values.server.tlsSecretName | ternary "/var/lib/lockstep/identity/ca.pem" "/run/tls/ca.crt" }} }
             # `lockstep login` saves its token here.
             - { name: HOME, value: /tmp }
-            {{- range $name, $value := .Values.server.extraEnvironmentVars }}
-            - { name: {{ $name }}, value: {{ $value | quote }} }
-            {{- end }}
-            {{- range .Values.server.extraSecretEnvironmentVars }}
-            - name: {{ .envName }}
-              valueFrom: { secretKeyRef: { name: {{ .secretName }}, key: {{ .secretKey }} } }
-            {{- end }}
+            {{- include "lockstep.extraEnv" .Values.server | nindent 12 }}
           {{- include "lockstep.field" (list $ "securityContext" .Values.server.statefulSet.securityContext.container) | nindent 10 }}
-          {{- range $name, $probe := pick .Values.server "readinessProbe" "livenessProbe" }}
-          {{- if $probe.enabled }}
-          {{ $name }}:
-            {{- if $probe.path }}
-            httpGet: { path: {{ $probe.path | quote }}, port: http, scheme: HTTPS }
-            {{- else }}
-            tcpSocket: { port: http }
-            {{- end }}
-            {{- omit $probe "enabled" "path" | toYaml | nindent 12 }}
+          {{- if .Values.server.readinessProbe.enabled }}
+          readinessProbe: {{- include "lockstep.probe" (list .Values.server.readinessProbe 474) | nindent 12 }}
           {{- end }}
+          {{- if and .Values.server.livenessProbe.enabled (not .Values.server.maintenance) }}
+          livenessProbe: {{- include "lockstep.probe" (list .Values.server.livenessProbe 200) | nindent 12 }}
           {{- end }}
           lifecycle:
-            preStop: { exec: { command: [sleep, {{ .Values.server.preStopSleepSeconds | quote }}] } }
+            preStop: { exec: { command: {{ .Values.server.preStop | default (list "sleep" (toString .Values.server.preStopSleepSeconds)) | toJson }} } }
+            {{- with .Values.server.postStart }}
+            postStart: { exec: { command: {{ toJson . }} } }
+            {{- end }}
           resources: {{- toYaml .Values.server.resources | nindent 12 }}
           volumeMounts:
             - { name: config, mountPath: /etc/lockstep }
