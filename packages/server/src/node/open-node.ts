@@ -314,8 +314,7 @@ interface ServiceDependencies {
 
 async function startServices(dependencies: ServiceDependencies): Promise<RunningNode> {
   const { config, state, pendingWrites, sealController, consensus, log, wallMs, metrics, opened } = dependencies;
-  const offload = new WorkerPool();
-  opened.defer(() => offload.close());
+  const offload = opened.adopt(new WorkerPool(), (pool) => pool.close());
   const { audit, auditRoutes, startHeadPublisher } = await openAudit({ ...dependencies, log: log.named('audit') });
   const resourceCache = new MountResourceCache((error) => log.error('close-failed', toErrorLogFields(error)));
   opened.defer(() => resourceCache.close());
