@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { Operation } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
+import { buildSlowDsaPrivateKey } from '@lockstep/x509/hostile-keys.fixture';
 import { expect, it, test } from 'vitest';
 import { ssh } from './engine.ts';
 import { issuersPerMountMax, certificateOptionsMax, principalsPerCertificateMax } from './limits.ts';
@@ -154,4 +155,11 @@ test('manages named and default issuers and enforces the issuer limit', async ()
   );
   await engine.request('delete', 'issuer/second');
   await expect(engine.request('read', 'config/ca')).rejects.toThrow('no default issuer currently configured');
+});
+
+test('rejects a DSA private key before parsing it', async () => {
+  const body = { private_key: buildSlowDsaPrivateKey(1500), public_key: ed25519 };
+  await expect(tryEngine(ssh, { random: randomBytes }).request('write', 'config/ca', body)).rejects.toThrow(
+    'unsupported algorithm',
+  );
 });

@@ -16,3 +16,9 @@ test.each([
   await expect(read()).rejects.toThrow(`at most ${max} self-signatures`);
   await expect(read(0xc8, 1, 0)).rejects.toThrow('without other packets');
 });
+
+test('rejects a DSA key before OpenPGP.js verifies its signatures', async () => {
+  // A version 4 public key packet with algorithm 17 and four one-bit integers (RFC 9580, section 5.5.5.2).
+  const key = Buffer.from(`c612040000000111${'000101'.repeat(4)}`, 'hex').toString('base64');
+  await expect(readPgpKeys('pgp_key', [key])).rejects.toThrow('unsupported algorithm');
+});

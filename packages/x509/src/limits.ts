@@ -67,6 +67,8 @@ export const derKeyBytesMax = 8192;
  * Maximum blocks in one PEM field. Mozilla's root store has about 150, and OpenSSL parses each in under a millisecond.
  */
 export const pemBlocksMax = 320;
+/** Maximum blocks in a TLS client's chain or key. It is parsed together with a CA bundle, which can take 100 ms. */
+export const clientChainBlocksMax = 16;
 /** Maximum length of the PEM CA bundle for an outbound connection: more than twice that of Mozilla's root store. */
 export const caBundleLengthMax: number = 512 * 1024;
 /**

@@ -13,6 +13,7 @@ import { ecPublicKey, ed25519, p256 } from './oids.ts';
 import { encodePem } from './pem.ts';
 import { rsaAlgorithm } from './public-key.ts';
 import {
+  checkTlsClientChain,
   checkTlsPrivateKey,
   type EncodedKey,
   parseUntrustedCertificate,
@@ -150,4 +151,10 @@ test("accepts Mozilla's root store, and limits the number of certificates", () =
   expect(() => parseUntrustedCertificates(`${rootCertificates[0]}\n`.repeat(pemBlocksMax + 1), 'ca')).toThrow(
     'at most',
   );
+});
+
+test.each([checkTlsClientChain, checkTlsPrivateKey])('%o accepts a chain, but not a whole bundle', (check) => {
+  const build = (count: number): string => `${ecPem}${rootCertificates.slice(0, count).join('\n')}`;
+  expect(check(build(15), 'client')).toBe(build(15));
+  expect(() => check(build(16), 'client')).toThrow('client must have at most 16 PEM blocks');
 });

@@ -14,7 +14,7 @@ import {
   checkSpki,
   unsupportedAlgorithmMessage,
 } from './key-checks.ts';
-import { certificateBytesMax, pemBlocksMax } from './limits.ts';
+import { certificateBytesMax, clientChainBlocksMax, pemBlocksMax } from './limits.ts';
 import { encodePem, type PemBlock, parsePemBlocks } from './pem.ts';
 import { isPrivateKeyConsistent } from './key-consistency.ts';
 
@@ -114,12 +114,18 @@ export function checkTlsCertificates(text: string, field: string): string {
   return text;
 }
 
+/** Like `checkTlsCertificates`, for a client's chain, which must be much shorter than a CA bundle. */
+export function checkTlsClientChain(text: string, field: string): string {
+  splitPem(text, field, clientChainBlocksMax);
+  return checkTlsCertificates(text, field);
+}
+
 /** Validates PEM for the `key` option of node:tls, and returns it. An empty string means that the field is unset. */
 export function checkTlsPrivateKey(text: string, field: string): string {
   if (text === '') return text;
   parseUntrustedPrivateKey(text, field);
   // Validate the other PEM blocks too, because OpenSSL decodes every block while it searches for the key.
-  for (const block of splitPem(text, field)) {
+  for (const block of splitPem(text, field, clientChainBlocksMax)) {
     if (isCertificate(block)) parseUntrustedCertificate(block.der, field);
     else if (!block.label.endsWith('PRIVATE KEY') && !(block.label === 'EC PARAMETERS' && block.der[0] === 0x06))
       throw fieldError(field, 'must hold only a private key and certificates');
@@ -129,9 +135,9 @@ export function checkTlsPrivateKey(text: string, field: string): string {
 
 const isCertificate = ({ label }: PemBlock): boolean => /^(X509 |TRUSTED )?CERTIFICATE$/.test(label);
 
-function splitPem(text: string, field: string): readonly PemBlock[] {
-  const count = text.split('-----BEGIN', pemBlocksMax + 2).length - 1;
-  if (count > pemBlocksMax) throw fieldError(field, `must have at most ${pemBlocksMax} PEM blocks`);
+function splitPem(text: string, field: string, blocksMax = pemBlocksMax): readonly PemBlock[] {
+  const count = text.split('-----BEGIN', blocksMax + 2).length - 1;
+  if (count > blocksMax) throw fieldError(field, `must have at most ${blocksMax} PEM blocks`);
   const blocks = parsePemBlocks(text, field);
   // Reject input in which `parsePemBlocks` skipped a block, because OpenSSL might still parse that unchecked block.
   if (blocks.length !== count) throw fieldError(field, 'has a PEM block with an unsupported label');

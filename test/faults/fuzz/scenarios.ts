@@ -23,6 +23,7 @@ export const expensiveRequestScenarios: { readonly [name: string]: (client: Scen
   'group graph': groupGraph,
   'identity templates': identityTemplates,
   'JWT claims': jwtClaims,
+  'label selectors': labelSelectors,
   'certificate names': certificateNames,
   'issuer chains': issuerChains,
   'SSH options': sshOptions,
@@ -151,6 +152,19 @@ async function jwtClaims(client: ScenarioClient): Promise<void> {
   const jwt = `${signed}.${sign(null, Buffer.from(signed), privateKey).toString('base64url')}`;
   const { text } = await client.send('POST', 'auth/jwt/login', { role: 'globs', jwt });
   if (!/work budget|does not match/.test(text)) throw new Error(`the claims were not matched: ${text}`);
+}
+
+async function labelSelectors(client: ScenarioClient): Promise<void> {
+  for (const selector of [
+    `${'{'.repeat(600)}${'}'.repeat(600)}`,
+    '? '.repeat(300),
+    ']'.repeat(2000),
+    ']'.repeat(8000),
+  ]) {
+    const role = { bound_service_account_names: 'a', bound_service_account_namespace_selector: selector };
+    const { text } = await client.send('POST', 'auth/kubernetes/role/selectors', role);
+    if (!text.includes('namespace_selector')) throw new Error(`the selector was not parsed: ${text}`);
+  }
 }
 
 async function certificateNames(client: ScenarioClient): Promise<void> {

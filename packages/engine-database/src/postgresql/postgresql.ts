@@ -11,7 +11,7 @@ import type {
   CreateUserParams,
   StatementLogger,
 } from '@lockstep/database-plugin/database';
-import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
+import { checkTlsCertificates, checkTlsClientChain, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
 import { bindStatement, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
 import { isRejection } from '../connections/is-rejection.ts';
@@ -55,7 +55,7 @@ class PostgresqlDatabase implements Database {
       },
       {
         ca: checkTlsCertificates(readStringSetting(fields, 'tls_ca'), 'tls_ca'),
-        certificate: checkTlsCertificates(readStringSetting(fields, 'tls_certificate'), 'tls_certificate'),
+        certificate: checkTlsClientChain(readStringSetting(fields, 'tls_certificate'), 'tls_certificate'),
         privateKey: checkTlsPrivateKey(readStringSetting(fields, 'private_key'), 'private_key'),
       },
     );
