@@ -33,6 +33,8 @@ import { version } from '@lockstep/server/version';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
 import { DeadlineTracker } from '@lockstep/server/apply/wait';
 import { registerFeatures } from '@lockstep/server/node/register-features';
+import { LoginFailureLog } from '@lockstep/server/request/login-failures';
+import { createLogger } from '@lockstep/server/telemetry/log';
 
 /** ID of the only voter in a recorded cluster. */
 export const recordedNodeId: NodeId = NodeId(1);
@@ -117,6 +119,7 @@ export async function openRecordedNode(options: RecordedNodeOptions): Promise<Re
         plugins: { databasePlugins: [], pluginDirectory: undefined },
         members,
       }),
+    loginFailures: new LoginFailureLog(createLogger({ node: '', wallMs: () => 0, write: () => undefined }), () => 0),
     logFault: rethrow,
   });
   consensus.campaign();

@@ -56,7 +56,12 @@ export type AuditedResponse =
       readonly leaseId?: string | undefined;
       readonly wrapped?: Reply['wrapped'];
     }
-  | { readonly kind: 'refused'; readonly error: string };
+  | {
+      readonly kind: 'refused';
+      readonly error: string;
+      /** The subject and true reason of a failed login. They contain no secret or unverified name. */
+      readonly login?: { readonly role: string; readonly user: string; readonly reason: string } | undefined;
+    };
 
 /**
  * Formats the `auth` and `request` JSON members, which the request line and the response line share.
@@ -114,8 +119,11 @@ export function formatAuditResponse(
   },
 ): string {
   const { isUnauthenticated, isList = false, form = defaultLineFormat } = options;
-  if (response.kind === 'refused')
-    return `"error":${JSON.stringify(sanitizeText(fingerprints, response.error, isUnauthenticated))}`;
+  if (response.kind === 'refused') {
+    const error = `"error":${JSON.stringify(sanitizeText(fingerprints, response.error, isUnauthenticated))}`;
+    if (response.login === undefined) return error;
+    return `${error},"login_failure":${JSON.stringify(response.login, ['role', 'user', 'reason'])}`;
+  }
   const { auth, leaseId, wrapped } = response;
   const data = isList && form.elidesLists ? elideList(response.data) : response.data;
   const members: string[] = [];

@@ -35,7 +35,11 @@ export interface ApiClient {
   readonly hasToken: boolean;
   readonly call: (operation: Operation, path: string, data?: JsonObject) => Promise<NodeResponse>;
   /** Streams a response body in chunks and returns its size in bytes. */
-  readonly download: (path: string, onChunk: (data: Uint8Array) => Promise<void>) => Promise<number>;
+  readonly download: (
+    path: string,
+    onChunk: (data: Uint8Array) => Promise<void>,
+    query?: JsonObject,
+  ) => Promise<number>;
   /** Sends a write request with a streamed body. */
   readonly upload: (path: string, body: UploadBody) => Promise<NodeResponse>;
   /**
@@ -61,7 +65,8 @@ export function createApiClient(settings: ClientSettings): ApiClient {
     address: current.address,
     hasToken: current.token !== undefined,
     call: async (operation, path, data) => await call({ node, settings: current }, operation, path, data ?? {}),
-    download: async (path, onChunk) => await downloadFrom({ node, settings: current }, path, onChunk),
+    download: async (path, onChunk, query = {}) =>
+      await downloadFrom({ node, settings: current }, buildRequestTarget(path, query), onChunk),
     upload: async (path, body) => await uploadTo({ node, settings: current }, path, body),
     listen: async (path, query, options) =>
       await listenTo({ node, settings: current }, buildRequestTarget(path, query), options),
@@ -149,10 +154,9 @@ interface NodeConnection {
 
 async function downloadFrom(
   { node, settings }: NodeConnection,
-  path: string,
+  target: string,
   onChunk: (data: Uint8Array) => Promise<void>,
 ): Promise<number> {
-  const target = buildRequestTarget(path, {});
   const request: StreamRequest = {
     method: 'GET',
     target,

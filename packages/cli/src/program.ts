@@ -31,6 +31,9 @@ import { buildTokenCommand } from './commands/token.ts';
 import { buildUnwrapCommand } from './commands/unwrap.ts';
 import { localErrorExitCode, CliError } from './failure.ts';
 import type { Terminal } from './terminal.ts';
+import { buildAuthExplainCommand } from './commands/auth-explain.ts';
+import { buildDebugCommand } from './commands/debug.ts';
+import { buildMonitorCommand } from './commands/monitor.ts';
 
 /**
  * Runs one CLI command.
@@ -112,13 +115,15 @@ function buildCommands(
     buildLeaseCommand(connect),
     buildUnwrapCommand(connect),
     buildPolicyCommand(connect, buildPolicyTestCommand(terminal, exitWith)),
-    buildAuthCommand(connect),
+    buildAuthCommand(connect).addCommand(buildAuthExplainCommand(connect)),
     buildSecretsCommand(connect),
     buildAuditCommand(connect, terminal, exitWith),
     buildEventsCommand(connect),
     ...buildClusterFileCommands(connect),
     buildImportCommand(terminal, exitWith),
     buildDoctorCommand(connect),
+    buildMonitorCommand(connect),
+    buildDebugCommand(connect),
     buildSnapshotCommand(connect, terminal),
     ...buildGenericCommands(connect),
     operatorCommand([

@@ -15,6 +15,7 @@ import type { Secret } from './secret.ts';
 import type { ReadableState, WritableState } from './state.ts';
 import type { TokenKind, TokenSettings } from './token-terms.ts';
 import type { Codec } from './wire.ts';
+import type { LoginSubject } from './login-failure.ts';
 
 /**
  * Whether an engine is a secrets engine or an auth method. A secrets engine and an auth method may share a type name.
@@ -252,6 +253,8 @@ export interface Call {
   readonly supersedes: readonly (JsonObject | undefined)[] | undefined;
   /** The request's origin. Undefined for internal calls, such as lease expiry or scheduled work. */
   readonly from: CallOrigin | undefined;
+  /** Names the role or user of a login, for the record that operators see if it fails. Later calls add to earlier ones. */
+  readonly noteLogin: (subject: LoginSubject) => void;
   /** The raw request body, for routes that accept non-JSON bodies. */
   readonly body: Uint8Array | undefined;
   /** The lease created for this request. Set only inside the `Decision.effect` callback. */

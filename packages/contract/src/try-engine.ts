@@ -291,6 +291,7 @@ class EngineRunner {
       presentedToken,
       factVersion: this.#options.factVersion ?? newestFactVersion,
       supersedes: undefined,
+      noteLogin: () => undefined,
       from: from ?? { address: '127.0.0.1', certificate: undefined },
       body: undefined,
       lease,

@@ -25,6 +25,18 @@ export function findSecretId(
     : findByHash(call, { uid, hash: hashAppRoleCredential(salt, { scope: uid, id: secretId }) });
 }
 
+/** Reports whether a secret ID has expired but has not been purged yet. */
+export function isSecretIdExpired(
+  call: Call,
+  { uid, secretId }: { readonly uid: string; readonly secretId: string },
+): boolean {
+  const salt = call.state.get(saltStorageKey);
+  if (salt === undefined) return false;
+  const hash = hashAppRoleCredential(salt, { scope: uid, id: secretId });
+  const record = call.state.get(secretIdStorageKey({ uid, hash }));
+  return record !== undefined && !isSecretIdLive(call, record);
+}
+
 /**
  * Finds the secret ID that an earlier attempt of this login used up. Attempts are matched by idempotency key. This lets
  * a client retry with a single-use secret ID after a lost response.

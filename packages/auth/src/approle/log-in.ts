@@ -10,9 +10,10 @@ import {
   type IssuedSecretId,
 } from './facts.generated.ts';
 import { appRoles, findRoleByRoleId } from './find-role.ts';
-import { findSecretId, findSecretIdForRetriedLogin, type FoundSecretId } from './find-secret-id.ts';
+import { findSecretId, findSecretIdForRetriedLogin, type FoundSecretId, isSecretIdExpired } from './find-secret-id.ts';
 import { saltStorageKey } from './keys.ts';
 import { loginRetryWindowMs } from './limits.ts';
+import { LoginFailedError } from '@lockstep/contract/login-failure';
 
 /**
  * Authenticates a role ID and secret ID. All credential failures perform the same lookups and return the same error, so
@@ -25,19 +26,31 @@ export function logIn(
   if (fields.role_id === '') throw new LockstepError('invalid-input', 'missing role_id');
   const salt = call.state.get(saltStorageKey) ?? new Uint8Array(1);
   const found = findRoleByRoleId(call.state, { salt, roleId: fields.role_id });
+  call.noteLogin({ role: found?.role.name });
   const credentials = { uid: found?.role.uid ?? '', secretId: fields.secret_id };
   const unspent = findSecretId(call, credentials);
   const presented = unspent ?? findSecretIdForRetriedLogin(call, credentials);
   const needsSecretId = found?.role.needsSecretId ?? true;
   if (needsSecretId && fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');
-  if (found === undefined || (needsSecretId && presented === undefined)) throw invalidCredentialsError();
+  // Every failure performs this lookup, so that its duration does not depend on the reason.
+  const refuse = (reason: string): LockstepError =>
+    invalidCredentialsError(
+      isSecretIdExpired(call, credentials) && needsSecretId ? 'the secret ID has expired' : reason,
+    );
+  if (found === undefined) throw refuse('the role ID is unknown');
+  if (needsSecretId && presented === undefined)
+    throw refuse('the secret ID is unknown: it is wrong, used up, destroyed, or expired and deleted');
 
   const { role } = found;
   const secretId = needsSecretId ? presented : undefined;
   const issued = secretId?.issued;
-  const bounds = [role.secretIdBoundCidrs, issued?.boundCidrs ?? []].filter((cidrs) => cidrs.length > 0);
-  if (!bounds.every((cidrs) => isAddressInCidrs(cidrs, call.from?.address ?? ''))) throw invalidCredentialsError();
-  if (issued !== undefined && mayHaveLostUses(call, issued)) throw invalidCredentialsError();
+  const isOutside = (cidrs: readonly string[]): boolean =>
+    cidrs.length > 0 && !isAddressInCidrs(cidrs, call.from?.address ?? '');
+  if (isOutside(role.secretIdBoundCidrs))
+    throw refuse("the client address is outside the role's secret_id_bound_cidrs");
+  if (isOutside(issued?.boundCidrs ?? [])) throw refuse("the client address is outside the secret ID's cidr_list");
+  if (issued !== undefined && mayHaveLostUses(call, issued))
+    throw refuse('the secret ID has a use limit and predates a restore or recovery');
   return {
     facts:
       issued === undefined || issued.numUses === 0
@@ -56,8 +69,8 @@ export function logIn(
   };
 }
 
-function invalidCredentialsError(): LockstepError {
-  return new LockstepError('invalid-input', 'invalid role or secret ID');
+function invalidCredentialsError(reason: string): LockstepError {
+  return new LoginFailedError('invalid-input', 'invalid role or secret ID', reason);
 }
 
 /**

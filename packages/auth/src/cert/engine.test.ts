@@ -72,7 +72,11 @@ describe('a role', () => {
   ])('with required_extensions %j allows the login: %s', async (required_extensions, isAllowed) => {
     const { logInAs } = await createMount({ required_extensions });
     if (isAllowed) expect((await logInAs(web)).alias?.name).toBe('web');
-    else await expect(logInAs(web)).rejects.toMatchObject(invalidCertificate);
+    else
+      await expect(logInAs(web)).rejects.toMatchObject({
+        ...invalidCertificate,
+        reason: expect.stringMatching(/names|required_extensions/),
+      });
   });
 
   it('copies the configured extensions to token metadata, and to alias metadata only if enabled', async () => {
@@ -167,7 +171,7 @@ describe('a revocation list', () => {
     await tried.request('write', 'crls/foreign', { crl: await foreign.crl([web], nowMs + 1) });
     expect((await logInAs(web)).alias?.name).toBe('web');
     await tried.request('write', 'crls/own', { crl: await root.crl([web], nowMs + 1) });
-    await expect(logInAs(web)).rejects.toMatchObject(invalidCertificate);
+    await expect(logInAs(web)).rejects.toMatchObject({ ...invalidCertificate, reason: expect.stringContaining('CRL') });
     expect((await tried.request('list', 'crls')).data).toEqual({ keys: ['foreign', 'own'] });
     const serial = BigInt(`0x${web.parsed.serial}`).toString();
     expect((await tried.request('read', 'crls/own')).data).toEqual({ serials: { [serial]: {} } });
@@ -255,7 +259,10 @@ describe('an OCSP responder', () => {
     await tried.request('write', 'certs/strict', { certificate: root.pem, ocsp_enabled: true });
     await expect(tried.logIn('login', { name: 'strict' })).rejects.toMatchObject(invalidCertificate);
     await tried.request('write', 'certs/web', { ocsp_ca_certificates: root.pem });
-    await expect(logInAs(web)).rejects.toMatchObject(invalidCertificate);
+    await expect(logInAs(web)).rejects.toMatchObject({
+      ...invalidCertificate,
+      reason: expect.stringContaining('OCSP'),
+    });
   });
 
   it('is trusted for one day if its response has no nextUpdate', async () => {

@@ -19,6 +19,7 @@ import { rolesTriedPerLoginMax } from './limits.ts';
 import { type CertificateNames, readCertificateNames } from './certificate-names.ts';
 import { readConfig } from './settings.ts';
 import { certRoles } from './roles.ts';
+import { LoginFailedError } from '@lockstep/contract/login-failure';
 
 /** The certificates that a client presented in its handshake. */
 interface PresentedChain {
@@ -42,14 +43,29 @@ export async function logIn(call: Call, fields: { readonly name: string }): Prom
       ? await call.state.keys({ prefix: rolePrefix, limit: rolesTriedPerLoginMax })
       : [roleStorageKey(fields.name)];
   const pacer = { yieldedAtMs: performance.now() };
+  let reason = fields.name === '' ? 'no role trusts the issuer of the certificate' : 'the role is unknown';
   for (const key of keys) {
     await yieldIfTimeSliceElapsed(pacer);
     const found = certRoles.findByKey(call.state, key);
-    const expects = found === undefined ? undefined : await verifyAgainstRole(call, found, presented);
-    if (found !== undefined && expects !== undefined)
-      return { expects, reply: {}, login: buildGrant(call, found.role, presented) };
+    if (found === undefined) continue;
+    const verdict = await verifyAgainstRole(call, found, presented);
+    const isTrusted = verdict.kind !== 'untrusted';
+    if (!isTrusted && fields.name === '') continue;
+    call.noteLogin({ role: found.role.name, user: isTrusted ? presented.names.commonName : undefined });
+    if (verdict.kind === 'accepted')
+      return { expects: verdict.expects, reply: {}, login: buildGrant(call, found.role, presented) };
+    ({ reason } = verdict);
   }
-  throw new LockstepError('invalid-input', 'invalid certificate or no client certificate supplied');
+  throw new LoginFailedError(
+    'invalid-input',
+    'invalid certificate or no client certificate supplied',
+    findValidityProblem(presented.certificate, call.now) ?? reason,
+  );
+}
+
+function findValidityProblem({ validFromDate, validToDate }: X509Certificate, nowMs: number): string | undefined {
+  if (nowMs > validToDate.getTime()) return 'the certificate has expired';
+  return nowMs < validFromDate.getTime() ? 'the certificate is not valid yet' : undefined;
 }
 
 function requirePresentedChain({ from, now }: Pick<Call, 'from' | 'now'>): PresentedChain {
@@ -65,25 +81,31 @@ function parsePresented(der: Uint8Array, issuers: readonly Uint8Array[], nowMs: 
   return { leaf, certificate, names: readCertificateNames(certificate, leaf.subject), intermediates, chains };
 }
 
-/**
- * Verifies the client's certificate chain against a role. Returns preconditions that the role and CRLs are unchanged at
- * commit time, or undefined if the chain is not trusted.
- */
+/** The result of checking a chain against a role. `expects` requires the role and the CRLs to be unchanged at commit. */
+type Verdict =
+  | { readonly kind: 'accepted'; readonly expects: readonly Expectation[] }
+  | { readonly kind: 'untrusted' | 'rejected'; readonly reason: string };
+
 async function verifyAgainstRole(
   call: Call,
   { role, unchanged }: FoundRole<TrustedCertificate>,
   { leaf, certificate, names, chains }: PresentedChain,
-): Promise<readonly Expectation[] | undefined> {
+): Promise<Verdict> {
   const paths = (await loadTrustAnchors(call.state, roleStorageKey(role.name))).flatMap((anchor) =>
     chains.build(anchor),
   );
   // Check the chain first, so that an untrusted certificate cannot trigger costly wildcard matching.
-  if (paths.length === 0 || !hasAllowedNames(names, role) || !hasRequiredExtensions(leaf, role.requiredExtensions))
-    return undefined;
+  if (paths.length === 0) return { kind: 'untrusted', reason: "no valid chain leads to the role's certificate" };
+  const reject = (reason: string): Verdict => ({ kind: 'rejected', reason });
+  if (!hasAllowedNames(names, role)) return reject("the role does not allow the certificate's names");
+  if (!hasRequiredExtensions(leaf, role.requiredExtensions))
+    return reject("the certificate does not match the role's required_extensions");
   const revoked = await loadRevocationChecker(call);
   const path = paths.find((chain) => !chain.some(revoked.isRevoked));
-  if (path === undefined || !(await passesOcspCheck(call, role, certificate, path))) return undefined;
-  return [unchanged, revoked.unchanged];
+  if (path === undefined) return reject('a CRL revokes the certificate or one of its issuers');
+  if (!(await passesOcspCheck(call, role, certificate, path)))
+    return reject('OCSP reports the certificate as revoked or unknown, or no responder gave a valid response');
+  return { kind: 'accepted', expects: [unchanged, revoked.unchanged] };
 }
 
 function hasAllowedNames(names: CertificateNames, role: TrustedCertificate): boolean {
@@ -116,13 +138,13 @@ export async function renewLogin(call: Call, held: IssuedCredential): Promise<De
   if (Buffer.compare(presented.leaf.publicKey.spki, original.leaf.publicKey.spki) !== 0)
     throw new LockstepError('denied', 'client identity during renewal not matching client identity used during login');
   const found = certRoles.find(call.state, name);
-  const expects = found === undefined ? undefined : await verifyAgainstRole(call, found, presented);
-  if (found === undefined || expects === undefined)
+  const verdict = found === undefined ? undefined : await verifyAgainstRole(call, found, presented);
+  if (found === undefined || verdict?.kind !== 'accepted')
     throw new LockstepError(
       'failed-precondition',
       'the certificate that this token was given for is not trusted any more',
     );
-  return { expects, reply: {}, login: buildGrant(call, found.role, presented) };
+  return { expects: verdict.expects, reply: {}, login: buildGrant(call, found.role, presented) };
 }
 
 function buildGrant(

@@ -6,6 +6,7 @@ import type { IdentityFact, Pair } from './facts.generated.ts';
 import { aliasLookupKeys, groupStorageKey, groupMembershipsStorageKey } from './keys.ts';
 import { groupsPerMemberMax } from './limits.ts';
 import { findAliasByName, listDirectGroups, readAlias, readEntity, readGroup } from './read-identity.ts';
+import { LoginFailedError } from '@lockstep/contract/login-failure';
 
 /**
  * The entity that a login maps to, the facts that create or update it, and the storage keys that were read to find it.
@@ -39,7 +40,8 @@ export function resolveLoginEntity(options: {
   const facts: IdentityFact[] = [];
   if (existing === undefined)
     facts.push(...buildNewEntityFacts({ entityId, mountAccessor, name, metadata, now, random }));
-  else if (readEntity(state, entityId)?.isDisabled === true) throw new LockstepError('denied', 'permission denied');
+  else if (readEntity(state, entityId)?.isDisabled === true)
+    throw new LoginFailedError('denied', 'permission denied', `the entity ${entityId} is disabled`);
   else if (JSON.stringify(existing.metadata) !== JSON.stringify(metadata))
     facts.push({ type: 'aliasMetadataUpdated', id: existing.id, metadata, updatedMs: now });
   facts.push(...diffExternalGroups(state, { mountAccessor, groups: login.groups, entityId }));

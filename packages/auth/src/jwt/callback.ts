@@ -49,6 +49,7 @@ export function requireOidcFlow(call: Call, state: string): { readonly config: J
   const config = requireOidcConfig(call);
   const flow = decodeOidcFlow(config.flowKey, state, call.now);
   if (flow === undefined) throw createInvalidOAuthStateError();
+  call.noteLogin({ role: flow.roleName });
   return { config, flow };
 }
 

@@ -9,6 +9,7 @@ import type { JwtConfig } from './facts.generated.ts';
 import type { OidcFlow } from './flow-state.ts';
 import { discoverProvider, type ProviderMetadata, verifyToken } from './issuer.ts';
 import { cachedCodeExchangesMax } from './limits.ts';
+import { LoginPendingError } from '@lockstep/contract/login-failure';
 
 /**
  * An OAuth authorization code and the login that it belongs to. A device login uses `flow.deviceCode` instead of
@@ -102,7 +103,7 @@ async function redeem(
 
 /** Returns the `authorization_pending` error. Vault clients poll again only if the message matches exactly. */
 export function createAuthorizationPendingError(): LockstepError {
-  return new LockstepError('failed-precondition', 'authorization_pending');
+  return new LoginPendingError('failed-precondition', 'authorization_pending');
 }
 
 /**

@@ -21,7 +21,9 @@ export async function logIn(
   if (fields.jwt === '') throw new LockstepError('invalid-input', 'missing token');
   if (config === undefined) throw new LockstepError('failed-precondition', 'could not load configuration');
   const found = jwtRoles.find(call.state, name);
+  call.noteLogin({ role: found?.role.name });
   const { claims } = await verifyToken(call, config, fields.jwt);
+  call.noteLogin({ user: typeof claims['sub'] === 'string' ? claims['sub'] : undefined });
   validateTimeClaims(claims, found?.role ?? defaultLeeways, call.now);
   if (found === undefined) throw new LockstepError('invalid-input', `role "${name}" could not be found`);
   const { role } = found;

@@ -8,6 +8,7 @@ import { isSignedBy, parsePemKeys } from '../signed-token/verify-signature.ts';
 import type { KubernetesCluster } from './cluster.ts';
 import { configStorageKey } from './keys.ts';
 import { apiServerResponseBytesMax, clockSkewMsMax, concurrentTokenReviewsMax } from './limits.ts';
+import { redact } from '@lockstep/contract/redact';
 
 /** An authenticated Kubernetes service account. */
 export interface ServiceAccount {
@@ -20,26 +21,33 @@ export interface ServiceAccount {
   readonly secretName: string;
 }
 
+interface InvalidToken {
+  /** Explanation for operators. The client must not see it. */
+  readonly reason: string;
+}
+
 /**
- * Returns the token's service account, or undefined if the token is invalid. Throws `unavailable` if it cannot be
+ * Returns the token's service account, or the reason why it is invalid. Throws `unavailable` if it cannot be
  * checked.
  */
 export async function authenticateServiceAccount(
   call: Call,
   cluster: KubernetesCluster,
   jwt: string,
-): Promise<ServiceAccount | undefined> {
+): Promise<ServiceAccount | InvalidToken> {
   const token = tryParseToken(jwt);
-  if (token === undefined || !isFromIssuer(cluster, token)) return undefined;
+  if (token === undefined) return { reason: 'the token is not a well-formed JWT' };
+  if (!isFromIssuer(cluster, token)) return { reason: "the token's issuer differs from the configured issuer" };
   const { publicKeys, verifiesLocally } = cluster.config;
-  if (publicKeys.length > 0 && !(await isSignedBy(parsePemKeys('pem_keys', publicKeys), token))) return undefined;
+  if (publicKeys.length > 0 && !(await isSignedBy(parsePemKeys('pem_keys', publicKeys), token)))
+    return { reason: "no key in pem_keys verifies the token's signature" };
   if (!verifiesLocally) return await reviewToken(call, cluster, token);
   if (publicKeys.length === 0) {
     const source = { url: `${cluster.url}/openid/v1/jwks`, ca: cluster.ca, bearer: cluster.reviewerToken ?? jwt };
     if (
       !(await isSignedBy(await fetchMatchingPublicKeys(call, { ...source, configKey: configStorageKey }, token), token))
     )
-      return undefined;
+      return { reason: "no key of the API server verifies the token's signature" };
   }
   return readAccountFromClaims(token, call.now);
 }
@@ -63,7 +71,7 @@ async function reviewToken(
   call: Call,
   cluster: KubernetesCluster,
   token: ParsedToken,
-): Promise<ServiceAccount | undefined> {
+): Promise<ServiceAccount | InvalidToken> {
   // Send the token's own audiences. Otherwise the API server would accept only tokens meant for itself. The caller
   // checks the audience that the role requires.
   const audiences = getAudiences(token);
@@ -83,7 +91,8 @@ async function reviewToken(
         responseBytesMax: apiServerResponseBytesMax,
       }),
     );
-  if (response.status === 401 && cluster.reviewerToken === undefined) return undefined;
+  if (response.status === 401 && cluster.reviewerToken === undefined)
+    return { reason: 'the API server rejected the token: it is expired, revoked or for another audience' };
   if (response.status === 403 && cluster.reviewerToken === undefined)
     throw new LockstepError(
       'denied',
@@ -122,9 +131,13 @@ class ReviewLimiter {
 function readAccountFromReview(
   status: { readonly [name: string]: unknown },
   token: ParsedToken,
-): ServiceAccount | undefined {
-  const { authenticated, user, audiences } = status;
-  if (authenticated !== true || !isObject(user)) return undefined;
+): ServiceAccount | InvalidToken {
+  const { authenticated, user, audiences, error } = status;
+  if (authenticated !== true || !isObject(user)) {
+    // The API server's error may quote its input.
+    const detail = typeof error === 'string' ? `: ${redact(error, token.text.split('.'))}` : '';
+    return { reason: `the TokenReview rejected the token${detail}` };
+  }
   // An API server that does not support audiences omits this field. In that case, treat the token as valid only for the
   // API server itself.
   const reported = Array.isArray(audiences) ? audiences : [];
@@ -136,14 +149,16 @@ function readAccountFromReview(
   );
 }
 
-/** Extracts the service account from a verified token. Returns undefined outside the token's validity period. */
-function readAccountFromClaims(token: ParsedToken, nowMs: number): ServiceAccount | undefined {
+/** Extracts the service account from a verified token. The token must be within its validity period. */
+function readAccountFromClaims(token: ParsedToken, nowMs: number): ServiceAccount | InvalidToken {
   const { exp, nbf, sub } = token.claims;
   const bound = token.claims['kubernetes.io'];
   // Reject expired tokens and legacy Kubernetes tokens without an expiry. Revocation of a legacy token cannot be
   // checked locally.
-  if (typeof exp !== 'number' || nowMs >= exp * 1000) return undefined;
-  if (nbf !== undefined && !(typeof nbf === 'number' && nowMs + clockSkewMsMax > nbf * 1000)) return undefined;
+  if (typeof exp !== 'number') return { reason: 'the token has no expiry, so it cannot be verified locally' };
+  if (nowMs >= exp * 1000) return { reason: 'the token has expired' };
+  if (nbf !== undefined && !(typeof nbf === 'number' && nowMs + clockSkewMsMax > nbf * 1000))
+    return { reason: 'the token is not valid yet' };
   const account = isObject(bound) ? bound['serviceaccount'] : undefined;
   return parseAccount(token, sub, isObject(account) ? account['uid'] : undefined, getAudiences(token));
 }
@@ -153,10 +168,11 @@ function parseAccount(
   username: unknown,
   uid: unknown,
   audiences: readonly string[],
-): ServiceAccount | undefined {
+): ServiceAccount | InvalidToken {
   const [, namespace, name] =
     typeof username === 'string' ? (/^system:serviceaccount:([^:]+):([^:]+)$/.exec(username) ?? []) : [];
-  if (namespace === undefined || name === undefined || typeof uid !== 'string' || uid === '') return undefined;
+  if (namespace === undefined || name === undefined || typeof uid !== 'string' || uid === '')
+    return { reason: 'the token does not belong to a service account' };
   const secretName = claims['kubernetes.io/serviceaccount/secret.name'];
   return { namespace, name, uid, audiences, secretName: typeof secretName === 'string' ? secretName : '' };
 }

@@ -19,6 +19,7 @@ import {
   fetchNamespaceLabels,
 } from './object-metadata.ts';
 import { kubernetesRoles } from './write-role.ts';
+import { LoginFailedError } from '@lockstep/contract/login-failure';
 
 /**
  * Logs in with a service account token. Detailed errors are returned only after the token is verified, so
@@ -31,9 +32,11 @@ export async function logIn(
   if (fields.role === '') throw new LockstepError('invalid-input', 'missing role');
   if (fields.jwt === '') throw new LockstepError('invalid-input', 'missing jwt');
   const found = kubernetesRoles.find(call.state, fields.role);
+  call.noteLogin({ role: found?.role.name });
   const cluster = await resolveKubernetesCluster(call);
   const account = await authenticateServiceAccount(call, cluster, fields.jwt);
-  if (account === undefined) throw new LockstepError('denied', 'permission denied');
+  if ('reason' in account) throw new LoginFailedError('denied', 'permission denied', account.reason);
+  call.noteLogin({ user: `${account.namespace}/${account.name}` });
   if (found === undefined) throw new LockstepError('invalid-input', `invalid role name "${fields.role}"`);
   const { role } = found;
   const details = await authorizeClient(call, role, { cluster, account, jwt: fields.jwt });
@@ -111,7 +114,7 @@ export async function renewLogin(call: Call, held: IssuedCredential): Promise<De
 async function revalidateAccount(call: Call, role: KubernetesRole, login: KubernetesLogin): Promise<AccountDetails> {
   const cluster = await resolveKubernetesCluster(call);
   const account = await authenticateServiceAccount(call, cluster, login.jwt);
-  if (account?.uid !== login.accountUid)
+  if ('reason' in account || account.uid !== login.accountUid)
     throw new LockstepError('denied', 'the service account token is no longer valid, not renewing; log in again');
   return await authorizeClient(call, role, { cluster, account, jwt: login.jwt });
 }

@@ -4,6 +4,7 @@ import { type LdapConnection, tryBind, getAttributeValues } from './directory.ts
 import type { LdapConfig } from './facts.generated.ts';
 import { extractCommonName, defaultUserFilter, buildDn, renderFilter } from './filter.ts';
 import { groupsPerUserMax } from './limits.ts';
+import { lockedOutReason } from '../lockout/failures.ts';
 
 /** A user found in the LDAP directory. */
 export interface DirectoryUser {
@@ -30,17 +31,19 @@ interface Attempt {
   readonly mayTry: (name: string) => boolean;
 }
 
-/** Verifies a username and password against the directory. Returns undefined if authentication fails. */
+/** Verifies a username and password against the directory. Returns the reason if authentication fails. */
 export async function authenticateUser(
   directory: LdapConnection,
   config: LdapConfig,
   { name, password, mayTry }: Attempt,
-): Promise<DirectoryUser | undefined> {
+): Promise<DirectoryUser | { readonly reason: string }> {
   if (usesUserSearch(config)) {
     await bindForSearch(directory, config);
     const found = await lookUp(directory, config, name);
-    if (found === undefined || !mayTry(getAttributeValues(found, config.userAttribute)[0] ?? name)) return undefined;
-    if (!(await tryBind(directory, found.dn, password))) return undefined;
+    if (found === undefined)
+      return { reason: 'the user is unknown: userfilter finds no entry under userdn, or several' };
+    if (!mayTry(getAttributeValues(found, config.userAttribute)[0] ?? name)) return { reason: lockedOutReason };
+    if (!(await tryBind(directory, found.dn, password))) return { reason: 'the LDAP server rejected the password' };
     await bindForSearch(directory, config);
     return await resolveUser(directory, config, { name, entry: found });
   }
@@ -48,7 +51,7 @@ export async function authenticateUser(
   const dn = usesUpn
     ? `${name}@${config.upnDomain}`
     : buildDn({ attribute: config.userAttribute, name, base: config.userDn });
-  if (!(await tryBind(directory, dn, password))) return undefined;
+  if (!(await tryBind(directory, dn, password))) return { reason: 'the LDAP server rejected the username or password' };
   const entry = usesUpn
     ? await searchUniqueEntry(
         directory,
@@ -56,7 +59,8 @@ export async function authenticateUser(
         `(userPrincipalName=${renderFilter('{{.Username}}', { Username: dn })})`,
       )
     : { dn };
-  if (entry === undefined || !(await matchesUserFilter(directory, config, { name, dn: entry.dn }))) return undefined;
+  if (entry === undefined || !(await matchesUserFilter(directory, config, { name, dn: entry.dn })))
+    return { reason: 'the password is correct, but the user does not match userfilter or upndomain' };
   return await resolveUser(directory, config, { name, entry });
 }
 

@@ -128,8 +128,14 @@ describe('with a real directory', () => {
   it('locks a user out after repeated failures, and clears the record afterwards', async () => {
     const { harness: tried } = await createConfiguredMount();
     for (let n = 0; n < defaultLockout.threshold; n++)
-      await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject(invalidCredentials);
-    await expect(tried.logIn('login/ANN', { password: 'ann-password' })).rejects.toMatchObject(invalidCredentials);
+      await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject({
+        ...invalidCredentials,
+        reason: expect.stringContaining('rejected the'),
+      });
+    await expect(tried.logIn('login/ANN', { password: 'ann-password' })).rejects.toMatchObject({
+      ...invalidCredentials,
+      reason: expect.stringContaining('locked out'),
+    });
     tried.advance(defaultLockout.lockedMs + 1);
     expect(await tried.runDue()).toEqual(['failures/ann']);
     expect(tried.call().state.get('failures/ann')).toBeUndefined();

@@ -8,13 +8,20 @@ import {
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import { embed, message, type MessageCodec, repeatedText, text } from '@lockstep/contract/wire';
-import { buildFailedLoginRecord, failedLoginsStorageKey, hasFailedLogins, isLockedOut } from '../lockout/failures.ts';
+import {
+  buildFailedLoginRecord,
+  failedLoginsStorageKey,
+  hasFailedLogins,
+  isLockedOut,
+  lockedOutReason,
+} from '../lockout/failures.ts';
 import { findConfig } from './config.ts';
 import { withLdapConnection } from './directory.ts';
 import type { LdapConfig, LdapFact } from './facts.generated.ts';
 import { findDirectoryUser, usesUserSearch, type DirectoryUser, authenticateUser } from './directory-user.ts';
 import { groupPrefix, userPrefix } from './keys.ts';
 import { findGroup, findUser, normalizeName } from './policies.ts';
+import { LoginFailedError } from '@lockstep/contract/login-failure';
 
 /** Login data stored with a token for use at renewal. It never includes the password. */
 interface LdapLogin {
@@ -34,21 +41,22 @@ export async function logIn(
   // Reject an empty password. LDAP servers would treat it as an anonymous bind and report success.
   if (password === '') throw new LockstepError('invalid-input', 'missing password');
   const { config, unchanged: sameConfig } = findConfig(call);
-  const refusal = new LockstepError('invalid-input', 'invalid username or password');
+  call.noteLogin({ user: findUser(call, username) === undefined ? undefined : username });
   // Check lockout for the supplied username first, then for the canonical name that LDAP returns. Several usernames may
   // match the same LDAP entry.
   let name = normalizeName(call, username);
-  if (isLockedOut(call, name)) return { refusal, reply: {} };
+  if (isLockedOut(call, name)) return refuse(lockedOutReason);
   const mayTry = (directoryName: string): boolean => {
+    call.noteLogin({ user: directoryName });
     name = normalizeName(call, directoryName);
     return !isLockedOut(call, name);
   };
   const person = await withLdapConnection(call, config, (directory) =>
     authenticateUser(directory, config, { name: username, password, mayTry }),
   );
-  if (isLockedOut(call, name)) return { refusal, reply: {} };
-  if (person === undefined)
-    return { facts: [{ type: 'loginFailed', ...buildFailedLoginRecord(call, name) }], refusal, reply: {} };
+  if (isLockedOut(call, name)) return refuse(lockedOutReason);
+  if ('reason' in person)
+    return { facts: [{ type: 'loginFailed', ...buildFailedLoginRecord(call, name) }], ...refuse(person.reason) };
   const { login, expects } = buildGrant(call, config, { name: username, person });
   return {
     facts: hasFailedLogins(call.state, name) ? [{ type: 'failuresReset', name }] : [],
@@ -56,6 +64,10 @@ export async function logIn(
     reply: {},
     login,
   };
+}
+
+function refuse(reason: string): Decision<LdapFact> {
+  return { refusal: new LoginFailedError('invalid-input', 'invalid username or password', reason), reply: {} };
 }
 
 /**

@@ -5,6 +5,8 @@ import { type FailedLogin, type Failures, failuresCodec } from './facts.generate
 
 export const failedLoginsPrefix = 'failures/';
 
+export const lockedOutReason = 'the user is locked out after failed logins; see sys/locked-users';
+
 /** Returns the storage key of a user's failed-login counter. Usernames are case-insensitive. */
 export function failedLoginsStorageKey(name: string): string {
   return `${failedLoginsPrefix}${name.toLowerCase()}`;

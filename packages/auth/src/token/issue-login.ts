@@ -13,6 +13,7 @@ import { buildAuthReply } from './replies.ts';
 import { toTokenMetadataPairs } from './token-metadata.ts';
 import type { TokenEngineHost } from './token-host.ts';
 import { readSalt, deriveTokenId } from './token-id.ts';
+import { LoginFailedError } from '@lockstep/contract/login-failure';
 
 /** A token issued for a login: the record to commit to the token store, and the response for the client. */
 export interface LoginToken {
@@ -92,7 +93,7 @@ export function issueLoginToken(options: {
 
 function requireAllowedAddress({ terms, allowsAnyLoginAddress }: LoginGrant, address: string): void {
   if (terms.boundCidrs.length > 0 && allowsAnyLoginAddress !== true && !isAddressInCidrs(terms.boundCidrs, address))
-    throw new LockstepError('denied', 'permission denied');
+    throw new LoginFailedError('denied', 'permission denied', 'the client address is outside token_bound_cidrs');
 }
 
 /**

@@ -7,9 +7,16 @@ import {
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
-import { buildFailedLoginRecord, failedLoginsStorageKey, hasFailedLogins, isLockedOut } from '../lockout/failures.ts';
+import {
+  buildFailedLoginRecord,
+  failedLoginsStorageKey,
+  hasFailedLogins,
+  isLockedOut,
+  lockedOutReason,
+} from '../lockout/failures.ts';
 import type { User, UserpassFact } from './facts.generated.ts';
 import { users, passwordWorkerUrl } from './users.ts';
+import { LoginFailedError } from '@lockstep/contract/login-failure';
 
 /** Dummy hash that is checked if the user does not exist, so that response time does not reveal which users exist. */
 const dummyHash = `$argon2id$v=19$m=19456,t=2,p=1$${'A'.repeat(22)}$${'A'.repeat(43)}`;
@@ -24,6 +31,7 @@ export async function logIn(
 ): Promise<Decision<UserpassFact>> {
   if (fields.password === '') throw new LockstepError('invalid-input', 'missing password');
   const found = users.find(call.state, fields.username);
+  call.noteLogin({ user: found?.role.name });
   const failures = expectUnchanged(call.state, failedLoginsStorageKey(fields.username));
   const isLocked = isLockedOut(call, fields.username);
   const hadFailed = hasFailedLogins(call.state, fields.username);
@@ -32,11 +40,15 @@ export async function logIn(
   // Prevent user enumeration by timing. A wrong password commits a write, so commit a no-op write for an unknown or
   // locked user too.
   if (found === undefined || isLocked)
-    return { facts: [{ type: 'failuresReset', name: '' }], refusal: invalidCredentialsError(), reply: {} };
+    return {
+      facts: [{ type: 'failuresReset', name: '' }],
+      refusal: invalidCredentialsError(found === undefined ? 'the user is unknown' : lockedOutReason),
+      reply: {},
+    };
   if (!isCorrect)
     return {
       facts: [{ type: 'loginFailed', ...buildFailedLoginRecord(call, found.role.name) }],
-      refusal: invalidCredentialsError(),
+      refusal: invalidCredentialsError('the password is wrong'),
       reply: {},
     };
   return {
@@ -47,8 +59,8 @@ export async function logIn(
   };
 }
 
-function invalidCredentialsError(): LockstepError {
-  return new LockstepError('invalid-input', 'invalid username or password');
+function invalidCredentialsError(reason: string): LockstepError {
+  return new LoginFailedError('invalid-input', 'invalid username or password', reason);
 }
 
 /** Renews a token with the user's current settings. Fails if the user was deleted or recreated. */

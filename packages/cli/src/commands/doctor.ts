@@ -32,7 +32,7 @@ export function buildDoctorCommand(connect: SessionFactory): Command {
  * Runs the cluster checks and returns their results. Starts with `sys/health`, which works even without a token or a
  * quorum.
  */
-async function checkCluster(api: ApiClient): Promise<readonly DoctorFinding[]> {
+export async function checkCluster(api: ApiClient): Promise<readonly DoctorFinding[]> {
   const read = async (path: string): Promise<JsonObject> => (await api.call('read', path)).data ?? {};
   const now = new Date();
   const initialNode = await probeNode(api, { name: 'the node', address: api.address });

@@ -3,6 +3,9 @@ import type { JsonObject } from '@lockstep/client/client';
 import { isObject, readFileOrStdin } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { formatGrid, formatJson, printResponse, printKeys, formatValue, formatTable } from '../output.ts';
+import { explainLoginFailures } from './auth-explain.ts';
+
+const requestIdPattern = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
 /** Builds the `lockstep policy` command, which manages ACL policies. */
 export function buildPolicyCommand(connect: SessionFactory, test: Command): Command {
@@ -43,8 +46,9 @@ export function buildPolicyCommand(connect: SessionFactory, test: Command): Comm
     'explain why a request was denied, and suggest the narrowest rule that would allow it',
     ['lockstep policy explain AQAAAAEo…'],
   )
-    .argument('<id>', 'the id from the permission error or its audit line')
+    .argument('<id>', 'the id from the permission error or its audit line, or the request id of a failed login')
     .action(async (id: string, _options: object, self: Command) => {
+      if (requestIdPattern.test(id)) return await explainLoginFailures(connect(self), { request: id });
       const { api, format, terminal } = connect(self);
       const response = await api.call('write', 'sys/policies/explain', { id });
       terminal.print(format === 'json' ? formatJson(response.data) : formatExplanation(response.data ?? {}));

@@ -28,6 +28,7 @@ export function startLeaderJobs(
   opened.defer(() => sweeper.close());
   const due = new ScheduledJobWorker({
     host,
+    log,
     shouldRun: isDue,
     onFault: (error) => log.error('scheduled-job-failed', toErrorLogFields(error)),
   });

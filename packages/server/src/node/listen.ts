@@ -58,6 +58,10 @@ export async function startListeners(
   closing.push(grpc.close);
   // On shutdown, before the listeners drain, limit how long requests may wait for Raft.
   opened.defer(() => pendingWrites.waits.shorten(shutdownRequestWaitMs));
+  // Monitors never finish by themselves, so end them before the listeners drain.
+  opened.defer(() => {
+    for (const monitor of node.monitors) monitor.end('the node is stopping');
+  });
   const reloaders = startCertificateReloaders(node, { http, grpc }, opened);
   registerCertificateGauges(node.metrics.registry, () => reloaders.map(({ status }) => status));
   const renewIfDue = startCertificateRenewal(node, opened);

@@ -47,8 +47,23 @@ function selectLoggers({ path }: ApiRequest): readonly LoggerName[] {
   return loggerNames.filter((name) => selected === undefined || name === selected);
 }
 
-function requireLogLevel(field: string, text: string): LogLevel {
+/** Parses a request field. Throws `invalid-input` for an unknown level. */
+export function requireLogLevel(field: string, text: string): LogLevel {
   const level = parseLogLevel(text);
   if (level === undefined) throw fieldError(field, `must be one of ${logLevels.join(', ')}`);
   return level;
+}
+
+/** Serves `sys/monitor/recent`: the log lines that this node keeps in memory, as one JSON object per line. */
+export async function handleRecentLog(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
+  await requireCapability(node, request, ['read']);
+  const raw = { contentType: 'application/x-ndjson', body: Buffer.from(node.log.tail.listRecent().join('')) };
+  return { kind: 'reply', requestId: request.requestId, reply: { raw } };
+}
+
+/** Serves `sys/login-failures`. It needs `sudo`, because the reasons show which users and roles exist. */
+export async function handleLoginFailures(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
+  await requireCapability(node, request, ['read', 'sudo']);
+  const data = { node: node.config.node.name, failures: node.host.loginFailures.listRecent() };
+  return { kind: 'reply', requestId: request.requestId, reply: { data } };
 }

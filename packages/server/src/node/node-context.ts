@@ -17,6 +17,7 @@ import type { PendingWrites } from '../apply/pending-writes.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import type { AutoUnsealer } from '../features/seals/auto-unsealer.ts';
 import type { TraceExporter } from '../telemetry/tracing/traces.ts';
+import type { LogMonitor } from '../telemetry/log-monitor.ts';
 
 /** The components of a running node. */
 export interface NodeContext {
@@ -39,6 +40,8 @@ export interface NodeContext {
   /** Syncs the state to disk and compacts the log up to the synced index. */
   readonly compact: () => Promise<LogIndex>;
   readonly subscriptions: Subscriptions;
+  /** The open `sys/monitor` streams. */
+  readonly monitors: Set<LogMonitor>;
 }
 
 /**

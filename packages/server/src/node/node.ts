@@ -154,7 +154,8 @@ async function dispatch(node: NodeContext, request: ApiRequest, trace: RequestTr
 
 function toAuditReply(reply: ApiResponse): Reply {
   if (reply.kind === 'reply') return reply.reply;
-  if (reply.kind === 'stream') return { data: { file: reply.fileName, bytes: reply.bytes } };
+  if (reply.kind === 'stream')
+    return reply.file === undefined ? {} : { data: { file: reply.file.name, bytes: reply.file.bytes } };
   if (reply.kind === 'events') return { data: { after: reply.subscription.position() } };
   return reply.kind === 'flat' ? { data: reply.body } : {};
 }

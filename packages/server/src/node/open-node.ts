@@ -47,6 +47,7 @@ import { markStateMissing } from '@lockstep/storage/corruption-marker';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
 import { StateScrubber } from '@lockstep/storage/state-scrubber';
 import { registerFeatures } from './register-features.ts';
+import { LoginFailureLog } from '../request/login-failures.ts';
 
 export interface RunningNode {
   readonly httpPort: number;
@@ -144,6 +145,7 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
     consensus.transferLeader();
     await consensus.close();
   });
+  startQuorumLog(consensus, log, opened);
   callbacks.resumeApply = () => consensus.resumeApply();
   callbacks.corrupt = () => consensus.refetchState();
   callbacks.unsealed = () => {
@@ -331,8 +333,8 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     random: createPooledRandom(),
     clusterId: config.clusterId,
     features: (created) => registerFeatures(created, { consensus, auditRoutes, plugins: config, members }),
-    logFault: (error, request) =>
-      log.named('request').error('request-fault', { request: request.requestId, ...toErrorLogFields(error) }),
+    loginFailures: new LoginFailureLog(log.named('auth'), wallMs),
+    logFault: (error, { requestId }) => logRequestFault(log, requestId, error),
   });
   dependencies.autopilot.connect(host);
   startHeadPublisher(host);
@@ -355,11 +357,11 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     subscriptions: startEventDelivery(host, dependencies),
     ...createSnapshotServices({ ...dependencies, ...dependencies.snapshots, host, setTimer }, members.readBootstrapCa),
     compact: () => compactLog(dependencies),
+    monitors: new Set(),
   };
   startKeyManagement(node, { ...dependencies, setTimer });
   const { http, grpc, reloadCertificates } = await startListeners(node, opened, () => Date.now());
   startStateSync(dependencies);
-  startQuorumLog(consensus, log, opened);
   log.info('listening', { http: http.port, grpc: grpc.port, peer: config.peer.port });
   return {
     httpPort: http.port,
@@ -371,6 +373,10 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     stepDown: () => stepDown(consensus, log),
     close: () => opened.disposeAsync(),
   };
+}
+
+function logRequestFault(log: Logger, request: string, error: unknown): void {
+  log.named('request').error('request-fault', { request, ...toErrorLogFields(error) });
 }
 
 /** Syncs the state first, because the log is compacted only up to the state's durable index. */

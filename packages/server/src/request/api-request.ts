@@ -77,8 +77,8 @@ export type ApiResponse =
       readonly kind: 'stream';
       readonly requestId: string;
       readonly contentType: string;
-      readonly fileName: string;
-      readonly bytes: number;
+      /** Name and size of a download. Absent for a stream of unknown length. */
+      readonly file?: { readonly name: string; readonly bytes: number };
       readonly chunks: AsyncIterable<Uint8Array>;
       readonly close: () => Promise<void>;
     }

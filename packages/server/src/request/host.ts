@@ -35,12 +35,14 @@ import type { StateDb } from '@lockstep/storage/state-db';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../apply/transaction.ts';
 import { createClusterView } from './cluster-view.ts';
 import type { HostFeatures } from './host-features.ts';
+import type { LoginFailureLog } from './login-failures.ts';
 
 export interface HostOptions {
   readonly state: StateDb;
   readonly consensus: Consensus;
   readonly pendingWrites: PendingWrites;
   readonly audit: RequestAuditor;
+  readonly loginFailures: LoginFailureLog;
   readonly offload: WorkerPool;
   readonly resources: MountResourceCache;
   readonly sealController: SealController;
@@ -56,6 +58,7 @@ export interface HostOptions {
 /** The services that all requests on a node share: state reads, transaction recording and auditing. */
 export class Host {
   readonly audit: RequestAuditor;
+  readonly loginFailures: LoginFailureLog;
   readonly acls: AclCache = new AclCache();
   /**
    * In-flight requests that were already counted against their token's use limit. Prevents counting a failed request
@@ -74,6 +77,7 @@ export class Host {
 
   constructor(options: HostOptions) {
     this.audit = options.audit;
+    this.loginFailures = options.loginFailures;
     this.tokens = createTokenHost(this, options.sealController);
     this.tokenEngine = createTokenEngine(this.tokens);
     this.#options = options;
@@ -232,6 +236,7 @@ export class Host {
       presentedToken: options.presentedToken,
       factVersion: this.factVersion,
       supersedes: undefined,
+      noteLogin: () => undefined,
       from: options.from,
       body: options.body,
       lease: undefined,

@@ -18,6 +18,7 @@ import type { AuditHeaderConfig } from '@lockstep/engine-system/audit/facts.gene
 import type { ApiResponse, ApiRequest, RejectedRequest } from './api-request.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import { type Denial, DenialIdCodec } from './denials.ts';
+import type { LoginFailure } from './login-failures.ts';
 
 /** The caller and mount to include in a request's audit line. */
 export interface AuditContext {
@@ -42,7 +43,7 @@ export interface RequestAuditWriter {
   readonly request: (context: AuditContext) => Promise<void>;
   readonly response: (reply: Reply) => Promise<void>;
   /** Audits an error at any stage of the request, even before it is authorized. */
-  readonly refusal: (refusal: ApiResponse & { readonly kind: 'error' }) => Promise<void>;
+  readonly refusal: (refusal: ApiResponse & { readonly kind: 'error' }, login?: LoginFailure) => Promise<void>;
 }
 
 /** The audit devices that a node writes to. */
@@ -136,12 +137,12 @@ export class RequestAuditor {
       request: async (context) => await this.#lines.record('request', (form) => formatRequest(context, form)),
       response: async (reply) =>
         await this.#lines.record('response', (form) => auditLine(toAuditedResponse(reply), form)),
-      refusal: async (refusal) => {
+      refusal: async (refusal, login) => {
         // Rate-limit the audit lines of unauthenticated rejections. If the request line was already written, always
         // write the response line too.
         const isAnonymousRejection = requestFields.size === 0 && !this.#callers.has(request);
         if (isAnonymousRejection && !this.#unauthenticated.tryAcquire(request.remoteAddress)) return;
-        await this.#recordRefusal(refusal, (form) => auditLine(toAuditedError(refusal), form));
+        await this.#recordRefusal(refusal, (form) => auditLine(toAuditedError(refusal, login), form));
       },
     };
   }
@@ -220,8 +221,8 @@ export class RequestAuditor {
   }
 }
 
-function toAuditedError(refusal: RejectedRequest['refusal']): AuditedResponse {
-  return { kind: 'refused', error: [refusal.code, ...refusal.messages].join(': ') };
+function toAuditedError(refusal: RejectedRequest['refusal'], login?: LoginFailure): AuditedResponse {
+  return { kind: 'refused', error: [refusal.code, ...refusal.messages].join(': '), login };
 }
 
 function toAuditedRequest(

@@ -29,6 +29,8 @@ import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import type { IdempotencyRequest } from '@lockstep/contract/log.generated';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
+import type { LoginSubject } from '@lockstep/contract/login-failure';
+import { describeLoginFailure } from './login-failures.ts';
 
 /**
  * Handles a request that needs the replicated state. The steps are:
@@ -43,6 +45,11 @@ export async function handleRequest(host: Host, request: ApiRequest, trace?: Req
   const deadline = getRequestDeadline(request, performance.now());
   const audited = host.audit.begin(request);
   let progress: RequestProgress | undefined;
+  let admitted: AdmittedRequest | undefined;
+  let subject: LoginSubject = {};
+  const noteLogin = (noted: LoginSubject): void => {
+    subject = { ...subject, ...noted };
+  };
   try {
     for (let attempt = 1; attempt <= transactionAttemptsMax; attempt++) {
       const startMs = performance.now();
@@ -54,12 +61,12 @@ export async function handleRequest(host: Host, request: ApiRequest, trace?: Req
         const forwarded = await host.features.forward(request, { now, deadline, audited });
         if (forwarded !== undefined) return forwarded;
       }
-      const admitted = admitRequest(host, request, now, deadline);
+      admitted = admitRequest(host, request, now, deadline);
       trace?.admitted(admitted.mount);
       progress = { now, deadline, token: admitted.token };
       if (attempt === 1) await audited.request(admitted);
       trace?.endStep('audit');
-      const outcome = await decideAndRecord(host, { request, admitted, deadline, number: attempt, trace });
+      const outcome = await decideAndRecord(host, { request, admitted, deadline, number: attempt, trace, noteLogin });
       if (outcome.kind === 'retry') continue;
       const result = { reply: withWarnings(outcome.reply, admitted, request), leased: outcome.leased };
       const reply = await finalizeResponse(host, { request, admitted, deadline, audited, startMs }, result);
@@ -73,11 +80,15 @@ export async function handleRequest(host: Host, request: ApiRequest, trace?: Req
   } catch (error) {
     const failure = progress === undefined ? error : await consumeTokenUseOnFailure(host, request, progress, error);
     const refusal = host.toErrorResponse(failure, request);
+    const login = admitted === undefined ? undefined : describeLoginFailure(request, admitted, subject, error);
     // Fail closed: if the error can't be audited, return only the audit failure.
-    return await audited.refusal(refusal).then(
+    const response = await audited.refusal(refusal, login).then(
       () => refusal,
       (cause: unknown) => host.toErrorResponse(cause, request),
     );
+    // Log after responding, so that the response time does not show whether the role or user exists.
+    if (login !== undefined) setImmediate(() => host.loginFailures.record(login));
+    return response;
   }
 }
 
@@ -92,10 +103,11 @@ interface Attempt {
   /** Attempt number, starting at 1. */
   readonly number: number;
   readonly trace: RequestTrace | undefined;
+  readonly noteLogin: (subject: LoginSubject) => void;
 }
 
 async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
-  const { request, admitted, deadline, trace } = attempt;
+  const { request, admitted, deadline, trace, noteLogin } = attempt;
   const { route, call } = admitted;
   const idempotency = findIdempotencyRecord(host, request, admitted);
   const previous = idempotency?.outcome;
@@ -104,7 +116,9 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   if (previous !== undefined) await requireLiveRetry(attempt);
   const replaceable = requireTokensValidAndUnused(host, previous?.results ?? [], call.now);
   const decide = async (): Promise<Decision<Uint8Array>> =>
-    await withWorkBudget(() => route.handle({ ...call, supersedes: previous?.results }, admitted.fields as never));
+    await withWorkBudget(() =>
+      route.handle({ ...call, noteLogin, supersedes: previous?.results }, admitted.fields as never),
+    );
   const decision = await (admitted.caller === undefined
     ? host.unauthenticatedQueue.run({ address: request.remoteAddress, signal: request.signal }, decide)
     : decide());

@@ -15,10 +15,6 @@ export class LogTail {
   readonly #recent: string[] = [];
   #recentCharacters = 0;
 
-  get subscriberCount(): number {
-    return this.#subscribers.size;
-  }
-
   /** Returns whether a line of this level would be kept or passed to a subscriber. */
   accepts(level: LogLevel): boolean {
     if (isLevelEnabled(level, 'info')) return true;

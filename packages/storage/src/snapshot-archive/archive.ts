@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import { crc32, createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
 import { extraDecompressedBytesMax, decompressionRatioMax } from './limits.ts';
+import { padToBlock, tarBlock, tarHeader } from '../tar.ts';
 
 // Wraps a snapshot file in the archive format that Vault clients expect: a gzipped tar with a non-empty
 // SHA256SUMS.sealed. The gzip blocks are uncompressed (RFC 1951, section 3.2.4), because ciphertext does not compress.
@@ -10,7 +11,6 @@ import { extraDecompressedBytesMax, decompressionRatioMax } from './limits.ts';
 
 const fileName = 'state.lockstep';
 const [sumsName, sealedName] = ['SHA256SUMS', 'SHA256SUMS.sealed'];
-const tarBlock = 512;
 const storedBytesMax = 65_535;
 /** Maximum size of an archive entry other than the snapshot file. */
 const otherEntryBytesMax = 1024 * 1024;
@@ -27,10 +27,6 @@ export function createSnapshotArchive(saved: SizedStream): SizedStream {
   const tar = tarBlock + padToBlock(saved.bytes) + 2 * sums + 2 * tarBlock;
   const bytes = gzipHead.length + tar + 5 * Math.ceil(tar / storedBytesMax) + 8;
   return { bytes, chunks: encodeStoredGzip(encodeTar(saved), tar) };
-}
-
-function padToBlock(bytes: number): number {
-  return Math.ceil(bytes / tarBlock) * tarBlock;
 }
 
 function sumsLine(hash: Buffer): Buffer {
@@ -52,34 +48,6 @@ async function* encodeTar({ bytes, chunks }: SizedStream): AsyncGenerator<Uint8A
     yield Buffer.concat([line, Buffer.alloc(padToBlock(line.length) - line.length)]);
   }
   yield Buffer.alloc(2 * tarBlock);
-}
-
-/** Builds a ustar header (POSIX.1-2017, pax). Sizes of 8 GiB or more use GNU tar's base-256 encoding. */
-function tarHeader(name: string, bytes: number): Buffer {
-  const header = Buffer.alloc(tarBlock);
-  const octal = (value: number, offset: number, digits: number): void => {
-    header.write(value.toString(8).padStart(digits, '0'), offset, 'latin1');
-  };
-  header.write(name, 0, 'latin1');
-  octal(0o600, 100, 7);
-  octal(0, 108, 7);
-  octal(0, 116, 7);
-  if (bytes < 8 ** 11) octal(bytes, 124, 11);
-  else {
-    header[124] = 0x80;
-    header.writeBigUInt64BE(BigInt(bytes), 128);
-  }
-  octal(0, 136, 11);
-  header.fill(' ', 148, 156);
-  header.write('0', 156, 'latin1');
-  header.write('ustar\0' + '00', 257, 'latin1');
-  octal(
-    header.reduce((sum, byte) => sum + byte, 0),
-    148,
-    6,
-  );
-  header[154] = 0;
-  return header;
 }
 
 /** Encodes data as gzip (RFC 1952) with uncompressed blocks. */

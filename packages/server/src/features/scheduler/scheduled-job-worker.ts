@@ -26,6 +26,7 @@ import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { type DueJob, jobRetryStorageKey, listDueJobs } from '@lockstep/storage/schedule-index';
+import type { Logger } from '../../telemetry/log.ts';
 
 /**
  * Runs scheduled jobs on the leader: lease expiry and engine jobs. Failed jobs are retried indefinitely with
@@ -35,6 +36,7 @@ export class ScheduledJobWorker {
   readonly #host: Host;
   readonly #shouldRun: () => boolean;
   readonly #onFault: (error: unknown) => void;
+  readonly #log: Logger;
   /** Queue for jobs that may block on external systems. */
   readonly #externalQueue: FairQueue;
   /** Queue for jobs that depend only on this cluster, so that a mass expiry of leases finishes quickly. */
@@ -55,10 +57,12 @@ export class ScheduledJobWorker {
     /** Returns true if this node is the leader and is unsealed. */
     readonly shouldRun: () => boolean;
     readonly onFault: (error: unknown) => void;
+    readonly log: Logger;
   }) {
     this.#host = options.host;
     this.#shouldRun = options.shouldRun;
     this.#onFault = options.onFault;
+    this.#log = options.log;
     const onDrained = (): void => {
       if (this.#wasQueueFull) this.#scheduleScan(0);
     };
@@ -150,10 +154,13 @@ export class ScheduledJobWorker {
         ? this.#endLease(due, { now, signal, deadline })
         : this.#runEngineJob(due, { now, signal, deadline }));
       this.#doneCount++;
+      this.#log.trace('scheduled-job-done', { mount: due.mount });
     } catch (error) {
       if (this.#closing.signal.aborted) return;
       this.#failedCount++;
-      if (!(error instanceof LockstepError)) this.#onFault(error);
+      if (error instanceof LockstepError)
+        this.#log.debug('scheduled-job-deferred', { mount: due.mount, error: error.message });
+      else this.#onFault(error);
       await this.#defer(due, now, error).catch((cause: unknown) => {
         // Without a quorum the retry delay cannot be stored, so the next scan runs the job again.
         if (!(cause instanceof LockstepError)) this.#onFault(cause);

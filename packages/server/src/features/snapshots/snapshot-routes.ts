@@ -27,8 +27,7 @@ export async function handleSnapshotSave(node: SnapshotContext, request: ApiRequ
     kind: 'stream',
     requestId: request.requestId,
     contentType: 'application/gzip',
-    fileName,
-    bytes,
+    file: { name: fileName, bytes },
     chunks,
     close,
   };

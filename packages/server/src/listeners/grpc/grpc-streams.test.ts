@@ -79,8 +79,7 @@ const createStreamResponse = (request: ApiRequest, chunks: AsyncIterable<Uint8Ar
   kind: 'stream',
   requestId: request.requestId,
   contentType: 'application/octet-stream',
-  fileName: 'a.snapshot',
-  bytes: 0,
+  file: { name: 'a.snapshot', bytes: 0 },
   chunks,
   close: async () => void closed++,
 });

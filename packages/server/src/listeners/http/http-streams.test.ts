@@ -127,7 +127,7 @@ function createStreamResponse(request: ApiRequest, bytes: number, chunks: AsyncI
   const { requestId } = request;
   const close = async (): Promise<void> => void closed++;
   const contentType = 'application/octet-stream';
-  return { kind: 'stream', requestId, contentType, fileName: 'a.snapshot', bytes, chunks, close };
+  return { kind: 'stream', requestId, contentType, file: { name: 'a.snapshot', bytes }, chunks, close };
 }
 
 test('sends a complete streamed response', async () => {

@@ -74,9 +74,12 @@ export async function sendStream(
   response.writeHead(200, {
     'Cache-Control': 'no-store',
     'Content-Type': reply.contentType,
-    'Content-Length': reply.bytes,
-    'Content-Disposition': `attachment; filename="${reply.fileName}"`,
+    ...(reply.file === undefined
+      ? { Connection: 'close' }
+      : { 'Content-Length': reply.file.bytes, 'Content-Disposition': `attachment; filename="${reply.file.name}"` }),
   });
+  // The first chunk of a stream of unknown length may come much later.
+  if (reply.file === undefined) response.flushHeaders();
   try {
     await pipeline(reply.chunks, response);
   } catch (error) {

@@ -25,6 +25,12 @@ export const loggerFields: FieldSpecs<{ readonly level: string }> = {
   level: textField({ description: 'Log level: trace, debug, info, warn or error', required: true }),
 } as const;
 
+/** Query fields of `sys/monitor`. */
+export const monitorFields: FieldSpecs<{ readonly log_level: string; readonly log_format: string }> = {
+  log_level: textField({ description: 'Lowest level to stream: trace, debug, info, warn or error', default: 'info' }),
+  log_format: textField({ description: 'Output format: standard or json', default: 'standard' }),
+} as const;
+
 const route = createRouteFactory<Uint8Array>();
 
 type Row = readonly [Operation, path: string, summary: string, 'public' | 'sudo' | 'token', Fields?];
@@ -73,6 +79,9 @@ const rows: readonly Row[] = [
   ['read', 'loggers/:name', 'Read the level of a logger', 'token'],
   ['write', 'loggers/:name', 'Set the level of a logger', 'token', loggerFields],
   ['delete', 'loggers/:name', 'Revert a logger to the configured level', 'token'],
+  ['read', 'monitor', "Stream this node's log", 'token', monitorFields],
+  ['read', 'monitor/recent', "Read this node's latest log lines", 'token'],
+  ['read', 'login-failures', "Read this node's latest failed logins, with their reasons", 'sudo'],
   ['read', 'seals', 'List the configured seals', 'token'],
   ['write', 'seals/:name', 'Add a seal', 'sudo'],
   ['delete', 'seals/:name', 'Remove a seal', 'sudo'],

@@ -1,0 +1,80 @@
+import type { JsonObject } from '@lockstep/client/client';
+import type { Command } from 'commander';
+import { isObject } from '../api.ts';
+import { command, type CommandSession, type SessionFactory } from '../command.ts';
+import { CliError, remoteErrorExitCode } from '../failure.ts';
+import { formatJson, formatTable, formatValue } from '../output.ts';
+
+/** Fields that a failed login must match, ignoring case. */
+interface LoginFailureFilter {
+  readonly request?: string | undefined;
+  readonly role?: string;
+  readonly user?: string;
+  readonly client?: string;
+}
+
+/** Failed logins shown in a table. JSON output has all of them. */
+const tableRowsMax = 10;
+
+/** Builds the `lockstep auth explain` command. */
+export function buildAuthExplainCommand(connect: SessionFactory): Command {
+  return command('explain', 'show the true reasons of recent failed logins, from all nodes', [
+    'lockstep auth explain',
+    'lockstep auth explain -role=web',
+    'lockstep auth explain 0b1f6c1e-5a0c-4d53-9d0b-7c1f0e6a2b34',
+  ])
+    .argument('[request-id]', 'only the login with this request id')
+    .option('--role <name>', 'only logins with this role')
+    .option('--user <name>', 'only logins of this user')
+    .option('--client <address>', 'only logins from this IP address')
+    .action(async (request: string | undefined, filter: LoginFailureFilter, self: Command) => {
+      await explainLoginFailures(connect(self), { ...filter, request });
+    });
+}
+
+/** Prints the failed logins that match `filter`, oldest first. Throws if a request id matches none. */
+export async function explainLoginFailures(session: CommandSession, filter: LoginFailureFilter): Promise<void> {
+  const { format, terminal } = session;
+  const conditions = Object.entries(filter).filter(([, value]) => value !== undefined);
+  const failures = (await fetchLoginFailures(session))
+    .filter((failure) =>
+      conditions.every(([name, value]) => formatValue(failure[name]).toLowerCase() === value.toLowerCase()),
+    )
+    .toSorted((one, other) => formatValue(one['time']).localeCompare(formatValue(other['time'])));
+  const hint = 'Nodes keep only recent failures, until they restart. The audit log has older ones, as "login_failure".';
+  if (failures.length === 0 && filter.request !== undefined)
+    throw new CliError(remoteErrorExitCode, 'no node has a failed login with this request id', hint);
+  if (format === 'json') return terminal.print(formatJson(failures));
+  if (failures.length === 0) return terminal.print(`No failed logins found. ${hint}\n`);
+  if (failures.length > tableRowsMax)
+    terminal.printError(`Showing the latest ${tableRowsMax} of ${failures.length}; use -format=json for all.\n`);
+  terminal.print(failures.slice(-tableRowsMax).map(formatFailure).join('\n'));
+}
+
+/** Reads the failed logins of every member. Reports members that fail, and throws if all do. */
+async function fetchLoginFailures({ api, terminal }: CommandSession): Promise<readonly JsonObject[]> {
+  const { data } = await api.call('read', 'sys/cluster/members');
+  const members = [data?.['members']].flat().filter(isObject);
+  const results = await Promise.allSettled(
+    members.map((member) => api.at(formatValue(member['api_address'])).call('read', 'sys/login-failures')),
+  );
+  // Behind a load balancer, the members' own addresses may be unreachable.
+  const responses = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+  if (responses.length === 0) responses.push(await api.call('read', 'sys/login-failures'));
+  const missing = members.filter(({ name }) => !responses.some((response) => response.data?.['node'] === name));
+  if (missing.length > 0)
+    terminal.printError(`Warning: no response from ${missing.map(({ name }) => formatValue(name)).join(', ')}.\n`);
+  return responses.flatMap(({ data: { node = '', failures } = {} }) =>
+    [failures]
+      .flat()
+      .filter(isObject)
+      .map((failure) => ({ ...failure, node })),
+  );
+}
+
+function formatFailure(failure: JsonObject): string {
+  const names = ['reason', 'mount', 'role', 'user', 'client', 'time', 'node', 'request'];
+  // Names from certificates and tokens may contain terminal escape sequences.
+  const sanitize = (name: string): string => formatValue(failure[name]).replaceAll(/[\p{Cc}\p{Cf}]/gu, '?');
+  return formatTable(names.filter((name) => failure[name] !== '').map((name) => [name, sanitize(name)]));
+}

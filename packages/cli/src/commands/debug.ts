@@ -1,0 +1,87 @@
+import { existsSync, writeFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
+import { createTarArchive } from '@lockstep/storage/tar';
+import type { Command } from 'commander';
+import { createApiClient, readFileOrStdin } from '../api.ts';
+import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
+import { command, type CommandSession, type SessionFactory } from '../command.ts';
+import { collectSupportBundle } from '../debug/collect.ts';
+import { listConfiguredAddresses, sanitizeNodeConfig, selectLogLines } from '../debug/local-files.ts';
+import { diagnoseLocalFiles } from '../doctor/machine.ts';
+import { createLocalError, remoteErrorExitCode } from '../failure.ts';
+import { formatJson } from '../output.ts';
+import { checkCluster } from './doctor.ts';
+import { resolveClientSettings } from '../settings.ts';
+
+interface Options {
+  readonly output?: string;
+  readonly node?: readonly string[];
+  readonly config?: string;
+  readonly logFile?: string;
+  readonly metricsTokenFile?: string;
+}
+
+/** Without a quorum, every authenticated request may wait until its timeout. */
+const requestTimeoutMsMax = 10_000;
+
+/** Builds the `lockstep debug` command, which writes a support bundle. */
+export function buildDebugCommand(connect: SessionFactory): Command {
+  return command('debug', 'write a support bundle with the status, metrics and logs of all nodes, without secrets', [
+    'lockstep debug',
+    'journalctl -u lockstep -o cat -n 20000 | lockstep debug -config=/etc/lockstep/node.json -log-file=- -metrics-token-file=metrics-token',
+  ])
+    .option('--output <file>', 'the archive to create (default: lockstep-debug-TIME.tar.gz)')
+    .option('--node <url>', 'also collect from this node; repeatable', (url, urls?: readonly string[]) => [
+      ...(urls ?? []),
+      url,
+    ])
+    .option('--config <file>', 'include this node configuration without its secrets, and collect from the nodes in it')
+    .option('--log-file <file>', 'include the Lockstep log lines in this file, or - for stdin')
+    .option('--metrics-token-file <file>', 'read metrics with this token, which works while sealed or without a quorum')
+    .action(async (options: Options, self: Command) => {
+      const session = connect(self);
+      const settings = resolveClientSettings(self.optsWithGlobals(), session.terminal);
+      const api = createApiClient({ ...settings, timeoutMs: Math.min(settings.timeoutMs, requestTimeoutMsMax) });
+      await writeSupportBundle({ ...session, api }, options);
+    });
+}
+
+async function writeSupportBundle(
+  { api, format, terminal, exitWith }: CommandSession,
+  options: Options,
+): Promise<void> {
+  const now = new Date();
+  const { output = `lockstep-debug-${now.toISOString().replaceAll(/:|\.\d+/g, '')}.tar.gz` } = options;
+  if (existsSync(output)) throw createLocalError(`${output} already exists`, 'Choose another file with --output.');
+  const read = async (file: string | undefined): Promise<string | undefined> =>
+    file === undefined ? undefined : await readFileOrStdin(file, terminal.readStdin);
+  const config = options.config === undefined ? undefined : readNodeConfigFile(options.config);
+  const [log, metricsToken] = [await read(options.logFile), await read(options.metricsTokenFile)];
+  const addresses = [...(options.node ?? []), ...listConfiguredAddresses(config ?? {})];
+  terminal.printError('Collecting from the cluster…\n');
+  const [{ files, nodes, missing }, findings] = await Promise.all([
+    collectSupportBundle(api, { addresses, metricsToken }),
+    checkCluster(api),
+  ]);
+  const localFindings = options.config === undefined ? [] : diagnoseLocalFiles(options.config);
+  files.set('doctor.json', formatJson([...findings, ...localFindings].map((finding) => ({ ...finding }))));
+  if (config !== undefined) files.set('local/config.json', formatJson(sanitizeNodeConfig(config)));
+  if (log !== undefined) files.set('local/log.txt', selectLogLines(log));
+  const index = { time: now.toISOString(), nodes, files: [...files.keys()].toSorted(), missing };
+  files.set('index.json', formatJson(index));
+  const entries = new Map([...files].map(([name, text]) => [`lockstep-debug/${name}`, text]));
+  try {
+    writeFileSync(output, gzipSync(createTarArchive(entries, now.getTime())), { flag: 'wx', mode: 0o600 });
+  } catch (cause) {
+    throw createLocalError(`cannot write ${output}: ${cause instanceof Error ? cause.message : String(cause)}`);
+  }
+  const responding = nodes.filter(({ responded }) => responded).length;
+  if (responding === 0) exitWith(remoteErrorExitCode);
+  if (format === 'json') return terminal.print(formatJson({ file: output, ...index }));
+  terminal.print(`Wrote ${output}: ${files.size} files, from ${responding} of ${nodes.length} nodes.\n`);
+  if (missing.length > 0)
+    terminal.printError(
+      `${missing.length} items could not be collected; index.json gives the reasons.\n` +
+        'If the cluster is sealed or has no quorum, add --config or --node, --metrics-token-file and --log-file.\n',
+    );
+}

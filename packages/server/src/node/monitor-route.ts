@@ -1,0 +1,63 @@
+import { setTimeout } from 'node:timers/promises';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { parseFields } from '@lockstep/contract/fields';
+import { SubscriptionAuthorizer } from '../features/events/subscription-authorizer.ts';
+import type { ApiRequest, ApiResponse } from '../request/api-request.ts';
+import { monitorFields } from '../request/describe/node-paths.ts';
+import { requireCapability } from '../request/require-capability.ts';
+import { logMonitorCheckIntervalMs, logMonitorsMax, logMonitorUnconfirmedMsMax } from '../telemetry/limits.ts';
+import { logFormats, parseLogFormat } from '../telemetry/log-format.ts';
+import { LogMonitor } from '../telemetry/log-monitor.ts';
+import { requireLogLevel } from './log-routes.ts';
+import { type NodeContext, requireReadableState } from './node-context.ts';
+
+/** Serves `sys/monitor`, which streams this node's log for as long as the token may read it. */
+export async function handleMonitor(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
+  let confirmed = { clusterMs: await requireCapability(node, request, ['read']), localMs: performance.now() };
+  const { values } = parseFields(monitorFields, request.data);
+  const level = requireLogLevel('log_level', values.log_level || 'info');
+  const format = parseLogFormat(values.log_format || 'standard');
+  if (format === undefined) throw fieldError('log_format', `must be one of ${logFormats.join(', ')}`);
+  if (request.transport !== 'http') throw new LockstepError('unsupported-operation', 'sys/monitor requires HTTP');
+  if (node.monitors.size >= logMonitorsMax)
+    throw new LockstepError('rate-limited', `this node has reached its limit of ${logMonitorsMax} monitors`);
+  const authorizer = new SubscriptionAuthorizer(node.host, request);
+  const authorize = (): void => {
+    requireReadableState(node);
+    const elapsedMs = Math.floor(performance.now() - confirmed.localMs);
+    if (elapsedMs > logMonitorUnconfirmedMsMax) throw new LockstepError('no-leader', 'no quorum confirms the token');
+    authorizer.authorize(confirmed.clusterMs + elapsedMs);
+  };
+  const monitor = new LogMonitor(node.log, {
+    node: node.config.node.name,
+    level,
+    format,
+    wallMs: node.wallMs,
+    authorize,
+  });
+  node.monitors.add(monitor);
+  const close = (): void => {
+    monitor.end('the connection was closed');
+    node.monitors.delete(monitor);
+  };
+  request.signal.addEventListener('abort', close, { once: true });
+  const supervise = async (): Promise<void> => {
+    while (!monitor.hasEnded) {
+      // A failure is tolerated until `logMonitorUnconfirmedMsMax` has passed.
+      const clusterMs = await node.host
+        .confirmRead(performance.now() + logMonitorCheckIntervalMs)
+        .catch(() => undefined);
+      if (clusterMs !== undefined) confirmed = { clusterMs, localMs: performance.now() };
+      monitor.check(performance.now());
+      if (!monitor.hasEnded) await setTimeout(logMonitorCheckIntervalMs, undefined, { ref: false });
+    }
+  };
+  void supervise().finally(close);
+  return {
+    kind: 'stream',
+    requestId: request.requestId,
+    contentType: format === 'json' ? 'application/x-ndjson' : 'text/plain; charset=utf-8',
+    chunks: monitor.read(),
+    close: async () => close(),
+  };
+}

@@ -1,0 +1,94 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import { LoginFailedError, LoginPendingError, type LoginSubject } from '@lockstep/contract/login-failure';
+import {
+  loginFailuresKeptMax,
+  loginFailuresLoggedPerMinuteMax,
+  loginFailureTextLengthMax,
+} from '../telemetry/limits.ts';
+import { type Logger, toErrorLogFields } from '../telemetry/log.ts';
+import { LogRateLimiter } from '../telemetry/log-rate-limiter.ts';
+import type { AdmittedRequest } from './admit.ts';
+import type { ApiRequest } from './api-request.ts';
+
+/** A failed login as operators see it. It omits the request path, which may contain a password typed as a username. */
+export type LoginFailure = {
+  /** Request id, as in the audit log. */
+  readonly request: string;
+  readonly mount: string;
+  readonly method: string;
+  readonly client: string;
+  /** Empty if the login named no existing role. */
+  readonly role: string;
+  /** Empty if the user is unknown or was not verified. */
+  readonly user: string;
+  readonly reason: string;
+};
+
+type RecordedLoginFailure = LoginFailure & { readonly time: string };
+
+/** Describes the failure of a login at any auth method. Returns undefined for other requests. */
+export function describeLoginFailure(
+  request: ApiRequest,
+  { engine, route, mount, fields }: AdmittedRequest,
+  subject: LoginSubject,
+  error: unknown,
+): LoginFailure | undefined {
+  if (engine.class !== 'auth' || !route.isPublic || error instanceof LoginPendingError) return undefined;
+  const truncate = (text = ''): string => text.slice(0, loginFailureTextLengthMax).toWellFormed();
+  return {
+    request: request.requestId,
+    mount: mount.view.path,
+    method: engine.kind,
+    client: request.remoteAddress,
+    role: truncate(subject.role),
+    user: truncate(subject.user),
+    reason: truncate(getReason(error, Object.values(fields))),
+  };
+}
+
+function getReason(error: unknown, inputs: readonly unknown[]): string {
+  if (error instanceof LoginFailedError) return error.reason;
+  if (!(error instanceof LockstepError)) return 'internal error';
+  // A message may quote a field to the client that sent it, such as an unknown role name.
+  const message = inputs.reduce<string>(
+    (text, input) => (typeof input === 'string' ? text.replaceAll(`"${input}"`, '"…"') : text),
+    error.message,
+  );
+  const { cause } = toErrorLogFields(error);
+  return cause === undefined ? message : `${message}: ${cause}`;
+}
+
+/**
+ * Logs a node's failed logins and keeps the latest in memory. Failures that name an existing role or user have their
+ * own limits, so that a flood of random credentials cannot displace them.
+ */
+export class LoginFailureLog {
+  readonly #log: Logger;
+  readonly #wallMs: () => number;
+  readonly #identified = createFailureGroup();
+  readonly #unidentified = createFailureGroup();
+
+  constructor(log: Logger, wallMs: () => number) {
+    this.#log = log;
+    this.#wallMs = wallMs;
+  }
+
+  record(failure: LoginFailure): void {
+    const { recent, limiter } = failure.role === '' && failure.user === '' ? this.#unidentified : this.#identified;
+    recent.push({ time: new Date(this.#wallMs()).toISOString(), ...failure });
+    if (recent.length > loginFailuresKeptMax) recent.shift();
+    const admitted = limiter.admit(performance.now());
+    if (admitted !== undefined) this.#log.warn('login-failed', { ...failure, ...admitted });
+  }
+
+  /** Returns the latest failures, oldest first. */
+  listRecent(): readonly RecordedLoginFailure[] {
+    return [...this.#identified.recent, ...this.#unidentified.recent].sort(
+      (one, other) => Date.parse(one.time) - Date.parse(other.time),
+    );
+  }
+}
+
+function createFailureGroup(): { readonly recent: RecordedLoginFailure[]; readonly limiter: LogRateLimiter } {
+  return { recent: [], limiter: new LogRateLimiter(loginFailuresLoggedPerMinuteMax, 60_000) };
+}

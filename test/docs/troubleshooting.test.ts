@@ -1,0 +1,27 @@
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { openRealNode } from '../support/real-node.fixture.ts';
+import { docCommandEnv, extractShellScript } from './page-commands.ts';
+
+test('the commands of docs/operations/troubleshooting.md work', { timeout: 240_000 }, async () => {
+  const node = await openRealNode();
+  onTestFinished(() => node.close());
+  const cwd = dirname(node.files.configFile);
+  const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/operations/troubleshooting.md'), 'utf8'));
+  const env = {
+    ...docCommandEnv,
+    HOME: cwd,
+    COMMAND_LINE: join(repositoryRoot, 'packages/cli/src/main.ts'),
+    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_TOKEN: node.rootToken,
+  };
+  const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
+  const { stdout } = await promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd, env });
+  expect(stdout).toMatch(/^request +debug$/m);
+  expect(stdout).toMatch(/^reason +the password is wrong$/m);
+  expect(stdout).toContain('"missing": []');
+});
