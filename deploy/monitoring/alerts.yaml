@@ -43,6 +43,13 @@ groups:
         annotations:
           summary: 'an audit device of {{ $labels.instance }} fails'
           description: 'Requests are refused if all devices fail. Check disk space and file permissions.'
+      - alert: LockstepAuditDiskSpaceLow
+        expr: lockstep_audit_disk_free_bytes < lockstep_audit_disk_warn_bytes
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: 'the audit volume of {{ $labels.instance }} is almost full'
+          description: 'Requests fail when no device can write. Enlarge the volume, or lower `max_total_bytes`: docs/operations/audit.md.'
       - alert: LockstepDiskSpaceLow
         expr: lockstep_disk_free_bytes < lockstep_disk_warn_bytes
         for: 5m

@@ -76,6 +76,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/lockout',
     'contract/plugin-file',
     'contract/secret',
+    'contract/secret-fields',
     'contract/vault-fields',
     'database-plugin',
     'policy',

@@ -303,9 +303,10 @@ async function openFileAudit(
   const audit = new RequestAuditor({ lines, sealController: options.sealController });
   // Use a stub, so that the audit devices that the scenario enables are never opened.
   const devices = { try: () => Promise.resolve() };
-  const fingerprintOf = (text: string): string => audit.fingerprint(text);
+  const fingerprint = (text: string): string => audit.fingerprint(text);
+  const search = (): Promise<never> => Promise.reject(new Error('a recorded node has no audit search'));
   return {
     audit,
-    auditRoutes: createAuditDeviceRoutes({ configured: [], devices, fingerprint: fingerprintOf, newId: randomUUID }),
+    auditRoutes: createAuditDeviceRoutes({ configured: [], devices, fingerprint, search, newId: randomUUID }),
   };
 }

@@ -1,26 +1,63 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { type Json, type JsonObject, isRawNumber } from '@lockstep/contract/json';
+import { isSecretField } from '@lockstep/contract/secret-fields';
+import { fingerprintTokens } from './fingerprint-tokens.ts';
 import type { AuditHasher } from './fingerprint.ts';
-import { auditDataDepthMax, hashedValuesPerLineMax } from './limits.ts';
+import { auditDataDepthMax, hashedValuesPerLineMax, unauthenticatedTextLengthMax } from './limits.ts';
+
+/** The fields that a mount excludes from hashing, in its requests or in its responses. */
+export interface NonHmacKeys {
+  readonly mountType: string;
+  readonly keys: readonly string[];
+}
+
+/** How a field's strings are logged. All values nested in a `secret` field are secret too. */
+type Exposure = 'hashed' | 'plain' | 'secret';
+
+/** Matches private keys, such as in a PEM bundle, and the password in a URL or connection string. */
+const secretText = /PRIVATE KEY|:[^\s:@/]+@|password=/i;
 
 /**
  * Serializes `data` as JSON, replacing every string and byte array with its fingerprint (HMAC). Property names, numbers
  * and booleans are unchanged. After `hashedValuesPerLineMax` values, each remaining array or object becomes a single
  * fingerprint of its JSON.
  *
+ * @param nonHmac - Fields whose strings are not hashed. As in Vault, a name matches at any depth.
  * @throws {LockstepError} `too-large` if the data is circular or nested deeper than `auditDataDepthMax`.
  */
-export function fingerprintValues(fingerprints: AuditHasher, data: Json | undefined): string {
-  return new DataWriter(fingerprints).write(data, 0);
+export function fingerprintValues(fingerprints: AuditHasher, data: Json | undefined, nonHmac?: NonHmacKeys): string {
+  return new DataWriter(fingerprints, nonHmac).write(data, 0, 'hashed');
 }
 
 /**
  * Returns a JSON object with the fingerprint (HMAC) and the length of the serialized data. Throws `too-large` if the
  * data is circular or nested too deeply.
+ *
+ * @param nonHmac - Top-level fields to include too, if they are short strings.
  */
-export function fingerprintWholeObject(fingerprints: AuditHasher, data: JsonObject): string {
+export function fingerprintWholeObject(fingerprints: AuditHasher, data: JsonObject, nonHmac?: NonHmacKeys): string {
   const json = stringify(data);
-  return JSON.stringify({ fingerprint: fingerprints.hashBytes(Buffer.from(json)), length: json.length });
+  const plain = (nonHmac?.keys ?? []).flatMap((name) => {
+    const value = data[name];
+    if (typeof value !== 'string' || value.length > unauthenticatedTextLengthMax) return [];
+    return getExposure(nonHmac, name) === 'plain' ? [[name, redactText(fingerprints, value)]] : [];
+  });
+  return JSON.stringify({
+    ...Object.fromEntries(plain),
+    fingerprint: fingerprints.hashBytes(Buffer.from(json)),
+    length: json.length,
+  });
+}
+
+function getExposure(nonHmac: NonHmacKeys | undefined, name: string): Exposure {
+  if (nonHmac === undefined) return 'hashed';
+  if (isSecretField(nonHmac.mountType, name)) return 'secret';
+  return nonHmac.keys.includes(name) ? 'plain' : 'hashed';
+}
+
+/** Returns the text to log for a field that is excluded from hashing. Recognizable secrets are still hashed. */
+function redactText(fingerprints: AuditHasher, text: string): string {
+  return secretText.test(text) ? fingerprints.hashText(text) : fingerprintTokens(fingerprints, text);
 }
 
 function stringify(value: object): string {
@@ -33,25 +70,29 @@ function stringify(value: object): string {
 
 class DataWriter {
   readonly #fingerprints: AuditHasher;
+  readonly #nonHmac: NonHmacKeys | undefined;
   #values = 0;
 
-  constructor(fingerprints: AuditHasher) {
+  constructor(fingerprints: AuditHasher, nonHmac: NonHmacKeys | undefined) {
+    this.#nonHmac = nonHmac;
     this.#fingerprints = fingerprints;
   }
 
   /** Serializes one value. Values of unexpected types are never written in plain text. */
-  write(value: unknown, depth: number): string {
+  write(value: unknown, depth: number, exposure: Exposure): string {
     if (value === null || value === undefined) return 'null';
     if (isRawNumber(value)) return value.rawJSON;
     switch (typeof value) {
       case 'string':
-        return this.#quote(this.#fingerprints.hashText(value));
+        if (exposure !== 'plain') return this.#quote(this.#fingerprints.hashText(value));
+        this.#values++;
+        return JSON.stringify(redactText(this.#fingerprints, value));
       case 'boolean':
         return value ? 'true' : 'false';
       case 'number':
         return Number.isFinite(value) ? String(value) : 'null';
       case 'object':
-        return this.#container(value, depth);
+        return this.#container(value, depth, exposure);
       case 'bigint':
         return this.#quote(this.#fingerprints.hashText(value.toString()));
       default:
@@ -59,31 +100,32 @@ class DataWriter {
     }
   }
 
-  #container(value: object, depth: number): string {
+  #container(value: object, depth: number, exposure: Exposure): string {
     if (depth >= auditDataDepthMax)
       throw new LockstepError('too-large', `audit: data is nested deeper than ${auditDataDepthMax} levels`);
     if (value instanceof Uint8Array) return this.#quote(this.#fingerprints.hashBytes(value));
     if (this.#values >= hashedValuesPerLineMax) return this.#fingerprintWhole(value);
-    return Array.isArray(value) ? this.#array(value, depth) : this.#object(value, depth);
+    return Array.isArray(value) ? this.#array(value, depth, exposure) : this.#object(value, depth, exposure);
   }
 
-  #array(items: readonly unknown[], depth: number): string {
+  #array(items: readonly unknown[], depth: number, exposure: Exposure): string {
     const parts: string[] = [];
     for (const [index, item] of items.entries()) {
       if (this.#values >= hashedValuesPerLineMax) {
         parts.push(this.#fingerprintWhole(items.slice(index)));
         break;
       }
-      parts.push(this.write(item, depth + 1));
+      parts.push(this.write(item, depth + 1, exposure));
     }
     return `[${parts.join(',')}]`;
   }
 
-  #object(value: object, depth: number): string {
+  #object(value: object, depth: number, outer: Exposure): string {
     let json = '';
     for (const [name, member] of Object.entries(value)) {
       if (member === undefined) continue;
-      json += `${json === '' ? '{' : ','}${JSON.stringify(name)}:${this.write(member, depth + 1)}`;
+      const exposure = outer === 'secret' ? outer : getExposure(this.#nonHmac, name);
+      json += `${json === '' ? '{' : ','}${JSON.stringify(name)}:${this.write(member, depth + 1, exposure)}`;
     }
     return json === '' ? '{}' : `${json}}`;
   }

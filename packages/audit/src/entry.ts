@@ -2,7 +2,7 @@ import type { AuthReply, Caller, Operation, Reply } from '@lockstep/contract/eng
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { fingerprintWholeObject, fingerprintValues } from './audited-data.ts';
+import { fingerprintWholeObject, fingerprintValues, type NonHmacKeys } from './audited-data.ts';
 import type { AuditHasher } from './fingerprint.ts';
 import { fingerprintTokens } from './fingerprint-tokens.ts';
 import { unauthenticatedTextLengthMax } from './limits.ts';
@@ -10,7 +10,8 @@ import { type AuditLineFormat, defaultLineFormat } from './line-format.ts';
 
 // Formats audit entries in Vault's layout.
 //
-// - Replaced by HMACs: tokens, accessors and all strings in request and response data.
+// - Replaced by HMACs: tokens, accessors and all strings in request and response data, except in the fields that
+// the mount excludes.
 // - Logged as is: operations, paths, IDs, policies, display names, addresses, field names, numbers, booleans and error
 // messages.
 //
@@ -32,6 +33,8 @@ export interface AuditedRequest {
   readonly namespace?: NamespaceId;
   /** Request headers selected for auditing in `sys/config/auditing/request-headers`. */
   readonly headers?: readonly AuditedHeader[];
+  /** Fields of `data` to log without hashing. */
+  readonly nonHmac?: NonHmacKeys | undefined;
 }
 
 export interface AuditedHeader {
@@ -55,6 +58,8 @@ export type AuditedResponse =
       readonly auth: AuthReply | undefined;
       readonly leaseId?: string | undefined;
       readonly wrapped?: Reply['wrapped'];
+      /** Fields of `data` to log without hashing. */
+      readonly nonHmac?: NonHmacKeys | undefined;
     }
   | {
       readonly kind: 'refused';
@@ -103,7 +108,7 @@ export function formatAuditRequest(
     headers: formatHeaders(fingerprints, request.headers ?? []),
   });
   const toJson = caller === undefined ? fingerprintWholeObject : fingerprintValues;
-  const data = request.data === undefined ? '' : `,"data":${toJson(fingerprints, request.data)}`;
+  const data = request.data === undefined ? '' : `,"data":${toJson(fingerprints, request.data, request.nonHmac)}`;
   return `"auth":${auth},"request":${head.slice(0, -1)}${data}}`;
 }
 
@@ -124,13 +129,13 @@ export function formatAuditResponse(
     if (response.login === undefined) return error;
     return `${error},"login_failure":${JSON.stringify(response.login, ['role', 'user', 'reason'])}`;
   }
-  const { auth, leaseId, wrapped } = response;
+  const { auth, leaseId, wrapped, nonHmac } = response;
   const data = isList && form.elidesLists ? elideList(response.data) : response.data;
   const members: string[] = [];
   if (auth !== undefined) members.push(`"auth":${JSON.stringify(formatAuth(fingerprints, auth, form))}`);
   if (leaseId !== undefined) members.push(`"secret":${JSON.stringify({ lease_id: leaseId })}`);
-  if (data !== undefined)
-    members.push(`"data":${(isUnauthenticated ? fingerprintWholeObject : fingerprintValues)(fingerprints, data)}`);
+  const toJson = isUnauthenticated ? fingerprintWholeObject : fingerprintValues;
+  if (data !== undefined) members.push(`"data":${toJson(fingerprints, data, nonHmac)}`);
   if (wrapped !== undefined) members.push(`"wrap_info":${JSON.stringify(formatWrapInfo(fingerprints, wrapped, form))}`);
   return `"response":{${members.join(',')}}`;
 }

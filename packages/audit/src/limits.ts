@@ -86,6 +86,8 @@ export const fileRotationRetryDelayMs = 10_000;
 export const fileRotationBytesMin: number = MiB;
 /** Default size at which an audit file is rotated. Compression then reduces it to about a tenth. */
 export const fileRotationBytesDefault: number = 256 * MiB;
+/** Default limit on the total size of a device's files. It fits the Helm chart's 10 GiB volume with room to spare. */
+export const auditFilesTotalBytesDefault: number = 4096 * MiB;
 /** Minimum configurable rotation age. Hourly files are granular enough for searches. */
 export const fileRotationAgeMsMin = 3_600_000;
 

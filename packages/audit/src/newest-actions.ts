@@ -28,6 +28,10 @@ export interface AuditPageQuery extends AuditQuery {
 export interface AuditActionsPage {
   /** Matching requests with their outcomes, newest first. */
   readonly actions: readonly AuditedAction[];
+  /** For each action, the cursor of a page that starts with that action. */
+  readonly cursors: readonly string[];
+  /** Timestamp at which the search stopped, in milliseconds since the Unix epoch. Later pages have older actions. */
+  readonly reachedMs: number;
   /**
    * Cursor for the next page, or undefined at the end of the log. Even a short or empty page has a cursor if the search
    * stopped at its byte limit.
@@ -65,6 +69,7 @@ export async function listNewestAuditedActions(path: string, query: AuditPageQue
 async function search(files: readonly string[], query: AuditPageQuery): Promise<AuditActionsPage> {
   const { limit, after, sinceMs = -Infinity } = query;
   const actions: AuditedAction[] = [];
+  const cursors: string[] = [];
   let position = after === undefined ? { file: 0, end: Infinity } : await decodeCursor(files, after);
   let leftBytes = searchBytesPerPageMax;
   while (position.file < files.length) {
@@ -72,15 +77,20 @@ async function search(files: readonly string[], query: AuditPageQuery): Promise<
     const { found, beganMs, readBytes } = await searchBlock(files, { ...block, end: position.end }, query);
     const taken = found.slice(0, limit - actions.length);
     actions.push(...taken.map(({ action }) => action));
+    const encode = await createCursorEncoder(files, position.file);
+    cursors.push(...taken.map(({ offset }) => encode(offset + 1)));
     const last = taken.at(-1);
     if (last !== undefined && actions.length === limit)
-      return { actions, next: await encodeCursor(files, { file: position.file, end: last.offset }) };
+      return { actions, cursors, reachedMs: Date.parse(last.action.time), next: encode(last.offset) };
     if (beganMs < sinceMs) break;
     position = block.from > 0 ? { file: position.file, end: block.from } : { file: position.file + 1, end: Infinity };
     leftBytes -= readBytes;
-    if (leftBytes <= 0 && position.file < files.length) return { actions, next: await encodeCursor(files, position) };
+    if (leftBytes <= 0 && position.file < files.length) {
+      const next = (await createCursorEncoder(files, position.file))(position.end);
+      return { actions, cursors, reachedMs: Math.min(beganMs, Number.MAX_SAFE_INTEGER), next };
+    }
   }
-  return { actions, next: undefined };
+  return { actions, cursors, reachedMs: 0, next: undefined };
 }
 
 interface Block {
@@ -135,10 +145,13 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
   return { found, beganMs, readBytes };
 }
 
-/** Encodes a position as a page cursor. The file is identified by its first line, because rotation renames it. */
-async function encodeCursor(files: readonly string[], { file, end }: Position): Promise<string> {
+/**
+ * Returns a function that encodes an offset in a file as a page cursor. The file is identified by its first line,
+ * because rotation renames it.
+ */
+async function createCursorEncoder(files: readonly string[], file: number): Promise<(end: number) => string> {
   const { run, sequence } = await readFirstHashChainLink((await resolveAuditFile(files[file] ?? '')).name);
-  return [run, sequence, end === Infinity ? '' : end].join('.');
+  return (end) => [run, sequence, end === Infinity ? '' : end].join('.');
 }
 
 async function decodeCursor(files: readonly string[], after: string): Promise<Position> {

@@ -2,6 +2,7 @@ import type { AuditSink } from '@lockstep/contract/audit-sink';
 import type { Fields, FieldValues } from '@lockstep/contract/fields';
 import { parseFields } from '@lockstep/contract/fields';
 import { LockstepError } from '@lockstep/contract/errors';
+import type { DeletedAuditFile } from './file/rotated-files.ts';
 import type { AuditRotationRules } from './file/rotation.ts';
 
 /** Destination of an audit device. The node's configuration restricts which destinations the API may enable. */
@@ -18,6 +19,8 @@ export interface SinkContext {
   readonly rotation: AuditRotationRules | undefined;
   /** Called when background work, such as rotation or compression, fails. */
   readonly onFailure: (error: unknown) => void;
+  /** Called after a retention limit has deleted a rotated file. */
+  readonly onDeleted?: (file: DeletedAuditFile) => void;
 }
 
 /** An audit device type that can be enabled through `sys/audit`. */

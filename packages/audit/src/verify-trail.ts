@@ -22,6 +22,8 @@ export interface VerifiedHashChain {
 /** The newest line of a hash chain, as recorded in the cluster's state. */
 export interface RecordedChainHead {
   readonly node: string;
+  /** Name of the node. Absent if the head was recorded before fact version 4. */
+  readonly node_name?: string;
   readonly device: string;
   readonly run: string;
   readonly sequence: number;
@@ -37,6 +39,11 @@ export interface AuditTrailReport {
    * another node also pass verification.
    */
   readonly of?: Pick<RecordedChainHead, 'node' | 'device'> | undefined;
+  /**
+   * Timestamp of the first line, if the device is known to have written earlier lines. Retention or the loss of a disk
+   * explains their absence, so it is not a problem.
+   */
+  readonly startsAt?: string | undefined;
   /** The problems found, limited to the first `reportedProblemsMax`. */
   readonly problems: readonly AuditTrailProblem[];
   readonly problemCount: number;
@@ -141,18 +148,28 @@ class Verifier {
         this.#addProblem(at, `follows a gap of ${to - from + 1}: lines ${from} to ${to}`);
       runs.push({ run, firstSequence, lastSequence, lost });
     }
-    const source = this.#heads === undefined ? undefined : this.#requireHeads(this.#heads);
-    return { lines: this.#lines, runs, of: source, problems: this.#problems, problemCount: this.#problemCount };
+    const known = this.#heads === undefined ? [] : this.#requireHeads(this.#heads);
+    const source = known.findLast(({ run }) => this.#runs.has(run));
+    const [first] = this.#runs.values();
+    const hasEarlierRuns = known.findIndex(({ run }) => this.#runs.has(run)) > 0;
+    const startsAt = hasEarlierRuns || first?.firstSequence !== 1 ? first?.begun.time : undefined;
+    return {
+      lines: this.#lines,
+      runs,
+      of: source,
+      startsAt,
+      problems: this.#problems,
+      problemCount: this.#problemCount,
+    };
   }
 
   /**
    * Detects truncated audit files by comparing them with the latest line hashes that the cluster recorded. Returns the
-   * node and device that wrote the files.
+   * heads of the device that wrote the files, oldest first.
    */
-  #requireHeads(heads: readonly RecordedChainHead[]): Pick<RecordedChainHead, 'node' | 'device'> | undefined {
-    const deviceKey = ({ node, device }: RecordedChainHead): string => `${node} ${device}`;
-    const found = heads.filter(({ run }) => this.#runs.has(run));
-    if (found.length === 0) {
+  #requireHeads(heads: readonly RecordedChainHead[]): readonly RecordedChainHead[] {
+    const [found] = [...this.#runs.keys()].flatMap((run) => this.#headsByRun.get(run) ?? []);
+    if (found === undefined) {
       const isEmpty = this.#runs.size === 0;
       if (heads.length > 0)
         this.#addProblem(
@@ -161,29 +178,24 @@ class Verifier {
             ? 'no audit lines found, but the cluster recorded some: check that all files were given'
             : 'and the preceding lines belong to no node known to the cluster',
         );
-      return undefined;
+      return [];
     }
-    const [device = ''] = [...this.#runs.keys()]
-      .flatMap((run) => found.filter((head) => head.run === run))
-      .map(deviceKey);
-    const known = heads.filter((head) => deviceKey(head) === device);
+    const known = listDeviceHeads(heads, found);
     // Skip hash chains that predate the given files, because the retention policy may have deleted them.
     const first = known.findIndex(({ run }) => this.#runs.has(run));
     for (const head of known.slice(first)) this.#requireHead(head);
-    this.#requireOneDevice(heads, { device: known[0], until: known.at(-1)?.time ?? '' });
-    return known[0];
+    this.#requireOneDevice(known);
+    return known;
   }
 
   /** Reports hash chains from other devices or of unknown origin, which an attacker could insert to fake requests. */
-  #requireOneDevice(
-    heads: readonly RecordedChainHead[],
-    { device, until }: { readonly device: RecordedChainHead | undefined; readonly until: string },
-  ): void {
+  #requireOneDevice(known: readonly RecordedChainHead[]): void {
+    const until = known.at(-1)?.time ?? '';
     const runs = [...this.#runs];
     const first = runs.findIndex(([run]) => this.#headsByRun.has(run));
     for (const [run, { begun }] of runs.slice(first)) {
-      const head = heads.find((one) => one.run === run);
-      if (head !== undefined && (head.node !== device?.node || head.device !== device.device))
+      const head = this.#headsByRun.get(run);
+      if (head !== undefined && !known.includes(head))
         this.#addProblem(
           begun,
           `belongs to device ${head.device} of node ${head.node}, unlike other lines: verify one device at a time`,
@@ -191,7 +203,7 @@ class Verifier {
       else if (head === undefined && begun.time < until)
         this.#addProblem(
           begun,
-          `begins run ${run}, which is unknown to the cluster: either the node crashed before reporting it, or it is forged`,
+          `begins run ${run}, which is unknown to the cluster: the node crashed before reporting it, a restore discarded the report, or it is forged`,
         );
     }
   }
@@ -208,6 +220,25 @@ class Verifier {
     this.#problemCount++;
     if (this.#problems.length < reportedProblemsMax) this.#problems.push({ ...at, problem });
   }
+}
+
+/**
+ * Returns the heads of the device that wrote `member`, oldest first. A node that rejoins with a new data directory has a
+ * new id but continues its audit log, so the result covers every node id that had the same name.
+ */
+function listDeviceHeads(heads: readonly RecordedChainHead[], member: RecordedChainHead): readonly RecordedChainHead[] {
+  const names = new Map(
+    heads.flatMap(({ node, node_name: name = '' }) => (name === '' ? [] : [[node, name] as const])),
+  );
+  const name = names.get(member.node);
+  const own = heads.filter(
+    ({ node, device }) =>
+      device === member.device && (node === member.node || (name !== undefined && names.get(node) === name)),
+  );
+  // Keep the recorded order within each node id, because the clock can go backwards.
+  return [...Map.groupBy(own, ({ node }) => node).values()]
+    .toSorted((a, b) => Date.parse(a[0]?.time ?? '') - Date.parse(b[0]?.time ?? ''))
+    .flat();
 }
 
 /**

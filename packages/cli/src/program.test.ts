@@ -307,6 +307,16 @@ describe('request sent by each command', () => {
       { type: 'pki', config: { max_lease_ttl: '8760h' } },
     ],
     ['secrets tune -max-lease-ttl=87600h pki/', 'write sys/mounts/pki/tune', { max_lease_ttl: '87600h' }],
+    [
+      'secrets tune -audit-non-hmac-request-keys=common_name -audit-non-hmac-request-keys=ttl,alt_names pki',
+      'write sys/mounts/pki/tune',
+      { audit_non_hmac_request_keys: ['common_name', 'ttl', 'alt_names'] },
+    ],
+    [
+      'auth enable -audit-non-hmac-response-keys=role_id approle',
+      'write sys/auth/approle',
+      { type: 'approle', config: { audit_non_hmac_response_keys: ['role_id'] } },
+    ],
     ['secrets disable pki/', 'delete sys/mounts/pki', {}],
     ['auth enable -path=people oidc', 'write sys/auth/people', { type: 'oidc' }],
     ['auth tune -default-lease-ttl=1h people/', 'write sys/auth/people/tune', { default_lease_ttl: '1h' }],

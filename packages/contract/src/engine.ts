@@ -313,6 +313,8 @@ export interface MountView {
    * type.
    */
   readonly tokenKind?: TokenKind;
+  /** Names of the fields that the audit log does not hash (`audit_non_hmac_request_keys` and `…_response_keys`). */
+  readonly auditNonHmacKeys?: { readonly request: readonly string[]; readonly response: readonly string[] };
 }
 
 /** An API endpoint of an engine. Create routes with {@link createRouteFactory}. */

@@ -76,6 +76,8 @@ export interface NodeOptions {
    * once and must not throw.
    */
   readonly onHostRequest?: (request: Uint8Array, done: (response: Uint8Array) => void) => void;
+  /** Handles requests sent with `Consensus.callMember`. Must call `done` once and must not throw. */
+  readonly onMemberRequest?: (request: Uint8Array, done: (response: Uint8Array) => void) => void;
   /** Schedules a loop iteration after pending I/O. Defaults to `setImmediate`. */
   readonly schedule?: (turn: () => void) => void;
 }

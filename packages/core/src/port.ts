@@ -73,6 +73,11 @@ export interface Consensus {
    */
   readonly callLeaderHost: (request: Uint8Array, done: (outcome: ApplicationRequestOutcome) => void) => void;
   /**
+   * Like `callLeaderHost`, but for any other member. A sealed member refuses the request. Builds before fact version 4
+   * treat it as a forged message.
+   */
+  readonly callMember: (request: MemberRequest, done: (outcome: ApplicationRequestOutcome) => void) => void;
+  /**
    * Removes every log entry that the state machine has synced to disk. Lagging followers will then need a snapshot.
    * Intended for operators and tests.
    */
@@ -80,6 +85,14 @@ export interface Consensus {
   /** Starts replacing a corrupt state with a peer's snapshot, through `installSnapshot`. */
   readonly refetchState: () => void;
   readonly close: () => Promise<void>;
+}
+
+/** An opaque request to the application layer on another member. */
+export interface MemberRequest {
+  readonly to: NodeId;
+  readonly data: Uint8Array;
+  /** Time after which the outcome is `unknown`. */
+  readonly timeoutMs: number;
 }
 
 export type ProposeOutcome =

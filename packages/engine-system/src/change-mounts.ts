@@ -9,6 +9,7 @@ import type { MountRecord, SystemFact } from './facts.generated.ts';
 import { mountsKey, tokenSettingsKey } from './keys.ts';
 import { buildMountOptions, updateMountOptions } from './kv-version.ts';
 import { mountsMax } from './limits.ts';
+import { updateAuditNonHmacKeys } from './mount-audit-keys.ts';
 import { parseMountConfig, validateSettingsForMountType, validateMountTtls } from './mount-config.ts';
 import { pickLockoutSettings } from './mount-lockout.ts';
 import { requireUnusedMountPath, requireMountPath } from './mount-path.ts';
@@ -66,6 +67,7 @@ export function enableMount(
     isLocal,
     isSealWrapped,
     ...gateCompatibilitySettings(call, { ...mountDefaults, ...config.compatibility }),
+    ...updateAuditNonHmacKeys(call, { ...mountDefaults, kind }, values.config),
     tokenKind: config.tokenKind ?? '',
     ...config.lockout,
   };
@@ -156,6 +158,7 @@ export function tuneMount(call: Call, values: TuneMountOptions): Decision<System
     isListed: config.isListed ?? mount.isListed,
     tokenKind: config.tokenKind ?? mount.tokenKind,
     ...gateCompatibilitySettings(call, { ...mount, ...config.compatibility }),
+    ...updateAuditNonHmacKeys(call, mount, values.config),
     ...pickLockoutSettings(mount),
     ...config.lockout,
   };

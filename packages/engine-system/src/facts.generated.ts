@@ -54,6 +54,9 @@ export interface MountRecord {
   readonly isHidden: boolean;
   readonly requestHeaders: readonly string[];
   readonly responseHeaders: readonly string[];
+  /** Request and response fields that the audit log does not hash. Fields 27 and 28 require fact version 4. */
+  readonly auditRequestKeys: readonly string[];
+  readonly auditResponseKeys: readonly string[];
 }
 export const mountRecordCodec: wire.MessageCodec<MountRecord> = wire.message({
   id: wire.text(1),
@@ -82,6 +85,8 @@ export const mountRecordCodec: wire.MessageCodec<MountRecord> = wire.message({
   isHidden: wire.bool(24),
   requestHeaders: wire.repeatedText(25),
   responseHeaders: wire.repeatedText(26),
+  auditRequestKeys: wire.repeatedText(27),
+  auditResponseKeys: wire.repeatedText(28),
 });
 
 export interface MountDisabled {
@@ -111,6 +116,9 @@ export interface MountTuned {
   readonly isHidden: boolean;
   readonly requestHeaders: readonly string[];
   readonly responseHeaders: readonly string[];
+  /** Fields 15 and 16 require fact version 4. */
+  readonly auditRequestKeys: readonly string[];
+  readonly auditResponseKeys: readonly string[];
 }
 export const mountTunedCodec: wire.MessageCodec<MountTuned> = wire.message({
   id: wire.text(1),
@@ -127,6 +135,8 @@ export const mountTunedCodec: wire.MessageCodec<MountTuned> = wire.message({
   isHidden: wire.bool(12),
   requestHeaders: wire.repeatedText(13),
   responseHeaders: wire.repeatedText(14),
+  auditRequestKeys: wire.repeatedText(15),
+  auditResponseKeys: wire.repeatedText(16),
 });
 
 /** Activates a new fact version once every member supports it. */

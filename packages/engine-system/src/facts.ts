@@ -3,6 +3,9 @@ import type { MountRecord } from './facts.generated.ts';
 /** Mount settings that are stored only so that Vault clients can read them back. */
 export type MountCompatibilitySettings = Pick<MountRecord, 'isHidden' | 'requestHeaders' | 'responseHeaders'>;
 
+/** The fields of a mount's requests and responses that the audit log does not hash. */
+export type MountAuditSettings = Pick<MountRecord, 'auditRequestKeys' | 'auditResponseKeys'>;
+
 /** An auth mount's user lockout settings. A value of 0 selects Vault's default. */
 export type StoredLockoutSettings = Pick<
   MountRecord,
@@ -12,6 +15,7 @@ export type StoredLockoutSettings = Pick<
 /** Defaults for the optional settings of a `MountRecord`. */
 export const mountDefaults: StoredLockoutSettings &
   MountCompatibilitySettings &
+  MountAuditSettings &
   Pick<MountRecord, 'isClosing' | 'tokenKind' | 'movedFrom' | 'migration' | 'isMoving' | 'isLocal' | 'isSealWrapped'> =
   {
     isClosing: false,
@@ -28,4 +32,6 @@ export const mountDefaults: StoredLockoutSettings &
     isHidden: false,
     requestHeaders: [],
     responseHeaders: [],
+    auditRequestKeys: [],
+    auditResponseKeys: [],
   };

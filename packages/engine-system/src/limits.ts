@@ -48,5 +48,9 @@ export const pluginArgOrEnvVarLengthMax = 4_096;
 export const versionHistoryEntriesMax = 200;
 /** Maximum number of request or response headers configured on a mount. Keeps the mount table small. */
 export const mountHeadersMax = 16;
+/** Maximum number of request or response fields that a mount excludes from hashing. Keeps the mount table small. */
+export const auditNonHmacKeysMax = 64;
+/** Maximum length of a field name in those lists. */
+export const auditNonHmacKeyLengthMax = 64;
 /** Maximum length of a name in a mount's header lists. */
 export const mountHeaderLengthMax = 64;

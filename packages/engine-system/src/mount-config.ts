@@ -31,6 +31,8 @@ const supportedSettings: readonly string[] = [
   'user_lockout_config',
   'passthrough_request_headers',
   'allowed_response_headers',
+  'audit_non_hmac_request_keys',
+  'audit_non_hmac_response_keys',
 ];
 
 const tokenKinds: readonly string[] = ['default-service', 'default-batch', 'service', 'batch'];

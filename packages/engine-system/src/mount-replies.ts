@@ -50,11 +50,14 @@ export function formatMountTuning(mount: MountRecord): JsonObject {
   };
 }
 
-function formatOptionalSettings({ isListed, isHidden, requestHeaders, responseHeaders }: MountRecord): JsonObject {
+function formatOptionalSettings(mount: MountRecord): JsonObject {
+  const { isListed, isHidden, requestHeaders, responseHeaders, auditRequestKeys, auditResponseKeys } = mount;
   return {
     ...(isListed || isHidden ? { listing_visibility: isListed ? 'unauth' : 'hidden' } : {}),
     ...(requestHeaders.length === 0 ? {} : { passthrough_request_headers: requestHeaders }),
     ...(responseHeaders.length === 0 ? {} : { allowed_response_headers: responseHeaders }),
+    ...(auditRequestKeys.length === 0 ? {} : { audit_non_hmac_request_keys: auditRequestKeys }),
+    ...(auditResponseKeys.length === 0 ? {} : { audit_non_hmac_response_keys: auditResponseKeys }),
   };
 }
 

@@ -1,6 +1,6 @@
 import { type Call, type Decision, type EngineClass, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldValues, listField, mapField, objectField, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldValues, mapField, objectField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import {
   disableMount,
@@ -14,6 +14,7 @@ import type { MountRecord, SystemFact } from './facts.generated.ts';
 import { mountDescriptionLengthMax } from './limits.ts';
 import { remountRoutes } from './move-mount.ts';
 import { listBuiltInMounts } from './built-in-mounts.ts';
+import { auditNonHmacKeysField } from './mount-audit-keys.ts';
 import { mountHeadersField } from './mount-config.ts';
 import { formatMount, formatMounts, formatMountTuning } from './mount-replies.ts';
 import { getMountClass, readMountTable } from './mount-table.ts';
@@ -54,8 +55,8 @@ const writeFields = {
   plugin_name: textField({ description: 'Engine type, if type is "plugin"', default: '' }),
   passthrough_request_headers: mountHeadersField,
   allowed_response_headers: mountHeadersField,
-  audit_non_hmac_request_keys: listField({ description: 'Not supported: the audit log hashes every string' }),
-  audit_non_hmac_response_keys: listField({ description: 'Not supported: the audit log hashes every string' }),
+  audit_non_hmac_request_keys: auditNonHmacKeysField,
+  audit_non_hmac_response_keys: auditNonHmacKeysField,
 };
 
 /** Creates the routes under `sys/mounts`, `sys/auth` and `sys/remount`. */

@@ -111,6 +111,7 @@ function getMountView(mount: MountRecord): MountView {
     options: Object.fromEntries(mount.options.map(({ key, value }) => [key, value])),
     defaultLeaseTtlSeconds: mount.defaultLeaseTtlSeconds || systemLeaseTtlSeconds,
     maxLeaseTtlSeconds: mount.maxLeaseTtlSeconds || systemLeaseTtlSeconds,
+    auditNonHmacKeys: { request: mount.auditRequestKeys, response: mount.auditResponseKeys },
     ...(getMountClass(mount) === 'auth'
       ? { lockout: resolveLockoutSettings(mount), tokenKind: parseTokenKind(mount.tokenKind) }
       : {}),

@@ -24,7 +24,14 @@ async function withMounts(...paths: readonly string[]): Promise<EngineHarness> {
 describe('validation', () => {
   it.each<[Operation, string, { readonly [name: string]: unknown }, string, string]>([
     ['write', 'mounts/a', { ...kv, external_entropy_access: true }, 'invalid-input', 'is not supported for mounts'],
-    ['write', 'auth/token/tune', { audit_non_hmac_request_keys: 'id' }, 'invalid-input', 'is not supported for mounts'],
+    ['write', 'auth/token/tune', { audit_non_hmac_request_keys: 'id' }, 'invalid-input', 'holds a secret'],
+    [
+      'write',
+      'mounts/a',
+      { ...kv, config: { audit_non_hmac_response_keys: ['version', 'data'] } },
+      'invalid-input',
+      'must not include "data"',
+    ],
     ['write', 'auth/token/tune', { seal_wrap: true }, 'invalid-input', 'can only be set when'],
     ['write', 'auth/token/tune', { allowed_response_headers: 'a'.repeat(65) }, 'invalid-input', 'at most 64'],
     [
@@ -286,6 +293,13 @@ describe('apply and lookup', () => {
       { numRuns: 50 },
     );
   });
+});
+
+it('rejects audit_non_hmac keys before fact version 4', async () => {
+  const tried = tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/', factVersion: 3 });
+  await tried.request('write', 'mounts/a', { ...kv, config: { audit_non_hmac_request_keys: [] } });
+  const tuned = tried.request('write', 'mounts/a/tune', { audit_non_hmac_request_keys: 'cas' });
+  await expect(tuned).rejects.toThrow('needs a finished upgrade');
 });
 
 describe('before an upgrade to fact version 3 is finished', () => {

@@ -191,6 +191,20 @@ export const auditSearchPageSizeDefault = 50;
 export const queuedAuditSearchesMax = 8;
 /** Timeout for a search of audit files. Shorter than the request deadline. */
 export const auditSearchTimeoutMs = 20_000;
+/** Timeout for another node's page of an audit search. It leaves that node time to report its own timeout. */
+export const memberAuditSearchTimeoutMs = 22_000;
+/** Interval at which an audit search checks that the node it waits for is still reachable. */
+export const memberAuditSearchCheckIntervalMs = 500;
+/** Maximum characters of results in one node's page of an audit search, so that the page fits in a peer message. */
+export const auditSearchPageCharsMax = 500_000;
+/** Maximum characters of a path or error in the results of an audit search. */
+export const auditSearchTextLengthMax = 8_192;
+/** Interval between measurements of the free space on the audit volumes. */
+export const auditSpaceCheckIntervalMs = 10_000;
+/** An audit volume is low on space if it has less than this fraction free, and also less than the size below. */
+export const auditSpaceWarnRatio = 0.2;
+/** Free space that is enough on an audit volume of any size: eight files of the default size. */
+export const auditSpaceWarnBytesMax: number = 2 * 1024 ** 3;
 
 /**
  * Maximum number of log entries after a restore that may still be encrypted with the pre-restore keys. The leader can

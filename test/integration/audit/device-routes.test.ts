@@ -1,3 +1,4 @@
+import type { JsonObject } from '@lockstep/contract/json';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
@@ -82,10 +83,66 @@ describe('sys/audit-query', () => {
   test.each([
     ['since=yesterday', /since must be like 2026-03-01/],
     ['after=x', /after must be the value of next from an earlier page/],
+    ['node=none', /node must be the name or id of a member/],
     ['limit=201', /limit must be from 1 to 200/],
     ['device=none', /device must be an audit device that is a file/],
   ])('rejects %s', async (queryString, message) => {
     const { status, body } = await query(queryString);
     expect([status, JSON.stringify(body)]).toEqual([400, expect.stringMatching(message)]);
+  });
+});
+
+describe('audit_non_hmac keys', () => {
+  const hashed = expect.stringMatching(/^hmac-sha256:[0-9a-f]{64}$/);
+
+  /** Sends a request that must succeed, and returns the data of its response and its audit line. */
+  async function send(path: string, body?: JsonObject) {
+    const response = await node.call(body === undefined ? 'GET' : 'POST', path, body === undefined ? {} : { body });
+    expect(response.status, JSON.stringify(response.body)).toBeLessThan(300);
+    const line = JSON.parse(node.audited.trimEnd().split('\n').at(-1) ?? '');
+    return { data: response.body['data'] as JsonObject, request: line.request.data, response: line.response.data };
+  }
+
+  const mount = (path: string, type: string, keys: string) =>
+    send(path, { type, config: { audit_non_hmac_request_keys: keys, audit_non_hmac_response_keys: keys } });
+
+  test('logs the listed fields in plain text, except a private key in a bundle', async () => {
+    await mount('sys/mounts/pki', 'pki', 'common_name,ou,serial_number,certificate');
+    const body = { common_name: 'Root "1"', ou: ['a', 'b'], key_type: 'ec' };
+    const root = await send('pki/root/generate/internal', body);
+    expect(root.request).toEqual({ ...body, key_type: hashed });
+    expect(root.response).toMatchObject({ certificate: root.data['certificate'], issuing_ca: hashed });
+    await send('pki/roles/web', { allow_any_name: true, key_type: 'ec' });
+    const leaf = await send('pki/issue/web', { common_name: 'web', ttl: '1m', format: 'pem_bundle' });
+    expect(leaf.response).toMatchObject({ serial_number: leaf.data['serial_number'], certificate: hashed });
+    await send('sys/mounts/pki/tune', { audit_non_hmac_request_keys: '' });
+    expect((await send('pki/issue/web', { common_name: 'web', ttl: '1m' })).request.common_name).toEqual(hashed);
+  });
+
+  test('logs the listed fields of a login', async () => {
+    await mount('sys/auth/approle', 'approle', 'role_id');
+    await send('auth/approle/role/web', { role_id: 'web-role' });
+    const { data } = await send('auth/approle/role/web/secret-id', {});
+    const body = { role_id: 'web-role', secret_id: data['secret_id'] };
+    expect((await node.call('POST', 'auth/approle/login', { body, token: '' })).status).toBe(200);
+    expect(node.audited).toMatch(/"auth\/approle\/login".*"data":\{"role_id":"web-role","fingerprint"/);
+    expect(node.audited).not.toContain(data['secret_id']);
+  });
+
+  test('hashes KV values, exported keys and tokens under a listed name', async () => {
+    await mount('sys/mounts/v1', 'kv', 'user');
+    await mount('sys/mounts/v2', 'kv-v2', 'user,created_time');
+    await send('v1/a', { user: 'canary' });
+    await send('v1/a');
+    await send('v2/data/a', { data: { user: 'canary', deep: { user: ['canary'] } } });
+    expect((await send('v2/data/a')).response.metadata.created_time).toMatch(/^\d{4}-/);
+    expect(node.audited).not.toContain('canary');
+    await mount('sys/mounts/transit', 'transit', '1,name');
+    await send('transit/keys/a', { exportable: true });
+    expect((await send('transit/export/encryption-key/a')).response).toMatchObject({ name: 'a', keys: { 1: hashed } });
+    await send('sys/auth/token/tune', { audit_non_hmac_request_keys: 'note,display_name' });
+    const note = `hvs.${'a'.repeat(24)}`;
+    const { request } = await send('auth/token/create', { display_name: 'ci', meta: { note } });
+    expect(request).toEqual({ display_name: 'ci', meta: { note: hashed } });
   });
 });

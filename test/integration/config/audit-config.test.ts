@@ -58,6 +58,12 @@ test.each([
     /rotate\.keep_for must be a duration of at least one hour/,
   ],
   ['a keep_files of zero', withRotation({ keep_files: 0 }), /rotate\.keep_files must be a whole number, at least 1/],
+  [
+    'a total below two files',
+    withRotation({ max_total_bytes: 2 ** 28 }),
+    /max_total_bytes must be 0, or at least twice/,
+  ],
+  ['limits without rotation', withRotation({ enabled: false, keep_files: 1 }), /no other keys if enabled is false/],
   ['a non-boolean compress', withRotation({ compress: 'no' }), /rotate\.compress must be true or false/],
 ])('rejects %s', (_name, audit, message) => {
   expect(() => read(audit)).toThrow(message);
@@ -87,9 +93,25 @@ test('accepts the example in docs/operations/audit.md and applies defaults', () 
         compress: true,
         keepFiles: undefined,
         keepMs: undefined,
+        keepBytes: 2 ** 32 - fileRotationBytesDefault,
       },
     },
   ]);
+});
+
+test.each([
+  [undefined, 2 ** 32 - 2 ** 28],
+  [{ max_age: '24h' }, 2 ** 32 - 2 ** 28],
+  [{ max_bytes: 2 ** 32 }, 2 ** 32],
+  [{ keep_for: '8760h' }, undefined],
+  [{ keep_for: '8760h', max_total_bytes: 2 ** 30 }, 2 ** 30 - 2 ** 28],
+  [{ max_total_bytes: 0 }, undefined],
+])('with rotate set to %j, retains %s bytes of rotated files', (rotate, keepBytes) => {
+  expect(read(withRotation(rotate))[0]?.rotation).toMatchObject({ keepBytes });
+});
+
+test('does not rotate if rotation is disabled', () => {
+  expect(read(withRotation({ enabled: false }))[0]?.rotation).toBeUndefined();
 });
 
 test.each([1, 2, 3])('the container configuration of node %i rotates daily', (node) => {

@@ -102,7 +102,14 @@ async function recordAuditConfig(
   }
   await send({ operation: 'delete', path: 'sys/audit/gone' });
   await send({ operation: 'delete', path: 'sys/config/auditing/request-headers/x-gone' });
-  const head = { device: 'file', run: 'a-run', sequence: 7, hash: 'a-hash', timeMs: 1_770_000_000_000 };
+  const head = {
+    device: 'file',
+    run: 'a-run',
+    sequence: 7,
+    hash: 'a-hash',
+    timeMs: 1_770_000_000_000,
+    nodeName: 'node-1',
+  };
   await record(rootNamespaceMounts.audit, [auditFacts.encode({ type: 'chainHeadsReported', node: 1, heads: [head] })]);
 }
 /** A CRL with one entry, signed by a discarded test CA. */

@@ -43,6 +43,10 @@ export class RecordingScenario {
     await this.#write('sys/mounts/secret', { type: 'kv', options: { version: '2' } });
     await this.#write('sys/mounts/secret/tune', { description: 'tuned', max_lease_ttl: '24h' });
     await this.#write('sys/auth/token/tune', { listing_visibility: 'hidden', allowed_response_headers: 'Link' });
+    await this.#write('sys/auth/token/tune', {
+      audit_non_hmac_request_keys: 'ttl',
+      audit_non_hmac_response_keys: 'path',
+    });
     await this.#write('sys/mounts/old', { type: 'kv', options: { version: '2' } });
     await this.#write('old/data/a', { data: { of: 'a mount that is disabled' } });
     await this.#write('sys/mounts/pki', { type: 'pki', config: { max_lease_ttl: '87600h' } });

@@ -29,10 +29,10 @@ export const fileDevice: AuditDeviceType = defineAuditDeviceType({
     const path = getFilePath(options);
     return path === 'stdout' ? { kind: 'local', name: 'stdout' } : { kind: 'file', path };
   },
-  open: async (options, { wallMs, rotation, onFailure }) => {
+  open: async (options, { rotation, ...context }) => {
     const path = getFilePath(options);
     if (path === 'stdout') return createStdoutSink(process.stdout);
-    return await openFileSink(path, { mode: options.mode, rotation: rotation && { ...rotation, wallMs, onFailure } });
+    return await openFileSink(path, { mode: options.mode, rotation: rotation && { ...rotation, ...context } });
   },
 });
 

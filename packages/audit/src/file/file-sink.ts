@@ -28,6 +28,7 @@ export interface FileSinkOptions {
 export async function openFileSink(path: string, options: FileSinkOptions = {}): Promise<AuditSink> {
   const target = await openTarget(path, options.mode);
   if (options.rotation !== undefined && !(await target.file.stat()).isFile()) {
+    if (options.rotation.isDefault === true) return new FileSink(path, target, { ...options, rotation: undefined });
     await target.file.close();
     throw new LockstepError('invalid-input', `audit file ${path}: only a regular file can be rotated`);
   }

@@ -10,6 +10,22 @@ export interface AuditRetentionRules {
   /** Maximum number of rotated files to retain. Unlimited if undefined. */
   readonly keepFiles: number | undefined;
   readonly keepMs: number | undefined;
+  /** Maximum total size of the rotated files. The newest is retained even if it is larger. Unlimited if undefined. */
+  readonly keepBytes?: number | undefined;
+}
+
+/** A rotated file that was deleted because it exceeded a retention limit. */
+export interface DeletedAuditFile {
+  /** File name, without its directory. */
+  readonly name: string;
+  /** The configuration key of the limit. */
+  readonly limit: 'keep_files' | 'keep_for' | 'max_total_bytes';
+}
+
+interface CleanupOptions {
+  readonly wallMs: number;
+  readonly signal: AbortSignal;
+  readonly onDeleted?: ((file: DeletedAuditFile) => void) | undefined;
 }
 
 interface RotatedFile {
@@ -37,18 +53,25 @@ export async function chooseRotatedFileName(path: string, wallMs: number): Promi
 export async function cleanUpRotatedFiles(
   path: string,
   rules: AuditRetentionRules,
-  { wallMs, signal }: { readonly wallMs: number; readonly signal: AbortSignal },
+  { wallMs, signal, onDeleted }: CleanupOptions,
 ): Promise<void> {
   const folder = dirname(path);
   await rm(getTemporaryPath(path), { force: true });
   const newestFirst = (await listRotatedFiles(path)).toReversed();
   // Delete before compressing, to free disk space.
   const retained: RotatedFile[] = [];
+  const expired: DeletedAuditFile[] = [];
+  let totalBytes = 0;
   for (const [index, file] of newestFirst.entries()) {
-    const isTooMany = rules.keepFiles !== undefined && index >= rules.keepFiles;
-    const isTooOld = rules.keepMs !== undefined && file.stamp < formatTimestamp(wallMs - rules.keepMs);
-    if (!isTooMany && !isTooOld) retained.push(file);
-    else for (const name of file.names) await rm(join(folder, name), { force: true });
+    for (const name of file.names) totalBytes += (await stat(join(folder, name))).size;
+    const limit = findExceededLimit(rules, { index, totalBytes, stamp: file.stamp }, wallMs);
+    if (limit === undefined) retained.push(file);
+    else expired.unshift(...file.names.map((name) => ({ name, limit })));
+  }
+  // Delete the oldest file first, so that an interruption leaves no gap in the hash chain.
+  for (const file of expired) {
+    await rm(join(folder, file.name), { force: true });
+    onDeleted?.(file);
   }
   for (const { names } of retained.toReversed()) {
     const plain = names.find((name) => !name.endsWith('.gz'));
@@ -56,6 +79,17 @@ export async function cleanUpRotatedFiles(
     if (names.length > 1) await rm(join(folder, plain));
     else if (rules.compress) await compress(join(folder, plain), getTemporaryPath(path), signal);
   }
+}
+
+/** `index` is the number of newer rotated files, and `totalBytes` is their size plus that of this file. */
+function findExceededLimit(
+  { keepFiles = Infinity, keepMs, keepBytes = Infinity }: AuditRetentionRules,
+  file: { readonly index: number; readonly totalBytes: number; readonly stamp: string },
+  wallMs: number,
+): DeletedAuditFile['limit'] | undefined {
+  if (file.index >= keepFiles) return 'keep_files';
+  if (keepMs !== undefined && file.stamp < formatTimestamp(wallMs - keepMs)) return 'keep_for';
+  return file.index > 0 && file.totalBytes > keepBytes ? 'max_total_bytes' : undefined;
 }
 
 async function compress(file: string, part: string, signal: AbortSignal): Promise<void> {

@@ -85,6 +85,9 @@ test('keeps writing and retries later if the rename fails', async () => {
 
 test('rejects rotation of a non-regular file', async () => {
   await expect(openFileSink('/dev/null', { rotation: rules() })).rejects.toThrow(/only a regular file can be rotated/);
+  const sink = await openFileSink('/dev/null', { rotation: rules({ maxBytes: 1, isDefault: true }) });
+  for (const line of ['one\n', 'two\n']) await sink.write(line);
+  await sink.close();
 });
 
 test('restores the original name if the new file cannot be created', async () => {
@@ -115,6 +118,21 @@ test('deletes rotated files by count and age, and ignores unrelated files', asyn
   const byNumber = await openFileSink(file, { rotation: rules({ keepFiles: 2 }) });
   await expect.poll(names).toEqual(left.filter((name) => name !== rotatedName(3)));
   await byNumber.close();
+});
+
+test('deletes the oldest files above the size limit, but never the newest', async () => {
+  const [first = '', second = '', third = ''] = [1, 2, 3].map((day) => `audit.log.2026030${day}T120000000Z`);
+  for (const name of [first, second, third]) writeFileSync(join(folder, name), 'x'.repeat(100));
+  const deleted: unknown[] = [];
+  for (const [keepBytes, left] of [
+    [200, [second, third]],
+    [1, [third]],
+  ] as const) {
+    const rotation = { ...rules({ keepBytes }), onDeleted: (one: unknown) => deleted.push(one) };
+    await (await openFileSink(file, { rotation })).close();
+    expect(names()).toEqual(['audit.log', ...left]);
+  }
+  expect(deleted).toEqual([first, second].map((name) => ({ name, limit: 'max_total_bytes' })));
 });
 
 test('completes an interrupted compression on startup', async () => {

@@ -1,17 +1,25 @@
 import { rename, stat } from 'node:fs/promises';
 import { fileRotationRetryDelayMs } from '../limits.ts';
-import { chooseRotatedFileName, type AuditRetentionRules, cleanUpRotatedFiles } from './rotated-files.ts';
+import {
+  chooseRotatedFileName,
+  type AuditRetentionRules,
+  cleanUpRotatedFiles,
+  type DeletedAuditFile,
+} from './rotated-files.ts';
 
 /** Size and age thresholds for rotating an audit file, plus retention settings. */
 export interface AuditRotationRules extends AuditRetentionRules {
   readonly maxBytes: number;
   readonly maxAgeMs: number | undefined;
+  /** True if the configuration has no rotation settings. A character device is then accepted, and is not rotated. */
+  readonly isDefault?: boolean;
 }
 
 export interface FileRotatorOptions {
   readonly wallMs: () => number;
   /** Called if rotation, compression or deletion fails. No lines are lost, and the operation is retried later. */
   readonly onFailure: (error: unknown) => void;
+  readonly onDeleted?: ((file: DeletedAuditFile) => void) | undefined;
 }
 
 /** Rotates one audit file and cleans up its rotated files. Failures here never fail an audit write. */
@@ -71,7 +79,8 @@ export class FileRotator {
       return;
     }
     const { signal } = this.#closing;
-    this.#cleanup = cleanUpRotatedFiles(this.#path, this.#rules, { wallMs: this.#options.wallMs(), signal })
+    const { wallMs, onDeleted } = this.#options;
+    this.#cleanup = cleanUpRotatedFiles(this.#path, this.#rules, { wallMs: wallMs(), signal, onDeleted })
       .catch((error: unknown) => {
         if (!signal.aborted) this.#options.onFailure(error);
       })

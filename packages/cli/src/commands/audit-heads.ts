@@ -66,5 +66,6 @@ function parseHeads(input: unknown, from: string): readonly RecordedChainHead[] 
 function isHead(input: unknown): input is RecordedChainHead {
   if (!isObject(input)) return false;
   const texts = ['node', 'device', 'run', 'hash', 'time'].map((name) => input[name]);
+  if (!['string', 'undefined'].includes(typeof input['node_name'])) return false;
   return texts.every((text) => typeof text === 'string') && Number.isSafeInteger(input['sequence']);
 }

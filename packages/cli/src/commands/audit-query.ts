@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import { type ApiClient, isObject } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
-import { createLocalError } from '../failure.ts';
+import { createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { formatValue } from '../output.ts';
@@ -19,32 +19,42 @@ interface QueryOptions extends GlobalOptions {
   readonly since?: string;
   readonly until?: string;
   readonly limit?: string;
+  readonly node?: string;
 }
 
 export function buildAuditQueryCommand(connect: SessionFactory, terminal: Terminal): Command {
-  return command('query', 'search audit files, or the audit log of a running node', [
-    "lockstep audit query --path 'secret/data/web/*' --operation read --since 24h",
-    'lockstep audit query --since 2026-03-01 --until 2026-03-02T12:00:00Z -format=json /var/log/lockstep/audit.log*',
-  ])
-    .argument('[file...]', `${auditFilesHelp}; omit them to query the node`)
+  return command(
+    'query',
+    'search the audit logs of all nodes, or audit files; exits with 2 if a node could not be searched',
+    [
+      "lockstep audit query --path 'secret/data/web/*' --operation read --since 24h",
+      'lockstep audit query --since 2026-03-01 --until 2026-03-02T12:00:00Z -format=json /var/log/lockstep/audit.log*',
+    ],
+  )
+    .argument('[file...]', `${auditFilesHelp}; omit them to search the cluster`)
     .option('--path <path>', 'a pattern as in a policy: + matches one segment, a trailing * any suffix')
     .option('--operation <name>', 'create, read, update, patch, delete or list')
     .option(
       '--accessor <fingerprint>',
-      "a token's hashed accessor (hmac-sha256:…); a node also accepts the plain accessor",
+      "a token's hashed accessor (hmac-sha256:…); the cluster also accepts the plain accessor",
     )
     .option('--entity <id>', "the token's entity id")
     .option('--display-name <name>', "the token's display name")
     .option('--since <time>', 'a date, a time with its zone, or how long ago: 2026-03-01, 2026-03-01T12:00:00Z, 24h')
     .option('--until <time>', 'the end time (exclusive), in the same formats as --since')
-    .option('--limit <number>', 'the number of recent requests to return when querying a node', '50')
+    .option('--limit <number>', 'the number of recent requests to return when searching the cluster', '50')
+    .option('--node <name>', 'search only this node, by name or id')
     .action(async (files: readonly string[], _options: object, self: Command) => {
       const options: QueryOptions = self.optsWithGlobals();
       const asJson = resolveOutputFormat(options, terminal) === 'json';
       const print = (found: AuditMatch): void =>
         terminal.print(asJson ? `${JSON.stringify(found)}\n` : formatMatch(found));
-      if (files.length === 0) for (const found of await queryNode(connect(self).api, options)) print(found);
-      else await searchFiles(files, options, { print, terminal });
+      if (files.length > 0) return await searchFiles(files, options, { print, terminal });
+      const { api, exitWith } = connect(self);
+      const { matches, failures } = await searchCluster(api, options);
+      for (const found of matches) print(found);
+      for (const failure of failures) terminal.printError(`WARNING! ${stripControlCharacters(failure)}\n`);
+      if (failures.length > 0) exitWith(remoteErrorExitCode);
     });
 }
 
@@ -56,6 +66,7 @@ async function searchFiles(
   options: QueryOptions,
   { print, terminal }: { readonly print: (found: AuditMatch) => void; readonly terminal: Terminal },
 ): Promise<void> {
+  if (options.node !== undefined) throw createLocalError('--node cannot be combined with files');
   const query = buildQuery(options);
   const { sortFilesOldestFirst } = await import('@lockstep/audit/read-trail');
   const { formatAuditedAction, queryAuditTrail } = await import('@lockstep/audit/query-trail');
@@ -69,25 +80,30 @@ async function searchFiles(
     terminal.printError(`WARNING! ${unreadable} lines are not valid audit lines: lockstep audit verify lists them\n`);
 }
 
-/** Returns the node's most recent matching requests, oldest first. */
-async function queryNode(api: ApiClient, options: QueryOptions): Promise<readonly AuditMatch[]> {
-  const { path, operation, accessor, entity, displayName, since, until } = options;
+/** Returns the most recent matching requests, oldest first, and a message for each node that was not searched. */
+async function searchCluster(
+  api: ApiClient,
+  options: QueryOptions,
+): Promise<{ readonly matches: readonly AuditMatch[]; readonly failures: readonly string[] }> {
+  const { path, operation, accessor, entity, displayName, since, until, node } = options;
   const limit = Number(options.limit);
   if (!Number.isSafeInteger(limit) || limit < 1) throw createLocalError('limit must be a positive integer');
-  const filters = { path, operation, accessor, entity_id: entity, display_name: displayName, since, until };
+  const filters = { path, operation, accessor, entity_id: entity, display_name: displayName, since, until, node };
   const input = Object.fromEntries(Object.entries(filters).flatMap(([name, value]) => (value ? [[name, value]] : [])));
   const found: AuditMatch[] = [];
+  const failures: string[] = [];
   let after = '';
   do {
     const pageLimit = Math.min(limit - found.length, pageMax);
-    const { data } = await api.call('read', 'sys/audit-query', { ...input, after, limit: pageLimit });
+    const { data, warnings } = await api.call('read', 'sys/audit-query', { ...input, after, limit: pageLimit });
+    if (Array.isArray(data?.['failed_nodes']) && data['failed_nodes'].length > 0) failures.push(...warnings);
     const requests = Array.isArray(data?.['requests']) ? data['requests'] : [];
     for (const request of requests)
       if (isObject(request))
         found.push(Object.fromEntries(Object.entries(request).map(([name, value]) => [name, formatValue(value)])));
     after = formatValue(data?.['next'] ?? '');
   } while (after !== '' && found.length < limit);
-  return found.toReversed();
+  return { matches: found.toReversed(), failures };
 }
 
 /** Maximum page size of `sys/audit-query`. */
@@ -122,10 +138,11 @@ function parseTimeOption(option: string, text: string | undefined): number | und
 }
 
 function formatMatch(found: AuditMatch): string {
-  const { time, display_name: name, remote_address: address, operation = '', path, outcome, error } = found;
+  const { time, display_name: name, remote_address: address, operation = '', path, outcome, error, node } = found;
+  const origin = node === undefined ? time : `${time}  ${node}`;
   const reason = error === '' ? '' : `: ${error}`;
   const client = name === '' ? 'unknown' : name;
-  return `${stripControlCharacters(`${time}  ${client} (${address})  ${operation.padEnd(6)}  ${path}  ${outcome}${reason}`)}\n`;
+  return `${stripControlCharacters(`${origin}  ${client} (${address})  ${operation.padEnd(6)}  ${path}  ${outcome}${reason}`)}\n`;
 }
 
 /** Replaces control characters, because untrusted paths and errors may contain terminal escape sequences. */

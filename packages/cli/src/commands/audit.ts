@@ -50,12 +50,14 @@ function reportToJson({
   lines,
   runs,
   of: origin,
+  startsAt,
   problems,
   problemCount,
 }: AuditTrailReport): Parameters<typeof formatJson>[0] {
   return {
     lines,
     ...(origin === undefined ? {} : { node: origin.node, device: origin.device }),
+    ...(startsAt === undefined ? {} : { starts_at: startsAt }),
     runs: runs.map(({ run, firstSequence, lastSequence, lost }) => ({
       run,
       first_sequence: firstSequence,
@@ -67,11 +69,13 @@ function reportToJson({
   };
 }
 
-function formatReport({ lines, runs, of: origin, problems, problemCount }: AuditTrailReport): string {
+function formatReport({ lines, runs, of: origin, startsAt, problems, problemCount }: AuditTrailReport): string {
   const found = problems.map(({ file, line, problem }) => `${file}:${line}: ${problem}\n`).join('');
   const more = problemCount > problems.length ? `and ${problemCount - problems.length} more\n` : '';
   const lost = runs.reduce((sum, run) => sum + run.lost, 0);
   const declared = lost === 0 ? '' : `, ${lost} declared lost (their requests were not answered)`;
   const source = origin === undefined ? 'the node' : `device ${origin.device} of node ${origin.node}`;
-  return `${found}${more}${lines} lines, ${runs.length} runs of ${source}${declared}, ${problemCount} problems\n`;
+  const start =
+    startsAt === undefined ? '' : `lines before ${startsAt} are not in these files, and were not verified\n`;
+  return `${found}${more}${start}${lines} lines, ${runs.length} runs of ${source}${declared}, ${problemCount} problems\n`;
 }

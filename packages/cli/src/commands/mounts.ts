@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander';
 import { isObject } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { formatDuration } from '../declarative/duration.ts';
+import { collectRepeatedOption } from '../option-values.ts';
 import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts';
 
 interface EnableOptions {
@@ -11,6 +12,8 @@ interface EnableOptions {
   readonly defaultLeaseTtl?: string;
   readonly maxLeaseTtl?: string;
   readonly version?: string;
+  readonly auditNonHmacRequestKeys?: readonly string[];
+  readonly auditNonHmacResponseKeys?: readonly string[];
 }
 
 /** The differences between the `secrets` and `auth` commands, which otherwise manage mounts identically. */
@@ -69,13 +72,15 @@ function enable(connect: SessionFactory, category: MountCategory): Command {
     .option('--description <text>')
     .addOption(defaultLease())
     .addOption(maxLease())
+    .addOption(nonHmacKeys('request'))
+    .addOption(nonHmacKeys('response'))
     .action(async (input: string, options: EnableOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const named = /^kv-v([12])$/.exec(input)?.[1];
       const type = named === undefined ? input : 'kv';
       const version = options.version ?? named;
       const path = (options.path ?? type).replace(/\/+$/, '');
-      const config = buildTtlConfig(options);
+      const config = buildMountConfig(options);
       const response = await api.call('write', `${category.api}/${path}`, {
         type,
         ...(options.description === undefined ? {} : { description: options.description }),
@@ -99,11 +104,13 @@ function tune(connect: SessionFactory, category: MountCategory): Command {
     .option('--description <text>')
     .addOption(defaultLease())
     .addOption(maxLease())
+    .addOption(nonHmacKeys('request'))
+    .addOption(nonHmacKeys('response'))
     .action(async (path: string, options: EnableOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const at = path.replace(/\/+$/, '');
       const response = await api.call('write', `${category.api}/${at}/tune`, {
-        ...buildTtlConfig(options),
+        ...buildMountConfig(options),
         ...(options.description === undefined ? {} : { description: options.description }),
         ...(options.version === undefined ? {} : { options: { version: options.version } }),
       });
@@ -124,10 +131,19 @@ function maxLease(): Option {
   return new Option('--max-lease-ttl <duration>', 'the maximum TTL, also for certificates (default: 768h)');
 }
 
-function buildTtlConfig(options: EnableOptions): { readonly [name: string]: string } {
+function nonHmacKeys(part: 'request' | 'response'): Option {
+  const help = `a ${part} field that the audit log records without hashing; can be repeated, and "" clears the list`;
+  return new Option(`--audit-non-hmac-${part}-keys <field>`, help).argParser(collectRepeatedOption);
+}
+
+function buildMountConfig(options: EnableOptions): JsonObject {
+  const requestKeys = options.auditNonHmacRequestKeys?.flatMap((keys) => keys.split(','));
+  const responseKeys = options.auditNonHmacResponseKeys?.flatMap((keys) => keys.split(','));
   return {
     ...(options.defaultLeaseTtl === undefined ? {} : { default_lease_ttl: options.defaultLeaseTtl }),
     ...(options.maxLeaseTtl === undefined ? {} : { max_lease_ttl: options.maxLeaseTtl }),
+    ...(requestKeys === undefined ? {} : { audit_non_hmac_request_keys: requestKeys }),
+    ...(responseKeys === undefined ? {} : { audit_non_hmac_response_keys: responseKeys }),
   };
 }
 

@@ -146,10 +146,17 @@ test.each([
   { max_lease_ttl: '9000h' },
   { token_type: 'batch' },
   { listing_visibility: 'unauth' },
+  { audit_non_hmac_request_keys: ['token_policies'] },
   { user_lockout_config: { lockout_disable: true } },
   { user_lockout_config: { lockout_threshold: 1000 } },
 ])('finds and reverts the mount setting %j', async (setting) => {
   await write('sys/auth/userpass/tune', setting);
+  await expectRepairedDrift({ auth: declareMounts('userpass') }, 'config');
+});
+
+test('applies declared audit_non_hmac keys', async () => {
+  const userpass = { type: 'userpass', config: { audit_non_hmac_response_keys: ['token_policies'] } };
+  await expectRepairedDrift({ auth: { userpass } }, 'config');
   await expectRepairedDrift({ auth: declareMounts('userpass') }, 'config');
 });
 

@@ -28,6 +28,7 @@ test.each([
   [{ health: { state: 'corrupt' } }, 'problem', /corrupt state/, /restart/],
   [{ health: { disk: 'low' } }, 'warning', /disk is low/, /df -h/],
   [{ health: { disk: 'full' } }, 'problem', /disk is full/, /df -h/],
+  [{ health: { audit_disk: 'low' } }, 'warning', /audit volume is almost full/, /max_total_bytes/],
   [{ clockOffSeconds: -31 }, 'problem', /clock is -31 s off/, /set-ntp/],
   [{ certificateEnds: new Date('2026-01-10T00:00:00Z') }, 'warning', /expires 2026-01-10/, /tls_cert_file/],
 ])('a node with %j: %s', (changed, level, message, fix) => {

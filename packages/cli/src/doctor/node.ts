@@ -66,6 +66,13 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorF
         `on ${name}: df -h; docs/operations/disk.md`,
       ),
     );
+  if (health['audit_disk'] === 'low')
+    found.push(
+      createWarningFinding(
+        `${name}: its audit volume is almost full, and requests fail if no audit device can write`,
+        'enlarge the volume, or archive old files and lower rotate.max_total_bytes   (docs/operations/audit.md)',
+      ),
+    );
   if (Math.abs(skew) > clockSkewSecondsMax)
     found.push(
       createProblemFinding(

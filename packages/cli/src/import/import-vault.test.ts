@@ -45,7 +45,10 @@ async function seedSource({ call }: OpenBaoDevServer): Promise<void> {
     await call('POST', `sys/policies/acl/team-${n}`, {
       policy: `path "secret/data/team-${n}/*" { capabilities = ["read"] }`,
     });
-  await call('POST', 'sys/auth/approle', { type: 'approle' });
+  await call('POST', 'sys/auth/approle', {
+    type: 'approle',
+    config: { audit_non_hmac_request_keys: ['role_id', 'secret_id'] },
+  });
   for (let n = 0; n < roles; n++)
     await call('POST', `auth/approle/role/app-${n}`, {
       token_policies: [`team-${n}`],
@@ -154,6 +157,7 @@ test(
     expect(found).toMatchObject({
       'sys/quotas/rate-limit/logins': expect.stringMatching(/configure it here/),
       'auth/userpass/': 'this tuning is not copied: listing_visibility',
+      'auth/approle/': 'audit_non_hmac_request_keys omits these secret fields: secret_id',
       'rabbit/': expect.stringMatching(/no engine "rabbitmq"/),
       'transit/keys/kept': expect.stringMatching(/can't be exported/),
       'pki/issuer/old': expect.stringMatching(/private key can't be exported/),
@@ -192,6 +196,9 @@ test(
       role['orphan'],
       role['token_period'],
     ]);
+    expect((await node.call('GET', 'sys/auth/approle/tune')).body).toMatchObject({
+      data: { audit_non_hmac_request_keys: ['role_id'] },
+    });
     const second = await runImport('--secrets', file);
     const seconds = [middle - started, performance.now() - middle].map((ms) => (ms / 1000).toFixed(1));
     if (process.env['IMPORTED_SECRETS'] !== undefined) process.stdout.write(`${seconds.join(' s, again ')} s\n`);

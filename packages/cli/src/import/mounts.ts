@@ -1,4 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
+import { isSecretField } from '@lockstep/contract/secret-fields';
 import { importIssuers, importTransitKeys } from './keys.ts';
 import { importableObjectsByAuthType, importableObjectsByEngineType } from './kinds.ts';
 import { importKvSecrets } from './kv-secrets.ts';
@@ -84,15 +85,30 @@ export async function ensureTargetMount(
     report.addFinding(path, 'differs', `there is another mount here, of type ${target.type}`);
     return false;
   }
+  const config = (info['config'] ?? {}) as JsonObject;
+  const auditKeys = selectAuditNonHmacKeys(report, mount, config);
   if (isDryRun) return true;
-  const { default_lease_ttl, max_lease_ttl } = (info['config'] ?? {}) as JsonObject;
+  const { default_lease_ttl, max_lease_ttl } = config;
   await to.request('POST', isLogin ? `sys/${path.slice(0, -1)}` : `sys/mounts/${path.slice(0, -1)}`, {
     type,
     description: info['description'] ?? '',
-    config: { default_lease_ttl: default_lease_ttl ?? 0, max_lease_ttl: max_lease_ttl ?? 0 },
+    config: { default_lease_ttl: default_lease_ttl ?? 0, max_lease_ttl: max_lease_ttl ?? 0, ...auditKeys },
     ...(type === 'kv' ? { options: { version: getKvVersion(mount) } } : {}),
   });
   return true;
+}
+
+/** Returns the mount's `audit_non_hmac_*` settings without the fields that hold secrets, and reports those fields. */
+function selectAuditNonHmacKeys(report: MigrationContext['report'], mount: Mount, config: JsonObject): JsonObject {
+  const settings = ['audit_non_hmac_request_keys', 'audit_non_hmac_response_keys'].flatMap((name) => {
+    const keys = config[name];
+    if (!Array.isArray(keys)) return [];
+    const secret = keys.map(String).filter((key) => isSecretField(mount.type, key));
+    if (secret.length > 0)
+      report.addFinding(mount.path, 'incomplete', `${name} omits these secret fields: ${secret.join(', ')}`);
+    return [[name, keys.filter((key) => !secret.includes(key))]];
+  });
+  return Object.fromEntries(settings);
 }
 
 export function getKvVersion({ type, info }: Mount): string {

@@ -5,7 +5,13 @@ import { reportUnsupportedSecurityFeatures } from './restrictions.ts';
 import { ResponseError, type MigrationClient } from './migration-client.ts';
 
 /** Mount tuning fields that are imported or have no effect in Lockstep. */
-const handled: ReadonlySet<string> = new Set(['default_lease_ttl', 'max_lease_ttl', 'force_no_cache']);
+const handled: ReadonlySet<string> = new Set([
+  'default_lease_ttl',
+  'max_lease_ttl',
+  'force_no_cache',
+  'audit_non_hmac_request_keys',
+  'audit_non_hmac_response_keys',
+]);
 const defaults: ReadonlySet<string> = new Set(['"default-service"', '"hidden"', '""', '[]', 'null', 'false']);
 
 /**

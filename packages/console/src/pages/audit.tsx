@@ -15,6 +15,8 @@ interface Page {
   readonly requests: readonly JsonObject[];
   /** Cursor for the next page, or empty if there are no older requests. */
   readonly next: string;
+  /** Nodes that could not be searched. */
+  readonly failedNodes: readonly JsonObject[];
 }
 
 async function fetchPage(session: Session, query: URLSearchParams, after: string, signal?: AbortSignal): Promise<Page> {
@@ -26,10 +28,11 @@ async function fetchPage(session: Session, query: URLSearchParams, after: string
   return {
     requests: Array.isArray(data['requests']) ? data['requests'].map(asObject) : [],
     next: asString(data['next']),
+    failedNodes: Array.isArray(data['failed_nodes']) ? data['failed_nodes'].map(asObject) : [],
   };
 }
 
-/** Page for searching this node's audit log. */
+/** Page for searching the audit logs of all nodes. */
 export function AuditPage({ query }: HashRoute): JSX.Element {
   const session = useSession();
   const key = `audit ${query}`;
@@ -37,7 +40,7 @@ export function AuditPage({ query }: HashRoute): JSX.Element {
   return (
     <>
       <h1>Audit</h1>
-      <p>Requests served by this node. Each node has its own audit log.</p>
+      <p>Requests served by the nodes of this cluster, newest first.</p>
       <div class="filters" key={key}>
         <ActionForm
           submitLabel="Search"
@@ -80,12 +83,16 @@ export function AuditPage({ query }: HashRoute): JSX.Element {
 
 function Requests({ first, query }: { readonly first: Page; readonly query: URLSearchParams }): JSX.Element {
   const session = useSession();
-  const [{ requests, next }, setPage] = useState(first);
+  const [{ requests, next, failedNodes }, setPage] = useState(first);
   const [errorMessage, setErrorMessage] = useState('');
   const loadOlder = async (): Promise<void> => {
     try {
       const page = await fetchPage(session, query, next);
-      setPage({ requests: [...requests, ...page.requests], next: page.next });
+      setPage({
+        requests: [...requests, ...page.requests],
+        next: page.next,
+        failedNodes: [...failedNodes, ...page.failedNodes],
+      });
       setErrorMessage('');
     } catch (error) {
       setErrorMessage(toApiError(error).message);
@@ -93,6 +100,7 @@ function Requests({ first, query }: { readonly first: Page; readonly query: URLS
   };
   return (
     <>
+      <FailedNodes nodes={failedNodes} />
       {requests.length === 0 ? (
         <EmptyState title={next === '' ? 'No matching requests' : 'No recent matching requests'} />
       ) : (
@@ -101,6 +109,7 @@ function Requests({ first, query }: { readonly first: Page; readonly query: URLS
             <thead>
               <tr>
                 <th>Time</th>
+                <th>Node</th>
                 <th>User</th>
                 <th>Operation</th>
                 <th>Path</th>
@@ -125,6 +134,20 @@ function Requests({ first, query }: { readonly first: Page; readonly query: URLS
   );
 }
 
+function FailedNodes({ nodes }: { readonly nodes: readonly JsonObject[] }): JSX.Element | null {
+  if (nodes.length === 0) return null;
+  return (
+    <div class="notice refused" role="alert">
+      <strong>The results are incomplete</strong>
+      {nodes.map((node) => (
+        <p key={asString(node['id'])}>
+          {asString(node['name'])} was not searched: {asString(node['error'])}
+        </p>
+      ))}
+    </div>
+  );
+}
+
 function Request({ request }: { readonly request: JsonObject }): JSX.Element {
   const error = asString(request['error']);
   return (
@@ -132,6 +155,7 @@ function Request({ request }: { readonly request: JsonObject }): JSX.Element {
       <td class="timestamp" title={asString(request['time'])}>
         {formatLocalTime(Date.parse(asString(request['time'])), 'medium')}
       </td>
+      <td>{asString(request['node'])}</td>
       <td title={asString(request['remote_address'])}>{asString(request['display_name']) || 'unauthenticated'}</td>
       <td>{asString(request['operation'])}</td>
       <td class="mono path">{asString(request['path'])}</td>

@@ -4,7 +4,7 @@ import type { MembersView } from '../members/members-view.ts';
 import type { MembershipRefusalReason } from '../members/plan-change.ts';
 import type { MembershipChange } from '../raft/types.ts';
 
-/** A request that only the leader can handle. Followers forward it. */
+/** An administrative request. Except for `member`, only the leader can handle it, and followers forward it. */
 export type LeaderRequest =
   | {
       readonly kind: 'change';
@@ -21,7 +21,9 @@ export type LeaderRequest =
   /** Queries the autopilot state. */
   | { readonly kind: 'autopilot' }
   /** Carries an opaque request to the application layer on the leader. */
-  | { readonly kind: 'host'; readonly data: Uint8Array };
+  | { readonly kind: 'host'; readonly data: Uint8Array }
+  /** Carries an opaque request to the application layer on the recipient, whatever its role. The response is `host`. */
+  | { readonly kind: 'member'; readonly data: Uint8Array };
 
 export type LeaderResponse =
   /** The change has taken effect. `index` is the new membership index. */

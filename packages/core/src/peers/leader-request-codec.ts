@@ -67,6 +67,10 @@ export function writeLeaderRequest(writer: FrameWriter, request: LeaderRequest):
       writer.u8(6);
       writer.blob(request.data);
       return;
+    case 'member':
+      writer.u8(7);
+      writer.blob(request.data);
+      return;
     default:
       request satisfies never;
   }
@@ -92,6 +96,8 @@ export function readLeaderRequest(reader: FrameReader): LeaderRequest {
       return { kind: 'autopilot' };
     case 6:
       return { kind: 'host', data: reader.blob('host request') };
+    case 7:
+      return { kind: 'member', data: reader.blob('member request') };
     default:
       throw reader.refusal(`has a leader request of unknown kind ${kind}`);
   }

@@ -156,7 +156,7 @@ const request: fc.Arbitrary<LeaderRequest> = fc.oneof(
   fc.record({ kind: fc.constant('control' as const), data: bytes }),
   fc.record({ kind: fc.constant('transfer-leader' as const), to: nodeId }),
   fc.constant({ kind: 'members' as const }),
-  fc.record({ kind: fc.constant('host' as const), data: bytes }),
+  fc.record({ kind: fc.constantFrom('host' as const, 'member' as const), data: bytes }),
   fc.constant({ kind: 'autopilot' as const }),
 );
 const view: fc.Arbitrary<MembersView> = fc.record({

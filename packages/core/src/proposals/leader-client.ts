@@ -2,6 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { pendingAdminRequestsMax, nodeRemovalConfirmationTimeoutMs, transactionBytesMax } from '../limits.ts';
 import type { LeaderRefusalReason, LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
 import type { PeerMessage } from '../peers/peers.ts';
+import type { MemberRequest } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
@@ -75,10 +76,22 @@ export class LeaderClient {
     this.#options.wake();
   }
 
+  /** Sends an opaque request to another member, without retrying. Calls `done` exactly once. */
+  requestMember({ to, data, timeoutMs }: MemberRequest, done: Done): void {
+    if (this.#isClosed) return done({ kind: 'unknown' });
+    if (data.length > transactionBytesMax)
+      return done({ kind: 'refused', reason: 'too-large', text: 'the request to the member is too large' });
+    if (this.#inFlight.size >= pendingAdminRequestsMax)
+      return done({ kind: 'refused', reason: 'busy', text: 'too many requests wait for other members' });
+    const waiting = { request: { kind: 'member', data }, done, deadlineMs: 0, refused: noLeader } as const;
+    this.#send(to, waiting, timeoutMs);
+    this.#options.wake();
+  }
+
   receive(from: NodeId, id: number, request: LeaderRequest): void {
     const respond = (sent: LeaderResponse): void =>
       this.#options.send(from, { kind: 'leader-response', id, answer: sent });
-    if (this.#options.core.role !== 'leader') return respond(noLeader);
+    if (request.kind !== 'member' && this.#options.core.role !== 'leader') return respond(noLeader);
     this.#options.handle(request, respond);
   }
 
@@ -142,16 +155,17 @@ export class LeaderClient {
     }
   }
 
-  #send(leader: NodeId, waiting: QueuedRequest): void {
-    const { id: from, clock, timings, send, handle } = this.#options;
+  #send(leader: NodeId, waiting: QueuedRequest, timeoutMs = this.#options.timings.forwardTimeoutMs): void {
+    const { id: from, clock, send, handle } = this.#options;
     const { request } = waiting;
     const id = this.#nextId++;
-    this.#inFlight.set(id, { waiting, leader, deadlineMs: clock.nowMs() + timings.forwardTimeoutMs });
+    this.#inFlight.set(id, { waiting, leader, deadlineMs: clock.nowMs() + timeoutMs });
     if (leader === from) handle(request, (response) => this.handleResponse(from, id, response));
     else send(leader, { kind: 'leader-request', from, id, ask: request });
   }
 
   #settle(waiting: QueuedRequest, response: LeaderResponse, by: NodeId): void {
+    if (waiting.request.kind === 'member') return waiting.done(response);
     if (response.kind !== 'refused' || !retryableReasons.has(response.reason) || this.#isClosed)
       return waiting.done(response);
     this.#refusedBy = by;

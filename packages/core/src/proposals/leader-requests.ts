@@ -32,6 +32,7 @@ export interface LeaderRequestServiceOptions
   readonly random: (below: number) => number;
   readonly autopilot?: AutopilotHost;
   readonly onHostRequest?: NodeOptions['onHostRequest'];
+  readonly onMemberRequest?: NodeOptions['onMemberRequest'];
   readonly disk: Pick<DiskHealthMonitor, 'getReport'>;
   readonly enter: (run: () => void) => void;
 }
@@ -60,7 +61,13 @@ export class LeaderRequestService {
   /** The `Consensus` methods that this class implements. */
   get port(): Pick<
     Consensus,
-    'changeMembership' | 'requestLeaderTransfer' | 'members' | 'autopilot' | 'proposeControl' | 'callLeaderHost'
+    | 'changeMembership'
+    | 'requestLeaderTransfer'
+    | 'members'
+    | 'autopilot'
+    | 'proposeControl'
+    | 'callLeaderHost'
+    | 'callMember'
   > {
     return {
       changeMembership: (request, done) => this.#changeMembership(request, done),
@@ -73,6 +80,8 @@ export class LeaderRequestService {
         this.calls.request({ kind: 'autopilot' }, (response) => done(toAutopilotQueryOutcome(response))),
       callLeaderHost: (data, done) =>
         this.calls.request({ kind: 'host', data }, (response) => done(toApplicationRequestOutcome(response))),
+      callMember: (request, done) =>
+        this.calls.requestMember(request, (response) => done(toApplicationRequestOutcome(response))),
       proposeControl: (data, done) => this.#proposeControl(data, done),
     };
   }
@@ -153,11 +162,10 @@ export class LeaderRequestService {
     };
   }
 
-  #callHost(request: Uint8Array, done: (response: LeaderResponse) => void): void {
-    const { onHostRequest, enter } = this.#options;
-    if (onHostRequest === undefined)
-      return done({ kind: 'refused', reason: 'invalid', text: "the leader's host does not accept requests" });
-    onHostRequest(request, (data) => enter(() => done({ kind: 'host', data })));
+  #callHost(handle: NodeOptions['onHostRequest'], request: Uint8Array, done: (response: LeaderResponse) => void): void {
+    if (handle === undefined)
+      return done({ kind: 'refused', reason: 'invalid', text: "the node's host does not accept requests" });
+    handle(request, (data) => this.#options.enter(() => done({ kind: 'host', data })));
   }
 
   #handle(request: LeaderRequest, done: (response: LeaderResponse) => void): void {
@@ -173,7 +181,9 @@ export class LeaderRequestService {
       case 'autopilot':
         return done(this.#getAutopilotState());
       case 'host':
-        return this.#callHost(request.data, done);
+        return this.#callHost(this.#options.onHostRequest, request.data, done);
+      case 'member':
+        return this.#callHost(this.#options.onMemberRequest, request.data, done);
       default:
         return request satisfies never;
     }

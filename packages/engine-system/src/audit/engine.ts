@@ -38,8 +38,16 @@ export const auditEngine: Engine = defineEngine<AuditFact>({
         const keys = await state.keys({ prefix: auditChainHeadsPrefix, limit: nodesPerAuditResponseMax });
         const heads = keys.flatMap((key) => {
           const node = key.slice(auditChainHeadsPrefix.length);
-          return readAuditChainHeads(state, Number(node)).map(({ device, run, sequence, hash, timeMs }) => {
-            return { node, device, run, sequence, hash, time: new Date(timeMs).toISOString() };
+          return readAuditChainHeads(state, Number(node)).map(({ device, run, sequence, hash, timeMs, nodeName }) => {
+            return {
+              node,
+              ...(nodeName === '' ? {} : { node_name: nodeName }),
+              device,
+              run,
+              sequence,
+              hash,
+              time: new Date(timeMs).toISOString(),
+            };
           });
         });
         return { reply: { data: { heads } } };

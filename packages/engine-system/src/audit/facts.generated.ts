@@ -47,6 +47,11 @@ export interface ChainHead {
   /** SHA-256 of the audit line, in base64url. */
   readonly hash: string;
   readonly timeMs: number;
+  /**
+   * Name of the node. A node that rejoins with a new data directory keeps its name, but not its ID.
+   * Requires fact version 4.
+   */
+  readonly nodeName: string;
 }
 export const chainHeadCodec: wire.MessageCodec<ChainHead> = wire.message({
   device: wire.text(1),
@@ -54,6 +59,7 @@ export const chainHeadCodec: wire.MessageCodec<ChainHead> = wire.message({
   sequence: wire.uint(3),
   hash: wire.text(4),
   timeMs: wire.uint(5),
+  nodeName: wire.text(6),
 });
 
 /** Records the head of the hash chain of each of a node's audit devices. */

@@ -9,6 +9,7 @@ import type { ScheduledJobWorker } from '../features/scheduler/scheduled-job-wor
 import type { WorkerPool } from '../request/offload.ts';
 import type { RequestAuditor } from '../request/request-auditor.ts';
 import type { MetricsSource } from '../telemetry/metrics/metric-rows.ts';
+import type { AuditFileStatus } from './open-audit.ts';
 
 interface MeasuredComponents {
   readonly state: StateDb;
@@ -18,6 +19,7 @@ interface MeasuredComponents {
   readonly scrubber: StateScrubber;
   readonly autopilot: AuditedAutopilotHost;
   readonly audit: RequestAuditor;
+  readonly auditFiles: AuditFileStatus;
   readonly offload: WorkerPool;
   readonly sweeper: ExpirySweeper;
   readonly due: ScheduledJobWorker;
@@ -35,6 +37,8 @@ export function createMetricsSource(options: MeasuredComponents): MetricsSource 
     statePendingBytes: () => state.pendingBytes,
     auditQueue: () => audit.waitingCount,
     auditSinkFailures: () => audit.sinkFailures,
+    auditFilesDeleted: options.auditFiles.deletedCount,
+    auditSpace: () => options.auditFiles.monitor.space,
     offloadQueue: () => offload.waitingCount,
     keysSwept: () => sweeper.keysSwept,
     dueWork: () => due.counts,

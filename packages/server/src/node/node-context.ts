@@ -35,6 +35,7 @@ export interface NodeContext {
   readonly wallMs: () => number;
   /** Returns the reason why this node's state is corrupt, or undefined if it is intact. */
   readonly stateCorruption: () => string | undefined;
+  readonly isAuditDiskLow: () => boolean;
   readonly saver: SnapshotSaver;
   readonly restorer: SnapshotRestorer;
   /** Syncs the state to disk and compacts the log up to the synced index. */

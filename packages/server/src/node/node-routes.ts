@@ -87,6 +87,7 @@ async function handleHealth(node: NodeContext, request: ApiRequest): Promise<Api
     replication_dr_mode: 'disabled',
     server_time_utc: Math.floor(node.wallMs() / 1000),
     disk: status.diskSpace?.level ?? 'ok',
+    audit_disk: node.isAuditDiskLow() ? 'low' : 'ok',
     quarantined: isQuarantined,
     membership_status: status.membershipStatus,
     removed_from_cluster: isRemoved,

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { dirname } from 'node:path';
 import type { Engine } from '@lockstep/contract/engine';
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
@@ -14,8 +15,21 @@ import type { StateDb } from '@lockstep/storage/state-db';
 import { createAuditDeviceRoutes } from '../features/audit/device-routes.ts';
 import { AuditChainHeadPublisher } from '../features/audit/head-publisher.ts';
 import { openNodeAuditDevices } from '../features/audit/node-devices.ts';
+import { createClusterAuditSearch } from '../features/audit/cluster-search.ts';
+import type { NodeAuditSearcher } from '../features/audit/node-search.ts';
+import { prepareAuditDevice } from '../features/audit/prepare-device.ts';
+import { AuditSpaceMonitor } from '../features/audit/space-monitor.ts';
+import type { WorkerPool } from '../request/offload.ts';
+
+/** Measurements of this node's audit files. */
+export interface AuditFileStatus {
+  readonly monitor: AuditSpaceMonitor;
+  /** Returns the number of rotated files that retention limits have deleted. */
+  readonly deletedCount: () => number;
+}
 
 export interface AuditSubsystem {
+  readonly auditFiles: AuditFileStatus;
   readonly audit: RequestAuditor;
   readonly auditRoutes: Engine;
   /**
@@ -26,10 +40,12 @@ export interface AuditSubsystem {
 
 /** Opens the node's configured audit devices. Devices enabled through the API are opened once the state is readable. */
 export async function openAudit(options: {
-  readonly config: Pick<NodeConfig, 'audit' | 'auditBounds'>;
+  readonly config: Pick<NodeConfig, 'audit' | 'auditBounds' | 'node'>;
   readonly sealController: SealController;
   readonly state: StateDb;
-  readonly consensus: Pick<ConsensusNode, 'status'>;
+  readonly consensus: Pick<ConsensusNode, 'status' | 'callMember'>;
+  readonly auditSearcher: NodeAuditSearcher;
+  readonly offload: WorkerPool;
   readonly opened: AsyncDisposableStack;
   readonly log: Logger;
   readonly wallMs: () => number;
@@ -37,25 +53,29 @@ export async function openAudit(options: {
   const { config, sealController, state, consensus, opened, log, wallMs } = options;
   const isReadable = (): boolean => !sealController.isSealed && state.integrity.corruption === undefined;
   const auditState = state.mountState(rootNamespace, rootNamespaceMounts.audit);
-  const devices = await openNodeAuditDevices(config.audit, {
-    bounds: config.auditBounds,
-    enabled: () => (isReadable() ? readAuditDevices(auditState) : undefined),
-    log,
-    wallMs,
-  });
+  const enabled = (): ReturnType<typeof readAuditDevices> | undefined =>
+    isReadable() ? readAuditDevices(auditState) : undefined;
+  const devices = await openNodeAuditDevices(config.audit, { bounds: config.auditBounds, enabled, log, wallMs });
   const shownHeaders = (): ReturnType<typeof readAuditedHeaders> =>
     isReadable() ? readAuditedHeaders(auditState) : [];
   const audit = new RequestAuditor({ lines: devices, sealController, auditedHeaders: shownHeaders });
   opened.defer(() => audit.close());
   const fingerprint = (text: string): string => audit.fingerprint(text);
+  const monitor = new AuditSpaceMonitor({ directories: listAuditDirectories(config), log, setTimer });
+  opened.defer(() => monitor.stop());
+  await monitor.measure();
+  options.auditSearcher.open({ configured: config.audit, enabled, fingerprint, offload: options.offload });
+  const search = createClusterAuditSearch(consensus, options.auditSearcher);
   return {
     audit,
-    auditRoutes: createAuditDeviceRoutes({ configured: config.audit, devices, fingerprint, newId: randomUUID }),
+    auditFiles: { monitor, deletedCount: () => devices.deletedFileCount },
+    auditRoutes: createAuditDeviceRoutes({ configured: config.audit, devices, fingerprint, search, newId: randomUUID }),
     startHeadPublisher: (host) => {
       const publisher = new AuditChainHeadPublisher({
         devices,
         host,
         node: consensus.status().id,
+        nodeName: config.node.name,
         isReady: () => isReadable() && consensus.status().raft.leader !== 0,
         setTimer,
         onFault: (error) => logTaskFailure(log, 'audit-heads-publish-failed', error),
@@ -63,4 +83,12 @@ export async function openAudit(options: {
       opened.defer(() => publisher.close());
     },
   };
+}
+
+function listAuditDirectories({ audit, auditBounds }: Pick<NodeConfig, 'audit' | 'auditBounds'>): readonly string[] {
+  const configured = audit.flatMap((device) => {
+    const { target } = prepareAuditDevice(device).sink;
+    return target.kind === 'file' ? [dirname(target.path)] : [];
+  });
+  return auditBounds?.directory === undefined ? configured : [...configured, auditBounds.directory];
 }

@@ -2,13 +2,14 @@ import { randomInt } from 'node:crypto';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { AutopilotHost } from '@lockstep/core/autopilot/autopilot';
 import { type OpenedLog, openLevelLog } from '@lockstep/core/log/level-log';
-import { type ConsensusNode, type NodeOptions, startNode } from '@lockstep/core/node';
+import { type ConsensusNode, startNode } from '@lockstep/core/node';
 import { openGrpcPeers } from '@lockstep/core/peers/grpc-peers';
 import type { PeerEvents } from '@lockstep/core/peers/peers';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import type { NodeConfig } from './config.ts';
 import type { DataDirectory } from '../disk/data-directory.ts';
+import type { PeerRequestHandlers } from './peer-handlers.ts';
 import { version } from '../version.ts';
 import type { DiskMonitoring } from '../disk/node-disk.ts';
 import type { Logger } from '../telemetry/log.ts';
@@ -20,7 +21,7 @@ import { logConsensusEvent } from '../telemetry/consensus-log.ts';
 import { quorumCheckIntervalMs } from '../telemetry/limits.ts';
 import { QuorumLog } from '../telemetry/quorum-log.ts';
 
-interface ConsensusDependencies {
+interface ConsensusDependencies extends PeerRequestHandlers {
   readonly config: NodeConfig;
   readonly log: Logger;
   readonly onFatal: (error: unknown) => void;
@@ -31,7 +32,6 @@ interface ConsensusDependencies {
   readonly directory: DataDirectory;
   readonly disk: DiskMonitoring;
   readonly autopilot: AutopilotHost;
-  readonly onHostRequest: NonNullable<NodeOptions['onHostRequest']>;
   readonly opened: OpenedLog;
   /** Resources opened for the Raft driver, which takes ownership of them when it starts. */
   readonly driverResources: AsyncDisposableStack;
@@ -120,7 +120,8 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     memory: disk.memory,
     onQuarantine: disk.onQuarantine,
     autopilot,
-    onHostRequest: dependencies.onHostRequest,
+    onHostRequest: dependencies.ceremonyHandler.onHostRequest,
+    onMemberRequest: dependencies.auditSearcher.onMemberRequest,
     ...(disk.quarantine === undefined ? {} : { quarantine: disk.quarantine }),
   });
   driverResources.move();

@@ -35,7 +35,6 @@ import {
 import { MountResourceCache } from '../request/mount-resource-cache.ts';
 import { WorkerPool } from '../request/offload.ts';
 import { PendingWrites } from '../apply/pending-writes.ts';
-import { CeremonyRequestHandler } from '../features/seals/ceremony-rpc.ts';
 import { createAutoSeals } from '../features/seals/open-seals.ts';
 import { SealController } from '../apply/seal-controller.ts';
 import { startLeaderJobs } from './leader-jobs.ts';
@@ -46,6 +45,7 @@ import { startKeyManagement } from '../features/seals/start-key-management.ts';
 import { markStateMissing } from '@lockstep/storage/corruption-marker';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
 import { StateScrubber } from '@lockstep/storage/state-scrubber';
+import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-handlers.ts';
 import { registerFeatures } from './register-features.ts';
 import { LoginFailureLog } from '../request/login-failures.ts';
 
@@ -127,12 +127,10 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const diskOptions = { ...diskPaths, config: config.disk, log: log.named('storage'), setTimer, freeBytes };
   const disk = await startDiskMonitoring(diskOptions, opened);
   const autopilot = createAutopilot(components, log);
-  const ceremonyHandler = new CeremonyRequestHandler((error) =>
-    log.named('seal').error('ceremony-fault', toErrorLogFields(error)),
-  );
+  const handlers = createPeerRequestHandlers(log);
   const { consensus, pull } = await openConsensus({
     ...dependencies,
-    onHostRequest: ceremonyHandler.onHostRequest,
+    ...handlers,
     autopilot,
     machine,
     restores: snapshots.restores,
@@ -160,7 +158,7 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const scrubber = createScrubber(components, log);
   opened.defer(() => scrubber.close());
   callbacks.differs = () => scrubber.requestUrgentScrub();
-  return await startServices({ ...dependencies, ...components, ceremonyHandler, pull, consensus, scrubber, autopilot });
+  return await startServices({ ...dependencies, ...components, ...handlers, pull, consensus, scrubber, autopilot });
 }
 
 function createAutopilot({ state, sealController, snapshots }: StateComponents, log: Logger): AuditedAutopilotHost {
@@ -295,7 +293,7 @@ async function openStateDatabase(
   return state;
 }
 
-interface ServiceDependencies {
+interface ServiceDependencies extends PeerRequestHandlers {
   readonly config: NodeConfig;
   readonly state: StateDb;
   readonly snapshots: RestoreServices;
@@ -304,7 +302,6 @@ interface ServiceDependencies {
   readonly pendingWrites: PendingWrites;
   readonly sealController: SealController;
   readonly unsealer: AutoUnsealer;
-  readonly ceremonyHandler: CeremonyRequestHandler;
   readonly consensus: ConsensusNode;
   readonly scrubber: StateScrubber;
   readonly autopilot: AuditedAutopilotHost;
@@ -317,7 +314,8 @@ interface ServiceDependencies {
 async function startServices(dependencies: ServiceDependencies): Promise<RunningNode> {
   const { config, state, pendingWrites, sealController, consensus, log, wallMs, metrics, opened } = dependencies;
   const offload = opened.adopt(new WorkerPool(), (pool) => pool.close());
-  const { audit, auditRoutes, startHeadPublisher } = await openAudit({ ...dependencies, log: log.named('audit') });
+  const auditOptions = { ...dependencies, offload, log: log.named('audit') };
+  const { audit, auditFiles, auditRoutes, startHeadPublisher } = await openAudit(auditOptions);
   const resourceCache = new MountResourceCache((error) => log.error('close-failed', toErrorLogFields(error)));
   opened.defer(() => resourceCache.close());
   const members = { ...config, readBootstrapCa: createBootstrapCaReader(config) };
@@ -339,7 +337,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   dependencies.autopilot.connect(host);
   startHeadPublisher(host);
   const { sweeper, due } = startLeaderJobs({ sealController, consensus, host, log, opened });
-  metrics.watch(createMetricsSource({ ...dependencies, audit, offload, sweeper, due }));
+  metrics.watch(createMetricsSource({ ...dependencies, audit, auditFiles, offload, sweeper, due }));
   registerStateGauges(host, dependencies);
   const node: NodeContext = {
     config,
@@ -354,6 +352,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     log,
     wallMs,
     stateCorruption: () => state.integrity.corruption,
+    isAuditDiskLow: () => auditFiles.monitor.isLow,
     subscriptions: startEventDelivery(host, dependencies),
     ...createSnapshotServices({ ...dependencies, ...dependencies.snapshots, host, setTimer }, members.readBootstrapCa),
     compact: () => compactLog(dependencies),

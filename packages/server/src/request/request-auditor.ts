@@ -1,3 +1,4 @@
+import type { NonHmacKeys } from '@lockstep/audit/audited-data';
 import type { AuditBroker } from '@lockstep/audit/devices';
 import {
   type AuditedCaller,
@@ -11,7 +12,7 @@ import { AuditHasher } from '@lockstep/audit/fingerprint';
 import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import { UnauthenticatedAuditLimiter } from '@lockstep/audit/unauthenticated-limiter';
 import { isListOperation } from '@lockstep/contract/operation';
-import type { Reply } from '@lockstep/contract/engine';
+import type { MountView, Reply } from '@lockstep/contract/engine';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { AuditHeaderConfig } from '@lockstep/engine-system/audit/facts.generated';
@@ -23,7 +24,9 @@ import type { LoginFailure } from './login-failures.ts';
 /** The caller and mount to include in a request's audit line. */
 export interface AuditContext {
   readonly caller: AuditedCaller | undefined;
-  readonly mount: { readonly engine: { readonly kind: string }; readonly view: { readonly path: string } } | undefined;
+  readonly mount:
+    | { readonly engine: { readonly kind: string }; readonly view: Pick<MountView, 'path' | 'auditNonHmacKeys'> }
+    | undefined;
 }
 
 /** The audited fields of a request from a listener or from autopilot. */
@@ -118,11 +121,13 @@ export class RequestAuditor {
     const requestFields = new Map<AuditLineFormat, string>();
     let headers: readonly AuditedHeader[] | undefined;
     let fingerprints: AuditHasher | undefined;
+    let mount: AuditContext['mount'];
     // Retain the HMAC key, so that a request that seals this node can still write its response line.
     const current = (): AuditHasher => (fingerprints ??= this.#currentFingerprints());
     const formatRequest = (context: AuditContext | undefined, form: AuditLineFormat): string => {
       const cached = requestFields.get(form);
       if (cached !== undefined) return cached;
+      mount = context?.mount;
       const caller = context?.caller ?? this.#callers.get(request);
       isUnauthenticated = caller === undefined;
       headers ??= selectHeaders(request, this.#auditedHeaders());
@@ -136,7 +141,9 @@ export class RequestAuditor {
     return {
       request: async (context) => await this.#lines.record('request', (form) => formatRequest(context, form)),
       response: async (reply) =>
-        await this.#lines.record('response', (form) => auditLine(toAuditedResponse(reply), form)),
+        await this.#lines.record('response', (form) =>
+          auditLine(toAuditedResponse(reply, selectNonHmacKeys(mount, isList ? 'list' : 'response')), form),
+        ),
       refusal: async (refusal, login) => {
         // Rate-limit the audit lines of unauthenticated rejections. If the request line was already written, always
         // write the response line too.
@@ -240,7 +247,19 @@ function toAuditedRequest(
     mount:
       context?.mount === undefined ? undefined : { type: context.mount.engine.kind, point: context.mount.view.path },
     headers,
+    nonHmac: selectNonHmacKeys(context?.mount, 'request'),
   };
+}
+
+/** Returns the fields that the mount excludes from hashing, or undefined if there are none. */
+function selectNonHmacKeys(
+  mount: AuditContext['mount'],
+  part: 'request' | 'response' | 'list',
+): NonHmacKeys | undefined {
+  const keys = mount?.view.auditNonHmacKeys?.[part === 'request' ? 'request' : 'response'] ?? [];
+  // In KV version 1, the whole body is the secret.
+  if (mount === undefined || keys.length === 0 || (mount.engine.kind === 'kv-v1' && part !== 'list')) return undefined;
+  return { mountType: mount.engine.kind, keys };
 }
 
 function selectHeaders(
@@ -254,7 +273,10 @@ function selectHeaders(
   });
 }
 
-function toAuditedResponse({ raw, data, auth, lease, wrapped }: Reply): AuditedResponse {
+function toAuditedResponse(
+  { raw, data, auth, lease, wrapped }: Reply,
+  nonHmac: NonHmacKeys | undefined,
+): AuditedResponse {
   const audited = raw === undefined ? data : { content_type: raw.contentType, bytes: raw.body.length };
-  return { kind: 'succeeded', data: audited, auth, leaseId: lease?.id, wrapped };
+  return { kind: 'succeeded', data: audited, auth, leaseId: lease?.id, wrapped, nonHmac };
 }

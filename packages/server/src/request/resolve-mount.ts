@@ -69,6 +69,7 @@ function createBuiltInView(host: Host, mount: FixedMount): MountView {
     options: {},
     defaultLeaseTtlSeconds: (token?.defaultLeaseTtlSeconds ?? 0) || systemLeaseTtlSeconds,
     maxLeaseTtlSeconds: (token?.maxLeaseTtlSeconds ?? 0) || systemLeaseTtlSeconds,
+    auditNonHmacKeys: { request: token?.auditRequestKeys ?? [], response: token?.auditResponseKeys ?? [] },
   };
 }
 

@@ -1,6 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import type { AuditRotationRules } from '@lockstep/audit/file/rotation';
 import {
+  auditFilesTotalBytesDefault,
   devicesMax,
   fileRotationAgeMsMin,
   fileRotationBytesDefault,
@@ -65,7 +66,8 @@ const ageMs = z.union([z.string(), z.number()], ageRule).transform(
 );
 const atLeast = (min: number): z.ZodInt => z.int(`must be a whole number, at least ${min}`).min(min);
 
-const rotationSchema = createConfigSectionSchema({
+const rotationSettingsSchema = createConfigSectionSchema({
+  enabled: booleanSchema.nullish().describe('Set to false if an external tool rotates the file. Default: true.'),
   max_bytes: atLeast(fileRotationBytesMin)
     .default(fileRotationBytesDefault)
     .describe('Size at which the file is rotated.'),
@@ -73,15 +75,43 @@ const rotationSchema = createConfigSectionSchema({
   compress: booleanSchema.nullish().describe('Compress rotated files. Default: true.'),
   keep_files: atLeast(1).optional().describe('Number of rotated files to retain. Default: all.'),
   keep_for: ageMs.optional().describe('Retention period of rotated files, at least 1h. Default: unlimited.'),
-}).transform(
-  (given): AuditRotationRules => ({
-    maxBytes: given.max_bytes,
+  max_total_bytes: atLeast(0)
+    .optional()
+    .describe(
+      'Total size above which the oldest files are deleted, or 0 for no limit. Default: 4 GiB, or no limit if `keep_files` or `keep_for` is set.',
+    ),
+});
+const rotationSchema = rotationSettingsSchema.transform(withConfigErrors(readRotation));
+
+function readRotation(given: z.output<typeof rotationSettingsSchema>): AuditRotationRules | 'disabled' {
+  const { enabled, max_bytes: maxBytes, ...optional } = given;
+  if (enabled === false) {
+    if (maxBytes !== fileRotationBytesDefault || Object.keys(optional).length > 0)
+      rejectConfigValue([], 'must have no other keys if enabled is false');
+    return 'disabled';
+  }
+  // The default size limit must not shorten a retention that the operator has configured.
+  const hasRetention = given.keep_files !== undefined || given.keep_for !== undefined;
+  const totalBytes = given.max_total_bytes ?? (hasRetention ? 0 : Math.max(auditFilesTotalBytesDefault, 2 * maxBytes));
+  if (totalBytes !== 0 && totalBytes < 2 * maxBytes)
+    rejectConfigValue(['max_total_bytes'], `must be 0, or at least twice max_bytes (${2 * maxBytes})`);
+  return {
+    maxBytes,
     maxAgeMs: given.max_age,
     compress: given.compress ?? true,
     keepFiles: given.keep_files,
     keepMs: given.keep_for,
-  }),
-);
+    // Reserve room for the current file.
+    keepBytes: totalBytes === 0 ? undefined : totalBytes - maxBytes,
+  };
+}
+
+/** Returns the rotation rules for a `rotate` setting, which may be absent. */
+function resolveRotation(rotate: z.output<typeof rotationSchema> | undefined): AuditRotationRules | undefined {
+  const rules = rotate ?? rotationSchema.parse({});
+  if (rules === 'disabled') return undefined;
+  return rotate === undefined ? { ...rules, isDefault: true } : rules;
+}
 
 const deviceSchema = createConfigSectionSchema({
   type: z
@@ -96,7 +126,9 @@ const deviceSchema = createConfigSectionSchema({
     .record(z.string(), z.unknown(), 'must be an object')
     .optional()
     .describe('Device options, as in Vault. A value of the form `file://PATH` is read from that file.'),
-  rotate: rotationSchema.optional().describe('Rotation and retention. File devices only. Default: no rotation.'),
+  rotate: rotationSchema
+    .optional()
+    .describe('Rotation and retention. File devices only. Default: rotate at 256 MiB and retain 4 GiB.'),
 });
 
 /** Returns the schema of the `audit` setting. Paths are relative to the configuration file `file`. */
@@ -131,7 +163,7 @@ export function createAuditApiRestrictionsSchema(file: string): z.ZodType<AuditA
     directory,
     addresses,
     allowsPrefix: allow_prefix,
-    rotation: rotate,
+    rotation: resolveRotation(rotate),
   }));
 }
 
@@ -147,7 +179,10 @@ function readDevice(file: string, given: z.output<typeof deviceSchema>): AuditDe
     const path =
       given.path ?? (device.options?.['file_path'] || rejectConfigValue(['path'], 'must be a non-empty string'));
     if (path === 'stdout' && rotate !== undefined) rejectConfigValue(['rotate'], 'must not be given for stdout');
-    device = { ...device, path: path === 'stdout' ? path : resolve(dirname(file), path), rotation: rotate };
+    device =
+      path === 'stdout'
+        ? { ...device, path }
+        : { ...device, path: resolve(dirname(file), path), rotation: resolveRotation(rotate) };
   } else if ((given.path ?? rotate) !== undefined)
     rejectConfigValue([], 'may have path and rotate only if its type is file');
   try {

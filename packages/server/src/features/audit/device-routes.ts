@@ -15,6 +15,7 @@ import { auditDevicesKey, readAuditDevices } from '@lockstep/engine-system/audit
 import { mountDescriptionLengthMax, auditDevicesMax } from '@lockstep/engine-system/limits';
 import { caBundleLengthMax } from '@lockstep/x509/untrusted-key';
 import type { AuditDeviceConfig } from './audit-config.ts';
+import type { ClusterAuditSearch } from './cluster-search.ts';
 import type { NodeAuditDevices } from './node-devices.ts';
 import { createAuditQueryRoute } from './query-route.ts';
 import { formatAuditDeviceOptions } from './prepare-device.ts';
@@ -25,6 +26,7 @@ export interface AuditRouteOptions {
   readonly devices: Pick<NodeAuditDevices, 'try'>;
   /** Returns the HMAC that replaces a value in the audit log. It is the same on all devices and nodes. */
   readonly fingerprint: (text: string) => string;
+  readonly search: ClusterAuditSearch;
   readonly newId: () => string;
 }
 
@@ -41,7 +43,7 @@ export function createAuditDeviceRoutes(options: AuditRouteOptions): Engine {
       enableRoute(options),
       disableRoute(options),
       hashRoute(options),
-      createAuditQueryRoute(options),
+      createAuditQueryRoute(options.search),
     ],
     apply: () => {
       throw new Error('invariant broken: audit facts must be applied by the audit mount');

@@ -33,6 +33,7 @@ test('publishes each new head once, retries after an unknown outcome, and publis
       },
     },
     node: 1,
+    nodeName: 'node-1',
     isReady: () => true,
     setTimer: (_, run) => {
       tick = run;

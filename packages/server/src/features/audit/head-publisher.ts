@@ -9,6 +9,7 @@ export interface AuditChainHeadPublisherOptions {
   readonly host: Pick<Host, 'record' | 'mounts' | 'factVersion' | 'restoredIndex'>;
   /** This node's id. */
   readonly node: number;
+  readonly nodeName: string;
   /** Returns whether a transaction can be recorded: the node is unsealed and knows a leader. */
   readonly isReady: () => boolean;
   readonly setTimer: (ms: number, run: () => void) => () => void;
@@ -65,10 +66,11 @@ export class AuditChainHeadPublisher {
     // Flush the audit logs first, so that a published hash never refers to a line lost in a power failure.
     await devices.sync();
     if (!this.#options.isReady()) return;
-    const chainHeads = heads.map(({ device, run, sequence, hash, timeMs }): ChainHead => {
-      return { device, run, sequence, hash, timeMs };
-    });
     const { factVersion, restoredIndex } = host;
+    const nodeName = factVersion >= 4 ? this.#options.nodeName : '';
+    const chainHeads = heads.map(({ device, run, sequence, hash, timeMs }): ChainHead => {
+      return { device, run, sequence, hash, timeMs, nodeName };
+    });
     const fact = auditFacts.encode({ type: 'chainHeadsReported', node, heads: chainHeads });
     const facts = [{ mount: host.mounts.audit, factVersion, fact }];
     const transaction = encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex });

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { type AuditDevice, AuditBroker } from '@lockstep/audit/devices';
+import type { DeletedAuditFile } from '@lockstep/audit/file/rotated-files';
 import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import { type AuditLineType, AuditTrail, type AuditChainHead } from '@lockstep/audit/trail';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -63,6 +64,11 @@ export class NodeAuditDevices {
 
   get failures(): { readonly request: number; readonly response: number } {
     return this.#all.failures;
+  }
+
+  /** Number of rotated files that retention limits have deleted since the process started. */
+  get deletedFileCount(): number {
+    return this.#opener.deletedFileCount;
   }
 
   get waitingCount(): number {
@@ -190,6 +196,7 @@ export class NodeAuditDevices {
 
 /** Opens audit devices from their configuration. */
 class DeviceOpener {
+  deletedFileCount = 0;
   readonly #options: Pick<NodeAuditDevicesOptions, 'log' | 'wallMs'>;
   readonly #failures: SinkFailureLog;
 
@@ -204,7 +211,13 @@ class DeviceOpener {
     const { sink: prepared, form, prefix } = prepareAuditDevice(config);
     const onFailure = (error: unknown): void =>
       log.error('audit-not-rotated', { device: name, ...toErrorLogFields(error) });
-    const sink = await prepared.open({ wallMs, rotation, onFailure });
+    const onDeleted = (file: DeletedAuditFile): void => {
+      this.deletedFileCount++;
+      log.warn('audit-file-deleted', { device: name, file: file.name, limit: file.limit });
+      // The trail reports its own write failures.
+      trail.record('response', formatDeletion(name, file)).catch(() => undefined);
+    };
+    const sink = await prepared.open({ wallMs, rotation, onFailure, onDeleted });
     const trail = new AuditTrail({
       sink,
       prefix,
@@ -214,6 +227,13 @@ class DeviceOpener {
     });
     return { name, form, trail };
   }
+}
+
+/** Formats the audit line that records the deletion of a rotated file in the device's own hash chain. */
+function formatDeletion(device: string, { name, limit }: DeletedAuditFile): string {
+  const path = `sys/audit/${device}/${name}`;
+  const request = { id: randomUUID(), operation: 'delete', namespace: { id: 'root' }, path, data: { limit } };
+  return `"auth":{"display_name":"audit-retention"},"request":${JSON.stringify(request)},"response":{}`;
 }
 
 /** Converts the record of a device enabled through the API to a device configuration for this node. */

@@ -1,17 +1,11 @@
-import type { AuditLineFormat } from '@lockstep/audit/line-format';
-import { formatAuditedAction } from '@lockstep/audit/query-trail';
 import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { parseDuration } from '@lockstep/contract/duration';
-import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { fieldError } from '@lockstep/contract/errors';
 import { type FieldValues, integerField, textField } from '@lockstep/contract/fields';
 import type { AuditFact } from '@lockstep/engine-system/audit/facts.generated';
-import { readAuditDevices } from '@lockstep/engine-system/audit/records';
 import { auditSearchPageSizeDefault, auditSearchPageSizeMax } from '../../limits.ts';
-import type { AuditDeviceConfig } from './audit-config.ts';
-import { toAuditDeviceConfig } from './node-devices.ts';
-import { prepareAuditDevice } from './prepare-device.ts';
-import type { AuditSearch, AuditSearchResult } from './search-audit.ts';
-import { AuditSearchQueue } from './search-queue.ts';
+import type { ClusterAuditSearch } from './cluster-search.ts';
+import type { AuditSearch } from './search-audit.ts';
 
 const route = createRouteFactory<AuditFact>();
 
@@ -34,73 +28,33 @@ const fields = {
     min: 1,
     max: auditSearchPageSizeMax,
   }),
-  after: textField({ description: 'Value of next from the previous page', max: 128 }),
-  device: textField({ description: "File audit device to search; defaults to this node's first", max: 128 }),
+  after: textField({ description: 'Value of next from the previous page' }),
+  node: textField({ description: 'Name or id of the only node to search; defaults to all nodes', max: 128 }),
+  device: textField({ description: "File audit device to search; defaults to each node's first", max: 128 }),
 } as const;
 
-/** Creates the `sys/audit-query` route, which searches one file audit device of the node that receives the request. */
-export function createAuditQueryRoute(options: {
-  readonly configured: readonly AuditDeviceConfig[];
-  readonly fingerprint: (text: string) => string;
-}): Route<AuditFact> {
-  const queue = new AuditSearchQueue();
+/** Creates the `sys/audit-query` route, which searches one file audit device on each node. */
+export function createAuditQueryRoute(search: ClusterAuditSearch): Route<AuditFact> {
   return route({
     operation: 'read',
     path: 'audit-query',
-    summary: "Search this node's audit log, newest first",
+    summary: 'Search the audit logs of all nodes, newest first',
     needsSudo: true,
     fields,
     handle: async (call, input) => {
-      const { name, path, form } = findFileDevice(
-        [...options.configured, ...listEnabledDevices(call)],
-        emptyToUndefined(input.device),
-      );
-      const formatAccessor = form.showsAccessors ? (accessor: string) => accessor : options.fingerprint;
-      const search: AuditSearch = { path, query: buildQuery(call, input, formatAccessor) };
-      const module = new URL('./search-audit.ts', import.meta.url);
-      const response = await queue.run(() => {
-        if (call.signal.aborted)
-          throw new LockstepError('deadline-exceeded', 'timed out waiting for other audit searches: try again');
-        return call.offload<AuditSearchResult>({ module, exportName: 'searchAudit', argument: search });
-      });
-      if (response.kind === 'refused') throw new LockstepError(response.code, response.message);
-      const { actions, next = '' } = response.page;
-      return { reply: { data: { device: `${name}/`, requests: actions.map(formatAuditedAction), next } } };
+      const [node, device] = [emptyToUndefined(input.node), emptyToUndefined(input.device)];
+      return { reply: await search(call, { node, device, query: buildQuery(call, input) }) };
     },
   });
 }
 
-function listEnabledDevices({ state }: Call): readonly AuditDeviceConfig[] {
-  return readAuditDevices(state).map((record) => toAuditDeviceConfig(record, undefined));
-}
-
-function findFileDevice(
-  devices: readonly AuditDeviceConfig[],
-  input: string | undefined,
-): { readonly name: string; readonly path: string; readonly form: AuditLineFormat } {
-  const wanted = input?.replace(/\/$/, '');
-  for (const device of devices) {
-    const { name = 'file' } = device;
-    if (wanted !== undefined && name !== wanted) continue;
-    const { sink, form } = prepareAuditDevice(device);
-    if (sink.target.kind === 'file') return { name, path: sink.target.path, form };
-  }
-  if (wanted !== undefined) throw fieldError('device', 'must be an audit device that is a file');
-  throw new LockstepError('failed-precondition', 'this node has no file audit device to search');
-}
-
-function buildQuery(
-  call: Call,
-  input: FieldValues<typeof fields>,
-  formatAccessor: (accessor: string) => string,
-): AuditSearch['query'] {
+function buildQuery(call: Call, input: FieldValues<typeof fields>): AuditSearch['query'] {
   const { operation, since, until, limit } = input;
-  const accessor = emptyToUndefined(input.accessor);
   return {
     path: emptyToUndefined(input.path)?.replace(/^\/+/, ''),
     // Vault's audit format calls a write `update`.
     operation: operation === 'write' ? 'update' : operation,
-    accessor: accessor === undefined || accessor.startsWith('hmac-sha256:') ? accessor : formatAccessor(accessor),
+    accessor: emptyToUndefined(input.accessor),
     entity: emptyToUndefined(input.entity_id),
     displayName: emptyToUndefined(input.display_name),
     sinceMs: parseTimeMs('since', since, call.now),

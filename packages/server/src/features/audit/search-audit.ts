@@ -1,6 +1,6 @@
 import { type AuditActionsPage, listNewestAuditedActions, type AuditPageQuery } from '@lockstep/audit/newest-actions';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
-import { auditSearchTimeoutMs } from '../../limits.ts';
+import { auditSearchPageCharsMax, auditSearchTextLengthMax, auditSearchTimeoutMs } from '../../limits.ts';
 
 export interface AuditSearch {
   readonly path: string;
@@ -18,11 +18,32 @@ export type AuditSearchResult =
 export async function searchAudit({ path, query }: AuditSearch): Promise<AuditSearchResult> {
   const signal = AbortSignal.timeout(auditSearchTimeoutMs);
   try {
-    return { kind: 'page', page: await listNewestAuditedActions(path, { ...query, signal }) };
+    return { kind: 'page', page: limitPageSize(await listNewestAuditedActions(path, { ...query, signal })) };
   } catch (error) {
     if (error instanceof LockstepError) return { kind: 'refused', code: error.code, message: error.message };
     if (!signal.aborted) throw error;
     const message = 'the audit search timed out: narrow the query, or run lockstep audit query on the files';
     return { kind: 'refused', code: 'deadline-exceeded', message };
   }
+}
+
+/** Truncates long paths and errors, and moves the actions that exceed the size limit to the next page. */
+function limitPageSize(page: AuditActionsPage): AuditActionsPage {
+  const actions = page.actions.map((action) => ({
+    ...action,
+    path: action.path.slice(0, auditSearchTextLengthMax),
+    error: action.error.slice(0, auditSearchTextLengthMax),
+  }));
+  let chars = 0;
+  for (const [index, action] of actions.entries()) {
+    chars += JSON.stringify(action).length;
+    if (index > 0 && chars > auditSearchPageCharsMax)
+      return {
+        actions: actions.slice(0, index),
+        cursors: page.cursors.slice(0, index),
+        reachedMs: Date.parse(action.time),
+        next: page.cursors[index],
+      };
+  }
+  return { ...page, actions };
 }

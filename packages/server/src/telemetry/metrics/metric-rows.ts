@@ -12,6 +12,9 @@ export interface MetricsSource {
   readonly statePendingBytes: () => number;
   readonly auditQueue: () => number;
   readonly auditSinkFailures: () => { readonly request: number; readonly response: number };
+  readonly auditFilesDeleted: () => number;
+  /** Returns the space on the fullest audit volume, or undefined if the node writes no audit file. */
+  readonly auditSpace: () => Pick<DiskSpace, 'freeBytes' | 'warnBytes'> | undefined;
   readonly offloadQueue: () => number;
   readonly keysSwept: () => number;
   readonly dueWork: () => { readonly done: number; readonly failed: number; readonly running: number };
@@ -26,8 +29,7 @@ export type MetricDefinition = readonly [name: string, help: string, value: () =
 
 /** Returns the node's counters, which start at 0 with each process. */
 export function defineCounters(source: MetricsSource): readonly MetricDefinition[] {
-  const { status, auditSinkFailures } = source;
-  const sinkFailures = (): number => auditSinkFailures().request + auditSinkFailures().response;
+  const { status } = source;
   return [
     ['lockstep_raft_committed_entries_total', 'Committed log entries', () => status().committedEntries],
     ['lockstep_raft_elections_total', 'Elections started by this node', () => status().electionsStarted],
@@ -58,7 +60,7 @@ export function defineCounters(source: MetricsSource): readonly MetricDefinition
     ],
     ['lockstep_state_scrubbed_bytes_total', 'Bytes read by integrity scans of the state', source.scrubbedBytes],
     ['lockstep_log_disk_stalls_total', 'Stalled log writes', () => status().diskStalls],
-    ['lockstep_audit_sink_failures_total', 'Audit lines that a sink failed to write', sinkFailures],
+    ...auditCounters(source),
     ...autopilotCounters(source),
     [
       'lockstep_scheduled_jobs_completed_total',
@@ -68,6 +70,14 @@ export function defineCounters(source: MetricsSource): readonly MetricDefinition
     ['lockstep_scheduled_jobs_failed_total', 'Failed attempts at scheduled jobs', () => source.dueWork().failed],
     ['lockstep_swept_keys_total', 'Expired keys removed from the state', source.keysSwept],
     ['vault_raft_apply', 'Alias of lockstep_raft_committed_entries_total', () => status().committedEntries],
+  ];
+}
+
+function auditCounters({ auditSinkFailures, auditFilesDeleted }: MetricsSource): readonly MetricDefinition[] {
+  const sinkFailures = (): number => auditSinkFailures().request + auditSinkFailures().response;
+  return [
+    ['lockstep_audit_sink_failures_total', 'Audit lines that a sink failed to write', sinkFailures],
+    ['lockstep_audit_files_deleted_total', 'Rotated audit files deleted by a retention limit', auditFilesDeleted],
     [
       'vault_audit_log_request_failure',
       'Audit request lines that a sink failed to write',
@@ -188,6 +198,16 @@ function diskGauges(source: MetricsSource): readonly MetricDefinition[] {
     ['lockstep_disk_free_bytes', 'Free space on the data disk', () => space()?.freeBytes ?? 0],
     ['lockstep_disk_warn_bytes', 'Free space below which the disk is reported as low', () => space()?.warnBytes ?? 0],
     ['lockstep_disk_stop_bytes', 'Free space below which client writes are rejected', () => space()?.stopBytes ?? 0],
+    [
+      'lockstep_audit_disk_free_bytes',
+      'Free space on the fullest audit volume; NaN without a file device',
+      () => source.auditSpace()?.freeBytes ?? Number.NaN,
+    ],
+    [
+      'lockstep_audit_disk_warn_bytes',
+      'Free space below which that audit volume is reported as low',
+      () => source.auditSpace()?.warnBytes ?? Number.NaN,
+    ],
     ['lockstep_disk_level', '0 ok, 1 low, 2 full, 3 exhausted', () => levels.indexOf(space()?.level ?? 'ok')],
     [
       'lockstep_state_corrupt',

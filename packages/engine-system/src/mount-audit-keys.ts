@@ -1,0 +1,38 @@
+import type { Call } from '@lockstep/contract/engine';
+import { fieldError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import { type FieldSpec, listField } from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
+import { isSecretField } from '@lockstep/contract/secret-fields';
+import type { MountAuditSettings } from './facts.ts';
+import { auditNonHmacKeyLengthMax, auditNonHmacKeysMax } from './limits.ts';
+
+export const auditNonHmacKeysField: FieldSpec<readonly string[] | undefined> = listField({
+  description: 'Fields that the audit log records without hashing; fields that hold secrets are rejected',
+  max: auditNonHmacKeysMax,
+  elementMax: auditNonHmacKeyLengthMax,
+});
+
+/**
+ * Returns a mount's audit settings after applying those in `config`.
+ *
+ * @throws {LockstepError} `invalid-input` if a listed field holds a secret, or `failed-precondition` before fact version 4.
+ */
+export function updateAuditNonHmacKeys(
+  call: Pick<Call, 'factVersion'>,
+  mount: MountAuditSettings & { readonly kind: string },
+  config: JsonObject,
+): MountAuditSettings {
+  const parse = (name: string): readonly string[] | undefined => {
+    if (config[name] === undefined || config[name] === null) return undefined;
+    const keys = auditNonHmacKeysField.parse(name, config[name]) ?? [];
+    if (keys.length > 0) requireFactVersion(call, 4, name);
+    const secret = keys.find((key) => isSecretField(mount.kind, key));
+    if (secret !== undefined) throw fieldError(name, `must not include "${secret}", because that field holds a secret`);
+    return keys;
+  };
+  return {
+    auditRequestKeys: parse('audit_non_hmac_request_keys') ?? mount.auditRequestKeys,
+    auditResponseKeys: parse('audit_non_hmac_response_keys') ?? mount.auditResponseKeys,
+  };
+}
