@@ -42,6 +42,10 @@ export const systemTests: Tasks = {
   },
   upgrade: { file: 'test/faults/upgrade/main.ts', summary: 'Upgrade a cluster of the previous build under load' },
   bootstrap: { file: 'test/faults/bootstrap/main.ts', summary: 'Bootstrap three nodes from a cluster file' },
+  operations: {
+    file: 'test/faults/operations/main.ts',
+    summary: "Run a cluster's life cycle on the packaged build (needs haproxy)",
+  },
   clients: { file: 'test/compatibility/clients/main.ts', summary: 'Run real Vault clients' },
   differential: {
     file: 'test/compatibility/differential/main.ts',

@@ -1,6 +1,9 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { DynamicTestNode } from '../support/dynamic-cluster.fixture.ts';
+
+interface ControlledNode {
+  readonly process: { readonly start: () => void; readonly stop: () => Promise<void> };
+}
 
 /** An HTTP server that replaces `systemctl` in documentation tests: /start/NAME, /stop/NAME and /restart/NAME. */
 export interface NodeControlServer {
@@ -9,8 +12,8 @@ export interface NodeControlServer {
 }
 
 /** Starts a server through which documentation commands start and stop test nodes. */
-export async function startNodeControlServer(getNode: (name: string) => DynamicTestNode): Promise<NodeControlServer> {
-  const act = async (verb: string | undefined, { process }: DynamicTestNode): Promise<void> => {
+export async function startNodeControlServer(getNode: (name: string) => ControlledNode): Promise<NodeControlServer> {
+  const act = async (verb: string | undefined, { process }: ControlledNode): Promise<void> => {
     if (verb !== 'start') await process.stop();
     if (verb !== 'stop') process.start();
   };

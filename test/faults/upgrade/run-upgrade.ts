@@ -23,7 +23,7 @@ interface UpgradeOptions {
 
 interface Run extends UpgradeOptions {
   readonly cluster: DevCluster;
-  readonly load: WriteWorkload;
+  readonly load: WriteWorkload<DevNode>;
 }
 
 /** Runs the upgrade scenario. Throws if a guarantee in docs/operations/upgrade.md is violated. */

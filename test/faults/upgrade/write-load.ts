@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isObject } from '@lockstep/contract/fields';
-import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 
 const writersPerNode = 2;
 /** Pause between a client's writes, which leaves CPU time for starting nodes. */
@@ -10,25 +10,43 @@ const valuesRead = 50;
 const pageSize = 5_000;
 const progressWithinMs = 60_000;
 
+/** A node or a load balancer. */
+export interface WriteTarget {
+  readonly name: string;
+  readonly process: { readonly isRunning: boolean };
+}
+
+interface WriteTargets<Target> {
+  readonly nodes: readonly Target[];
+  readonly call: (
+    node: Target,
+    method: string,
+    path: string,
+    body?: { readonly [name: string]: unknown },
+  ) => Promise<AdminResponse>;
+}
+
 /** An acknowledged write, with timestamps from `performance.now()`. */
 export interface AcknowledgedWrite {
   readonly key: string;
-  readonly node: DevNode;
+  readonly node: WriteTarget;
   readonly sentMs: number;
   readonly acknowledgedMs: number;
 }
 
 /** Continuously writes new secrets through every node, without retries. */
-export class WriteWorkload {
+export class WriteWorkload<Target extends WriteTarget = WriteTarget> {
   readonly acknowledged: AcknowledgedWrite[] = [];
   /** Failed writes by HTTP status. 0 means no response: the node was down. */
   readonly failures: Map<number, number> = new Map();
-  readonly #cluster: DevCluster;
+  readonly #cluster: WriteTargets<Target>;
+  readonly #pauseMs: number;
   readonly #writers: readonly Promise<void>[];
   #sent = 0;
   #isRunning = true;
 
-  constructor(cluster: DevCluster) {
+  constructor(cluster: WriteTargets<Target>, writePauseMs: number = pauseMs) {
+    this.#pauseMs = writePauseMs;
     this.#cluster = cluster;
     this.#writers = cluster.nodes.flatMap((node) => Array.from({ length: writersPerNode }, () => this.#write(node)));
   }
@@ -45,10 +63,14 @@ export class WriteWorkload {
   }
 
   /** Looks for each write in every node's list of secrets, and reads a sample. Throws if one is not as expected. */
-  async verify(writes: readonly AcknowledgedWrite[], expected: 'present' | 'absent'): Promise<void> {
+  async verify(
+    writes: readonly AcknowledgedWrite[],
+    expected: 'present' | 'absent',
+    nodes: readonly Target[] = this.#cluster.nodes,
+  ): Promise<void> {
     assert(writes.length > 0, 'there are no writes to verify');
     const sample = writes.filter((_, at) => at % Math.ceil(writes.length / valuesRead) === 0);
-    for (const node of this.#cluster.nodes) {
+    for (const node of nodes) {
       const listed = await this.#list(node);
       const wrong = writes.map(({ key }) => key).filter((key) => listed.has(key) !== (expected === 'present'));
       assert(wrong.length === 0, `${wrong.length} writes are not ${expected} on ${node.name}, such as ${wrong[0]}`);
@@ -64,7 +86,7 @@ export class WriteWorkload {
     await Promise.all(this.#writers);
   }
 
-  async #list(node: DevNode): Promise<ReadonlySet<string>> {
+  async #list(node: Target): Promise<ReadonlySet<string>> {
     const keys: string[] = [];
     for (;;) {
       const path = `secret/metadata/load?list=true&limit=${pageSize}&after=${keys.at(-1) ?? ''}`;
@@ -77,7 +99,7 @@ export class WriteWorkload {
     }
   }
 
-  async #write(node: DevNode): Promise<void> {
+  async #write(node: Target): Promise<void> {
     while (this.#isRunning) {
       const [key, sentMs] = [`key-${this.#sent++}`, performance.now()];
       const { status } = await this.#cluster
@@ -85,7 +107,7 @@ export class WriteWorkload {
         .catch(() => ({ status: 0 }));
       if (status === 200) this.acknowledged.push({ key, node, sentMs, acknowledgedMs: performance.now() });
       else this.failures.set(status, (this.failures.get(status) ?? 0) + 1);
-      await pause(pauseMs);
+      await pause(this.#pauseMs);
     }
   }
 }

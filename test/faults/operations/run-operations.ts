@@ -1,0 +1,261 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect } from 'node:tls';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
+import { pollUntil } from '../../support/wait.ts';
+import { type AcknowledgedWrite, type WriteTarget, WriteWorkload } from '../upgrade/write-load.ts';
+import type { Machine } from './machine.ts';
+import {
+  configureCluster,
+  configureInvitedNode,
+  issueCertificate,
+  openSite,
+  readCodeBlocks,
+  type Site,
+} from './site.ts';
+
+const waitMs = 120_000;
+const writePauseMs = 150;
+const login = 'printf %s "$MIA_PASSWORD" | lockstep login -method=userpass username=mia password=-';
+
+interface OperationsOptions {
+  /** The output folder of `npm run package`. */
+  readonly packages: string;
+  readonly directory: string;
+  readonly report: (line: string) => void;
+}
+
+interface Run extends Site {
+  readonly load: WriteWorkload;
+  /** The installation of this build. */
+  readonly current: string;
+}
+
+/**
+ * Runs the documented procedures in order, while clients write through the load balancer. Throws if a command fails, an
+ * acknowledged write is missing, a write survives a restore that must undo it, or a node logs an error.
+ */
+export async function runOperations({ packages, directory, report }: OperationsOptions): Promise<void> {
+  await using resources = new AsyncDisposableStack();
+  const site = await openSite(directory, resources);
+  const current = await install(site, packages);
+  const load = await startFirstCluster(site);
+  resources.defer(() => load.stop());
+  const run = { ...site, load, current };
+  const finishStep = async (name: string): Promise<void> => {
+    await load.progress();
+    const failures = [...load.failures].map(([status, count]) => `${count} with ${status || 'no response'}`);
+    report(`${name}; ${load.acknowledged.length} writes acknowledged, failed: ${failures.join(', ') || 'none'}`);
+  };
+  await finishStep('installed three nodes');
+  await renewCertificates(run);
+  await finishStep('renewed the certificates');
+  await replaceNode(run);
+  await finishStep('replaced node-1 with node-4');
+  await upgrade(run);
+  await finishStep('upgraded');
+  await recoverAdminPolicy(run);
+  await finishStep('recovered the admin policy');
+  const { saved, undone } = await loseCluster(run);
+  const lostMs = performance.now();
+  await restoreOnNewNodes(run);
+  await finishStep('restored the lost cluster on node-5 to node-7');
+  await addNode(run);
+  await finishStep('added node-8');
+  await load.stop();
+  const retained = [...saved, ...load.acknowledged.filter(({ sentMs }) => sentMs > lostMs)];
+  await load.verify(retained, 'present', listRunning(run).map(toTarget));
+  await load.verify(undone, 'absent', listRunning(run).map(toTarget));
+  report(`every node has ${retained.length} writes, and none of the ${undone.length} between snapshot and loss`);
+  await checkHealth(run);
+  for (const machine of listRunning(run)) await machine.stop();
+  const journal = site.machines.flatMap((machine) => machine.journal);
+  assert.deepEqual(
+    site.machines.flatMap(({ badExits }) => badExits),
+    [],
+  );
+  assert.deepEqual(
+    journal.filter((line) => !/"level":"(info|warn)"/.test(line)),
+    [],
+  );
+  const warnings = journal.filter((line) => line.includes('"level":"warn"')).map((line) => JSON.parse(line).event);
+  report(`no error in ${journal.length} log lines; warnings: ${[...new Set(warnings)].join(', ') || 'none'}`);
+}
+
+/**
+ * Installs the archive twice, and returns the folder of the unmodified copy. The machines start with the other copy,
+ * whose fact version is lowered so that it stands for the previous release.
+ */
+async function install(site: Site, packages: string): Promise<string> {
+  const [previous, current] = [join(site.directory, 'previous'), join(site.directory, 'current')];
+  const machine = site.getMachine('node-1');
+  for (const folder of [previous, current]) {
+    machine.installation = folder;
+    await site.run(machine, `cd '${packages}'\n${readCodeBlocks('install.md', 'From the archive').join('')}`);
+  }
+  const file = join(previous, 'node_modules/@lockstep/contract/src/fact-version.js');
+  const [text, declaration] = [readFileSync(file, 'utf8'), `newestFactVersion = ${newestFactVersion};`];
+  assert(text.includes(declaration));
+  writeFileSync(file, text.replace(declaration, `newestFactVersion = ${newestFactVersion - 1};`));
+  for (const one of site.machines) one.installation = previous;
+  return current;
+}
+
+/** Starts three nodes from the example cluster file, and then the load. */
+async function startFirstCluster(site: Site): Promise<WriteWorkload> {
+  const [example = ''] = readCodeBlocks('cluster-file.md', 'Declarative configuration');
+  const resources = example.replaceAll(/kubernetes\.default\.svc|db\.example\.com:5432/g, '127.0.0.1:1');
+  await startCluster(site, site.machines.slice(0, 3), resources);
+  const token = await site.run(
+    site.getMachine('node-1'),
+    `{ until ${login}; do sleep 1; done
+    lockstep secrets enable -path=secret kv-v2
+    echo 'path "secret/*" { capabilities = ["create", "read", "list"] }' | lockstep policy write load -; } >&2
+    lockstep token create -orphan -policy=load -field=token`,
+  );
+  const call = (target: WriteTarget, method: string, path: string, body?: { readonly [name: string]: unknown }) =>
+    sendAdminRequest({
+      address: target.name,
+      caFile: site.caFile,
+      token: token.trim(),
+      method,
+      path,
+      ...(body && { body }),
+    });
+  return new WriteWorkload({ nodes: [toTarget(site)], call }, writePauseMs);
+}
+
+function toTarget({ address }: { readonly address: string }): WriteTarget {
+  return { name: address, process: { isRunning: true } };
+}
+
+function listRunning({ machines }: Site): readonly Machine[] {
+  return machines.filter(({ isRunning }) => isRunning);
+}
+
+async function startCluster(site: Site, machines: readonly Machine[], resources: string): Promise<void> {
+  await configureCluster(site, machines, resources);
+  for (const machine of machines) machine.start();
+  const hasLogged = (event: string) => (machine: Machine) => machine.journal.some((line) => line.includes(event));
+  const isReady = (): boolean =>
+    machines.some(hasLogged('"first-start-done"')) && machines.every(hasLogged('"unsealed"'));
+  assert(await pollUntil(waitMs, isReady), 'the cluster did not start');
+}
+
+/** Overwrites the certificates. One node gets SIGHUP, and the others notice the change. No write may fail. */
+async function renewCertificates(run: Run): Promise<void> {
+  const failures = new Map(run.load.failures);
+  for (const machine of listRunning(run)) await issueCertificate(run, machine, 'renewed');
+  run.getMachine('node-2').reload();
+  for (const port of listRunning(run).flatMap(({ ports }) => [ports.http, ports.grpc])) {
+    const isRenewed = async (): Promise<boolean> => {
+      const socket = connect({
+        host: '127.0.0.1',
+        port,
+        ca: readFileSync(run.caFile),
+        ALPNProtocols: ['h2', 'http/1.1'],
+      });
+      await once(socket, 'secureConnect');
+      const { subject } = socket.getPeerCertificate();
+      socket.destroy();
+      return subject.CN === 'renewed';
+    };
+    assert(await pollUntil(waitMs, isRenewed), `port ${port} still has the old certificate`);
+  }
+  await run.load.progress();
+  assert.deepEqual(run.load.failures, failures);
+}
+
+async function replaceNode(run: Run): Promise<void> {
+  const old = run.getMachine('node-1');
+  await configureInvitedNode(run, run.getMachine('node-4'));
+  await waitForVoters(run, old, 3);
+  await run.run(
+    old,
+    `export LOCKSTEP_ADDR=${old.address}\n${readCodeBlocks('membership.md', 'Replace a node').join('')}`,
+  );
+  await waitForVoters(run, old, 3);
+}
+
+async function waitForVoters(site: Site, machine: Machine, count: number): Promise<void> {
+  await site.run(
+    machine,
+    `until [ "$(lockstep cluster members | grep -cE 'node-. +voter')" = ${count} ]; do sleep 1; done`,
+  );
+}
+
+async function upgrade(run: Run): Promise<void> {
+  const [save = '', restart = ''] = readCodeBlocks('upgrade.md', 'Upgrade each node');
+  const machine = run.getMachine('node-2');
+  await run.run(machine, save);
+  for (const one of listRunning(run)) {
+    one.installation = run.current;
+    await run.run(one, restart.replaceAll('node-4', one.name));
+    await run.load.progress();
+  }
+  for (const one of run.machines) one.installation = run.current;
+  // This setting needs the newest fact version.
+  const tune = 'lockstep secrets tune -audit-non-hmac-request-keys=common_name pki';
+  await assert.rejects(run.run(machine, tune), /needs a finished upgrade/);
+  await run.run(machine, `${readCodeBlocks('upgrade.md', 'Finish').join('')}${tune}`);
+}
+
+async function recoverAdminPolicy(run: Run): Promise<void> {
+  const machine = run.getMachine('node-3');
+  await run.run(machine, 'lockstep policy delete admin');
+  await assert.rejects(run.run(machine, `${login}; lockstep policy list`), /permission denied/);
+  await run.run(machine, readCodeBlocks('break-glass.md', 'Without key shares').join(''));
+  assert.match(
+    await run.run(machine, `${login}; lockstep policy list; lockstep drift -f /etc/lockstep/cluster.yaml`),
+    /^admin$/m,
+  );
+}
+
+/** Saves a snapshot and later kills every node. Returns the writes from before and after the snapshot. */
+async function loseCluster(run: Run): Promise<{ readonly [when in 'saved' | 'undone']: readonly AcknowledgedWrite[] }> {
+  const { load } = run;
+  const saved = [...load.acknowledged];
+  await run.run(run.getMachine('node-2'), 'lockstep snapshot save monday.snapshot');
+  const savedMs = performance.now();
+  await load.progress();
+  await load.verify([...load.acknowledged], 'present', listRunning(run).map(toTarget));
+  for (const machine of run.machines.slice(0, 4)) await verifyAuditLog(run, machine);
+  await Promise.all(listRunning(run).map((machine) => machine.stop('SIGKILL')));
+  return { saved, undone: load.acknowledged.filter(({ sentMs }) => sentMs > savedMs) };
+}
+
+async function verifyAuditLog(site: Site, machine: Machine): Promise<void> {
+  const output = await site.run(machine, 'lockstep audit verify /var/log/lockstep/audit.log*');
+  assert.match(output, /^\d+ lines, \d+ runs of device file of node \d+, 0 problems\n$/);
+}
+
+async function restoreOnNewNodes(run: Run): Promise<void> {
+  await startCluster(run, run.machines.slice(4, 7), '');
+  // As the page says, listeners with their own certificates do not need the cluster CA.
+  const script = readCodeBlocks('snapshots.md', 'With auto-unseal')
+    .join('')
+    .replace(/^export LOCKSTEP_CACERT=.*$/m, '');
+  assert.match(await run.run(run.getMachine('node-5'), script), /was_waiting +true/);
+}
+
+async function addNode(run: Run): Promise<void> {
+  const machine = run.getMachine('node-5');
+  await configureInvitedNode(run, run.getMachine('node-8'));
+  const [invite = ''] = readCodeBlocks('membership.md', 'Invite and join');
+  await run.run(machine, invite.replaceAll('node-2', 'node-8'));
+  await waitForVoters(run, machine, 4);
+}
+
+/** Runs the operator's checks, which exit with a nonzero code if they find a problem. */
+async function checkHealth(run: Run): Promise<void> {
+  const machine = run.getMachine('node-8');
+  await run.run(machine, 'lockstep doctor --config /etc/lockstep/node.json');
+  const found = await run.run(machine, "lockstep audit query --path 'secret/*' --operation read --limit 1000");
+  for (const one of listRunning(run)) {
+    assert(found.includes(` ${one.name} `), `the audit search found no request to ${one.name}`);
+    await verifyAuditLog(run, one);
+  }
+}
