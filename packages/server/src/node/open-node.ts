@@ -320,12 +320,9 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   opened.defer(() => resourceCache.close());
   const members = { ...config, readBootstrapCa: createBootstrapCaReader(config) };
   const host = new Host({
-    state,
-    consensus,
-    pendingWrites,
+    ...dependencies,
     audit,
     offload,
-    sealController,
     resources: resourceCache,
     environment: config.environment,
     random: createPooledRandom(),
