@@ -59,20 +59,7 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorF
     );
   if (health['state'] === 'corrupt')
     found.push(createProblemFinding(`${name} has a corrupt state`, `on ${name}: systemctl restart lockstep`));
-  if (typeof health['disk'] === 'string' && health['disk'] !== 'ok')
-    found.push(
-      (health['disk'] === 'low' ? createWarningFinding : createProblemFinding)(
-        `${name}: its disk is ${health['disk']}`,
-        `on ${name}: df -h; docs/operations/disk.md`,
-      ),
-    );
-  if (health['audit_disk'] === 'low')
-    found.push(
-      createWarningFinding(
-        `${name}: its audit volume is almost full, and requests fail if no audit device can write`,
-        'enlarge the volume, or archive old files and lower rotate.max_total_bytes   (docs/operations/audit.md)',
-      ),
-    );
+  found.push(...diagnoseDisks(name, health));
   if (Math.abs(skew) > clockSkewSecondsMax)
     found.push(
       createProblemFinding(
@@ -84,7 +71,7 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorF
     found.push(
       createWarningFinding(
         `${name}: its TLS certificate ${expiry < now ? 'expired' : 'expires'} ${expiry.toISOString()}`,
-        `on ${name}: replace tls_cert_file and tls_key_file, then systemctl restart lockstep`,
+        `on ${name}: replace tls_cert_file and tls_key_file: the node reloads them`,
       ),
     );
   return found.length > 0 ? found : [createOkFinding(`${name} serves requests (build ${node.version})`)];
@@ -152,4 +139,23 @@ async function fetchCertificateExpiry(address: string): Promise<Date | undefined
     socket.on('error', () => undefined);
     socket.on('close', () => resolve(undefined));
   });
+}
+
+function diagnoseDisks(name: string, health: JsonObject): readonly DoctorFinding[] {
+  const found: DoctorFinding[] = [];
+  if (typeof health['disk'] === 'string' && health['disk'] !== 'ok')
+    found.push(
+      (health['disk'] === 'low' ? createWarningFinding : createProblemFinding)(
+        `${name}: its disk is ${health['disk']}`,
+        `on ${name}: df -h; docs/operations/disk.md`,
+      ),
+    );
+  if (health['audit_disk'] === 'low')
+    found.push(
+      createWarningFinding(
+        `${name}: its audit volume is almost full, and requests fail if no audit device can write`,
+        'enlarge the volume, or archive old files and lower rotate.max_total_bytes   (docs/operations/audit.md)',
+      ),
+    );
+  return found;
 }
