@@ -53,7 +53,14 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        test: { name: 'install', include: ['test/install/**/*.test.ts'], testTimeout: 400_000, hookTimeout: 400_000 },
+        test: {
+          name: 'install',
+          include: ['test/install/**/*.test.ts'],
+          testTimeout: 400_000,
+          hookTimeout: 400_000,
+          // `npm pack` temporarily replaces package.json files that other tests read.
+          fileParallelism: false,
+        },
       },
       { extends: true, test: { name: 'together', include: nonIsolatedTests, isolate: false } },
       { extends: true, test: { name: 'shared-server', include: sharedServer, isolate: false } },

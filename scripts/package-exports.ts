@@ -4,6 +4,7 @@ import { listFilesByExtension, resolveImport, repositoryRoot, type SourceFile } 
 
 /** Modules for applications and plugin authors. They stay exported even if no package here imports them. */
 export const publicModules: readonly string[] = [
+  '@lockstep/client',
   '@lockstep/client/client',
   '@lockstep/client/grpc-client',
   '@lockstep/client/http-client',
@@ -11,6 +12,7 @@ export const publicModules: readonly string[] = [
   '@lockstep/contract/errors',
   '@lockstep/contract/fields',
   '@lockstep/contract/secret',
+  '@lockstep/database-plugin',
   '@lockstep/database-plugin/conformance',
   '@lockstep/database-plugin/database',
   '@lockstep/database-plugin/define',

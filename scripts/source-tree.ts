@@ -77,9 +77,9 @@ export function getLineNumber(text: string, offset: number): number {
 /** Resolves an import to a repository path. Returns undefined for external modules. */
 export function resolveImport(from: string, specifier: string): string | undefined {
   if (specifier.startsWith('.')) return posix.join(posix.dirname(from), specifier);
-  const match = /^@lockstep\/([^/]+)\/(.+)$/.exec(specifier);
+  const match = /^@lockstep\/([^/]+)(?:\/(.+))?$/.exec(specifier);
   if (match === null) return undefined;
-  const [, member = '', module = ''] = match;
+  const [, member = '', module = 'index'] = match;
   if (member === 'protos') return posix.join('protos', module);
   if (member === 'test') return posix.join('test', `${module}.ts`);
   return posix.join('packages', member, 'src', `${module}.ts`);

@@ -57,7 +57,8 @@ export const systemTests: Tasks = {
     summary: 'Check transit interoperability with OpenBao (needs bao)',
   },
   examples: { file: 'test/compatibility/examples/main.ts', summary: 'Run the Python example against a cluster' },
-  install: suiteTask(['install'], 'Build, install and run the archive and the npm package'),
+  rotation: suiteTask(['rotation'], 'Run the example services through credential, CA and leader changes'),
+  install: suiteTask(['install'], 'Build, install and run the archive and the npm packages'),
 };
 
 /** The names that `npm run generate` accepts. */

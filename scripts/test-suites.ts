@@ -57,6 +57,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
     'packages/server/src/features/snapshots/stores/backup-store.test.ts',
     'test/compatibility/vault-plugins.test.ts',
     'test/integration/audit/trail-under-load.test.ts',
+    'test/integration/client/managed-pool-mysql.test.ts',
     'test/integration/forwarding/forwarding.test.ts',
     'test/integration/forwarding/revocation.test.ts',
     'test/integration/listeners/grpcurl.test.ts',
@@ -77,6 +78,8 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   install: ['test/install'],
   // These tests are too slow for CI. It runs only the Kubernetes login test, as part of the `external` suite.
   kubernetes: ['test/kubernetes'],
+  // Too slow for CI, which runs the shorter tests in test/integration/client.
+  rotation: ['test/rotation'],
 };
 
 const isRoot = process.getuid?.() === 0;

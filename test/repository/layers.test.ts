@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { findCycle } from './find-cycle.ts';
 import {
   bundledPackages,
+  examplePackages,
   folderRules,
   allowedImports,
   cliFilesAllowedToImportServer,
@@ -118,6 +119,7 @@ describe('imports', () => {
   it('of third-party packages are declared in package.json', () => {
     const undeclared = externalEdges.filter((edge) => {
       const name = getPackageName(edge.specifier);
+      if (getWorkspaceMember(edge.from) === 'examples' && examplePackages.has(name)) return false;
       if (withoutManifest.includes(getWorkspaceMember(edge.from))) return !testPackages.has(name);
       const {
         dependencies = {},

@@ -174,5 +174,8 @@ export const testPackages: ReadonlySet<string> = new Set([
   'yaml',
 ]);
 
+/** Root dependencies that only the examples import. */
+export const examplePackages: ReadonlySet<string> = new Set(['pg']);
+
 /** Packages that are bundled for the browser, so their source may import devDependencies. */
 export const bundledPackages: ReadonlySet<string> = new Set(['console']);

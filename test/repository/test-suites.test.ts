@@ -15,8 +15,8 @@ test('no path is listed twice', () => {
   expect(paths).toEqual([...new Set(paths)]);
 });
 
-test('CI runs every test file exactly once, except for the kubernetes suite', () => {
+test('CI runs every test file exactly once, except for the kubernetes and rotation suites', () => {
   const args = ['suites', 'install'].flatMap((name) => systemTests[name]?.args ?? []);
-  const suites = ['unit', 'integration', 'kubernetes', ...args.map((arg) => arg.replace('--suite=', ''))];
+  const suites = ['unit', 'integration', 'kubernetes', 'rotation', ...args.map((arg) => arg.replace('--suite=', ''))];
   expect(suites.flatMap((suite) => listSuiteTestFiles([suite])).sort()).toEqual(files);
 });

@@ -38,6 +38,11 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'clock-and-chance',
+    path: 'packages/client/src/rotation/managed-certificate.ts',
+    because: 'a certificate expires at a wall-clock time',
+  },
+  {
+    rule: 'clock-and-chance',
     path: 'packages/dev-cluster/src/cluster-files.ts',
     because: 'issues certificates that must be valid at the current time',
   },
@@ -87,6 +92,8 @@ export const tidyExceptions: readonly TidyException[] = [
 export const entryPoints: readonly { readonly path: RegExp; readonly because: string }[] = [
   { path: /\.test\.ts$/, because: 'vitest runs it' },
   { path: /\.fixture\.ts$/, because: 'a test starts it as a process' },
+  { path: /^packages\/(client|database-plugin)\/src\/index\.ts$/, because: 'other projects import it' },
+  { path: /^examples\/services\/(orders|storefront)\.ts$/, because: 'a program' },
   { path: /\/main\.tsx?$/, because: 'a program' },
   {
     path: /^packages\/database-plugin\/src\/example\/ledger\.ts$/,
@@ -94,7 +101,7 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
   },
   { path: /^scripts\/(run|setup)\.mjs$/, because: 'package.json starts it with the system Node' },
   {
-    path: /^scripts\/(test|test-system|fix|generate|package|new)\.ts$/,
+    path: /^scripts\/(test|test-system|fix|generate|package|pack-library|new)\.ts$/,
     because: 'package.json starts it',
   },
   { path: /^test\/compatibility\/clients\//, because: 'test/compatibility/clients/main.ts starts it' },

@@ -13,13 +13,6 @@ export const attemptTimeoutMsMin = 1_000;
 export const responseBytesMax: number = 64 * 1024 * 1024;
 /** Maximum HTTP connections per node. */
 export const socketsPerNodeMax = 256;
-/** Fraction of the TTL after which a token or lease is renewed. The remainder leaves time for retries. */
-export const renewAfterTtlFraction: number = 2 / 3;
-/** Maximum delay before a renewal. Node.js timers longer than about 24 days overflow and fire immediately. */
-export const renewalDelayMsMax: number = 24 * 3_600_000;
-/** Initial delay before retrying a failed renewal or credential read. Doubles after each failure. */
-export const renewalRetryDelayMsInitial = 1_000;
-export const renewalRetryDelayMsMax = 60_000;
 /** Delay before an event subscription is resumed, so that a failing node is not called in a tight loop. */
 export const resubscribeDelayMs = 250;
 /** Maximum size of one event. Events contain only metadata. */

@@ -90,6 +90,7 @@ function compilerOptions(): JsonObject {
       typeRoots: ['./node_modules/@types', ...typeRoots.filter((root) => existsSync(join(root, 'node')))],
       types: ['node'],
       paths: {
+        '@lockstep/database-plugin': [`${source}/index.ts`],
         '@lockstep/database-plugin/*': [`${source}/*.ts`],
         '@lockstep/contract/*': [`${dirname(resolver('@lockstep/contract/errors'))}/*.ts`],
       },

@@ -72,6 +72,14 @@ test.each([
   await plugin.close();
 });
 
+test("provides the package's main module to a plugin", async () => {
+  const plugin = openFromSource(`import { LoginRefused } from '@lockstep/database-plugin';
+    export const plugin = { verify: () => { throw new LoginRefused('wrong login'); } };`);
+  const verified = plugin.open(details).verify(AbortSignal.timeout(10_000));
+  await expect(verified).rejects.toMatchObject({ isLoginRefused: true });
+  await plugin.close();
+});
+
 test.each([
   ['invalid JSON', "writeSync(3, 'nonsense\\n')"],
   ['an unsolicited response', 'writeSync(3, \'{"id": 77}\\n\')'],

@@ -48,7 +48,7 @@ async function load(source: string, isTypeScript: boolean): Promise<PluginMessag
     resolve: (specifier, context, next) => {
       if (specifier === pluginUrl) return { url: pluginUrl, shortCircuit: true };
       if (context.parentURL !== pluginUrl || isBuiltin(specifier)) return next(specifier, context);
-      if (/^@lockstep\/(database-plugin|contract)\//.test(specifier))
+      if (/^@lockstep\/(database-plugin|contract)(\/|$)/.test(specifier))
         return next(specifier, { ...context, parentURL: import.meta.url });
       const message = `cannot import "${specifier}": a plugin must be a single file, so bundle its dependencies`;
       // Use the standard error code, which drivers check when they try to load an optional dependency.

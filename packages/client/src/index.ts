@@ -1,0 +1,16 @@
+export type * from './api.generated.ts';
+export { type AuthenticatedClient, createAuthenticatedClient, type LoginConfig } from './authenticated-client.ts';
+export type * from './client.ts';
+export { type GrpcClient, openClient } from './grpc-client.ts';
+export { openHttpClient } from './http-client.ts';
+export { RequestError, requireApplied } from './request-error.ts';
+export type { DatabaseCredentials, DatabasePool } from './rotation/leased-pool.ts';
+export {
+  manageCertificate,
+  type ManagedCertificate,
+  type ManagedCertificateOptions,
+  type TlsOptions,
+} from './rotation/managed-certificate.ts';
+export { type ManagedPool, type ManagedPoolOptions, managePool } from './rotation/managed-pool.ts';
+export type { BackgroundOptions } from './rotation/refresh-loop.ts';
+export { type WatchedSecret, type WatchedSecretOptions, watchSecret } from './rotation/watched-secret.ts';

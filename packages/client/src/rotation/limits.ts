@@ -1,0 +1,25 @@
+/**
+ * Range of the fraction of a TTL after which a token, lease or certificate is renewed. The range spreads the renewals
+ * of processes that started together, and the remainder leaves time for retries.
+ */
+export const renewalTtlFractionMin = 0.45;
+export const renewalTtlFractionMax = 0.55;
+/** Minimum delay between renewals, so that a tiny TTL or a wrong clock cannot cause a busy loop. */
+export const renewalDelayMsMin = 250;
+/** Maximum timer delay. Node.js timers longer than about 24 days overflow and fire immediately. */
+export const timerDelayMsMax: number = 24 * 3_600_000;
+/** Initial delay before a failed background task is retried. Doubles after each failure. */
+export const retryDelayMsInitial = 250;
+export const retryDelayMsMax = 30_000;
+/** Default interval between reads of a trust bundle or a watched secret. */
+export const refreshIntervalMsDefault = 60_000;
+/** Minimum number of trust bundle reads per certificate lifetime, so that peers learn of a new root in time. */
+export const trustRefreshesPerLifetimeMin = 10;
+/** Default time that closing a pool waits for work in progress. Matches Kubernetes' termination grace period. */
+export const drainTimeoutMsDefault = 30_000;
+/** Time limit for the first query with new credentials. pg has no connection timeout by default. */
+export const poolCheckTimeoutMs = 10_000;
+/** Delays between attempts of that query. A new account takes a moment to reach a read replica. */
+export const poolCheckRetryDelaysMs: readonly number[] = [100, 400, 1_500];
+/** Delay before a lease is checked after the database rejected its account. Limits the checks to one a second. */
+export const leaseCheckDelayMs = 1_000;

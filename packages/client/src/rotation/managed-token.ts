@@ -1,0 +1,148 @@
+import type { Client, JsonObject, Outcome } from '../client.ts';
+import { RequestError } from '../request-error.ts';
+import {
+  type BackgroundOptions,
+  pickRenewalDelayMs,
+  RefreshLoop,
+  reportError,
+  type ScheduleTimer,
+} from './refresh-loop.ts';
+import { isTransientFailure } from './responses.ts';
+
+/**
+ * Login path (such as `auth/approle/login`) and credentials. `data` is called for every login, because credentials such
+ * as Kubernetes tokens rotate.
+ */
+export interface LoginConfig extends BackgroundOptions {
+  readonly path: string;
+  readonly data: () => JsonObject | Promise<JsonObject>;
+}
+
+export type FailedOutcome = Exclude<Outcome, { readonly kind: 'applied' }>;
+
+interface Token {
+  readonly id: string;
+  /** TTL at login, or 0 if the token does not expire. */
+  readonly ttlSeconds: number;
+  readonly isRenewable: boolean;
+}
+
+/**
+ * Logs in on first use and renews the token. Once a renewal grants less than the full TTL, it logs in again. The
+ * previous token is left to expire, so that its leases stay valid until their holders have replaced them.
+ */
+export class ManagedToken {
+  readonly #client: Pick<Client, 'request'>;
+  readonly #login: LoginConfig;
+  readonly #schedule: ScheduleTimer | undefined;
+  #current: Token | undefined;
+  /** Replaced tokens, with an upper bound of their expiry on the `performance.now` clock. */
+  #previous: readonly { readonly id: string; readonly expiresMs: number }[] = [];
+  #pendingLogin: Promise<string | FailedOutcome> | undefined;
+  #renewal: RefreshLoop | undefined;
+  #replaced = new AbortController();
+  #isClosed = false;
+
+  constructor(client: Pick<Client, 'request'>, login: LoginConfig, schedule?: ScheduleTimer) {
+    this.#client = client;
+    this.#login = login;
+    this.#schedule = schedule;
+  }
+
+  /** Aborts when the current token, or else the token of the next login, is replaced or found to be invalid. */
+  get replacedSignal(): AbortSignal {
+    return this.#replaced.signal;
+  }
+
+  /** Returns the token, or the outcome of a failed login. Concurrent callers share one login. */
+  async get(): Promise<string | FailedOutcome> {
+    return this.#current?.id ?? (await this.#logIn());
+  }
+
+  /** Discards a token that the cluster has rejected, so that the next `get` logs in. */
+  invalidate(id: string): void {
+    if (this.#current?.id === id) this.#setCurrent(undefined);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    void this.#renewal?.stop();
+  }
+
+  /** Stops renewal and revokes every token that may still be valid. */
+  async revoke(): Promise<void> {
+    this.close();
+    await this.#pendingLogin;
+    const tokens = [...this.#listUnexpired(), ...(this.#current === undefined ? [] : [this.#current])];
+    this.#previous = [];
+    this.#current = undefined;
+    await Promise.all(
+      tokens.map(async ({ id }) => {
+        const outcome = await this.#client.request('write', 'auth/token/revoke-self', {}, { token: id });
+        // An expired token is denied.
+        if (outcome.kind === 'applied' || (outcome.kind === 'refused' && outcome.code === 'denied')) return;
+        reportError(this.#login, 'revoke the token', new RequestError(outcome));
+      }),
+    );
+  }
+
+  #logIn(): Promise<string | FailedOutcome> {
+    return (this.#pendingLogin ??= this.#sendLogin().finally(() => {
+      this.#pendingLogin = undefined;
+    }));
+  }
+
+  async #sendLogin(): Promise<string | FailedOutcome> {
+    const { path } = this.#login;
+    let data: JsonObject;
+    try {
+      data = await this.#login.data();
+    } catch (error) {
+      return { kind: 'refused', code: 'unavailable', message: `cannot read the login credentials: ${String(error)}` };
+    }
+    const outcome = await this.#client.request('write', path, data);
+    if (outcome.kind !== 'applied') return outcome;
+    const { client_token: id, lease_duration: ttl = 0, renewable } = outcome.auth ?? {};
+    if (typeof id !== 'string')
+      return { kind: 'refused', code: 'invalid-input', message: `${path} returned no token; use a login path` };
+    if (this.#current !== undefined) {
+      const expiresMs = performance.now() + this.#current.ttlSeconds * 1_000;
+      this.#previous = [...this.#listUnexpired(), { id: this.#current.id, expiresMs }];
+    }
+    this.#setCurrent({ id, ttlSeconds: Number(ttl), isRenewable: renewable === true });
+    return id;
+  }
+
+  #setCurrent(token: Token | undefined): void {
+    const hadToken = this.#current !== undefined;
+    this.#current = token;
+    void this.#renewal?.stop();
+    if (token !== undefined && token.ttlSeconds > 0 && !this.#isClosed) {
+      const task = { action: 'renew the token', onError: this.#login.onError, schedule: this.#schedule };
+      const getDelayMs = (): number => pickRenewalDelayMs(token.ttlSeconds * 1_000);
+      this.#renewal = new RefreshLoop(
+        { ...task, run: (signal) => this.#renew(token, signal).then(getDelayMs) },
+        getDelayMs(),
+      );
+    }
+    if (!hadToken) return;
+    const replaced = this.#replaced;
+    this.#replaced = new AbortController();
+    replaced.abort();
+  }
+
+  async #renew(token: Token, signal: AbortSignal): Promise<void> {
+    if (token.isRenewable) {
+      const outcome = await this.#client.request('write', 'auth/token/renew-self', {}, { token: token.id });
+      if (outcome.kind === 'applied' && Number(outcome.auth?.['lease_duration']) >= token.ttlSeconds) return;
+      if (outcome.kind !== 'applied' && isTransientFailure(outcome)) throw new RequestError(outcome);
+    }
+    if (signal.aborted) return;
+    const result = await this.#logIn();
+    if (typeof result !== 'string') throw new RequestError(result);
+  }
+
+  #listUnexpired(): readonly { readonly id: string; readonly expiresMs: number }[] {
+    return this.#previous.filter(({ expiresMs }) => expiresMs > performance.now());
+  }
+}

@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { FakeClock } from './fake-clock.fixture.ts';
+import { pickRenewalDelayMs, RefreshLoop } from './refresh-loop.ts';
+
+test('spreads renewals between 45 and 55% of the TTL', () => {
+  const delays = Array.from({ length: 1_000 }, () => pickRenewalDelayMs(100_000)).sort((a, b) => a - b);
+  expect(delays[0]).toSatisfy((ms: number) => ms >= 45_000 && ms < 46_000);
+  expect(delays.at(-1)).toSatisfy((ms: number) => ms > 54_000 && ms <= 55_000);
+  expect(pickRenewalDelayMs(-5_000)).toBe(250);
+});
+
+test('backs off to one attempt every 15 to 30 seconds, and reports each failure', async () => {
+  const clock = new FakeClock();
+  const errors: string[] = [];
+  const onError = ({ message }: Error): void => void errors.push(message);
+  const run = (): Promise<number> => Promise.reject(new Error('sealed'));
+  const loop = new RefreshLoop({ action: 'renew', run, onError, schedule: clock.schedule }, 0);
+  await clock.advance(60_000);
+  expect(errors.splice(0).length).toBeGreaterThan(6);
+  await clock.advance(600_000);
+  expect(errors.length).toSatisfy((count: number) => count >= 20 && count <= 41);
+  expect(errors[0]).toBe('cannot renew: sealed');
+  await loop.stop();
+});
+
+test('runs once more after being woken during a run, and never after stop', async () => {
+  const clock = new FakeClock();
+  const finishers: ((delayMs: number) => void)[] = [];
+  const run = (): Promise<number> => new Promise((resolve) => finishers.push(resolve));
+  const loop = new RefreshLoop({ action: 'read', run, schedule: clock.schedule }, 0);
+  for (let i = 0; i < 3; i++) {
+    await clock.advance(1);
+    loop.wake();
+  }
+  await clock.advance(1);
+  expect(finishers).toHaveLength(1);
+  finishers[0]?.(60_000);
+  await clock.advance(1);
+  expect(finishers).toHaveLength(2);
+  const stopped = loop.stop();
+  finishers[1]?.(0);
+  await stopped;
+  loop.wake();
+  await clock.advance(120_000);
+  expect(finishers).toHaveLength(2);
+});

@@ -1,0 +1,125 @@
+import { randomInt } from 'node:crypto';
+import {
+  renewalDelayMsMin,
+  renewalTtlFractionMax,
+  renewalTtlFractionMin,
+  retryDelayMsInitial,
+  retryDelayMsMax,
+  timerDelayMsMax,
+} from './limits.ts';
+
+export interface BackgroundOptions {
+  /**
+   * Receives each failure of the background work, which is then retried with backoff. The errors contain no secrets.
+   * Defaults to `process.emitWarning`.
+   */
+  readonly onError?: ((error: Error) => void) | undefined;
+}
+
+/** Schedules `work` after `ms` and returns a function that cancels it. */
+export type ScheduleTimer = (ms: number, work: () => void) => () => void;
+
+interface RefreshTask extends BackgroundOptions {
+  /** Completes the error message "cannot …". */
+  readonly action: string;
+  /** Returns the delay before the next run, in milliseconds. `signal` aborts when the loop stops. */
+  readonly run: (signal: AbortSignal) => Promise<number>;
+  readonly schedule?: ScheduleTimer | undefined;
+}
+
+/** Runs a task repeatedly, and retries failures with exponential backoff. Runs never overlap. */
+export class RefreshLoop {
+  readonly #task: RefreshTask;
+  readonly #stopped = new AbortController();
+  #cancelTimer: (() => void) | undefined;
+  #cancelWakeTimer: (() => void) | undefined;
+  #running: Promise<void> | undefined;
+  #isRunRequested = false;
+  #retryDelayMs = retryDelayMsInitial;
+
+  constructor(task: RefreshTask, firstDelayMs: number) {
+    this.#task = task;
+    this.#cancelTimer = this.#setTimer(firstDelayMs);
+  }
+
+  /** Runs the task early. Calls during the delay share one run. A run in progress does not count. */
+  wake(delayMs = 0): void {
+    this.#cancelWakeTimer ??= this.#setTimer(delayMs);
+  }
+
+  /** Stops the loop, and resolves when the run in progress has ended. */
+  async stop(): Promise<void> {
+    this.#stopped.abort();
+    this.#cancelTimers();
+    await this.#running;
+  }
+
+  #setTimer(delayMs: number): (() => void) | undefined {
+    if (this.#stopped.signal.aborted) return undefined;
+    const { schedule = scheduleUnreferenced } = this.#task;
+    return schedule(Math.min(delayMs, timerDelayMsMax), () => {
+      this.#cancelTimers();
+      if (this.#running === undefined) this.#running = this.#run();
+      else this.#isRunRequested = true;
+    });
+  }
+
+  #cancelTimers(): void {
+    this.#cancelTimer?.();
+    this.#cancelWakeTimer?.();
+    this.#cancelTimer = undefined;
+    this.#cancelWakeTimer = undefined;
+  }
+
+  async #run(): Promise<void> {
+    const delayMs = await this.#attempt();
+    this.#running = undefined;
+    this.#cancelTimer = this.#setTimer(this.#isRunRequested ? 0 : delayMs);
+    this.#isRunRequested = false;
+  }
+
+  /** Runs the task once, and returns the delay before the next run. */
+  async #attempt(): Promise<number> {
+    const startedMs = performance.now();
+    try {
+      const delayMs = await this.#task.run(this.#stopped.signal);
+      this.#retryDelayMs = retryDelayMsInitial;
+      return delayMs;
+    } catch (error) {
+      if (!this.#stopped.signal.aborted) reportError(this.#task, this.#task.action, error);
+      // A subscription that fails after a long time starts a new series of failures.
+      const longestMs = performance.now() - startedMs > retryDelayMsMax ? retryDelayMsInitial : this.#retryDelayMs;
+      this.#retryDelayMs = Math.min(longestMs * 2, retryDelayMsMax);
+      return pickBetween(longestMs / 2, longestMs);
+    }
+  }
+}
+
+/** Returns the delay before renewing a credential that is valid for `ttlMs`: about half of it, with jitter. */
+export function pickRenewalDelayMs(ttlMs: number): number {
+  return Math.max(renewalDelayMsMin, ttlMs * pickBetween(renewalTtlFractionMin, renewalTtlFractionMax));
+}
+
+/** Passes a background failure to `onError`. Never throws, even if `onError` does. */
+export function reportError({ onError }: BackgroundOptions, action: string, cause: unknown): void {
+  const error = new Error(`cannot ${action}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+  const warn = (): void => process.emitWarning(error.message, 'LockstepWarning');
+  if (onError === undefined) warn();
+  else callGuarded(() => onError(error), warn);
+}
+
+/** Calls an application's callback, and passes its exception or rejection to `onFailure`. */
+export function callGuarded(callback: () => unknown, onFailure: (error: unknown) => void): void {
+  new Promise((resolve) => resolve(callback())).catch(onFailure);
+}
+
+/** Renewals alone do not keep the process alive. */
+function scheduleUnreferenced(ms: number, work: () => void): () => void {
+  const timer = setTimeout(work, ms).unref();
+  return () => clearTimeout(timer);
+}
+
+function pickBetween(min: number, max: number): number {
+  const steps = 2 ** 32;
+  return min + ((max - min) * randomInt(steps)) / steps;
+}

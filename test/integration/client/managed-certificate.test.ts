@@ -1,0 +1,156 @@
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { type Agent, createServer, get } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { connect, type TLSSocket } from 'node:tls';
+import { inspect, promisify } from 'node:util';
+import * as grpc from '@grpc/grpc-js';
+import { manageCertificate, type ManagedCertificate } from '@lockstep/client';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { patience, RotationCluster } from './rotation.fixture.ts';
+
+let cluster: RotationCluster;
+beforeAll(async () => {
+  cluster = await RotationCluster.start();
+});
+afterAll(() => cluster.close());
+
+const request = { role: 'web', common_name: 'web.internal' };
+const rootFields = { common_name: 'Root', key_type: 'ec', ttl: '24h' };
+const countCertificates = (pem: string): number => pem.split('BEGIN CERTIFICATE').length - 1;
+
+async function enablePki(mount: string): Promise<void> {
+  await cluster.write(`sys/mounts/${mount}`, { type: 'pki' });
+  await cluster.write(`${mount}/roles/web`, { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+}
+
+async function enableRoot(mount: string): Promise<string> {
+  await enablePki(mount);
+  const root = await cluster.write(`${mount}/root/generate/internal`, { ...rootFields, issuer_name: 'first' });
+  return root['certificate'] as string;
+}
+
+/** Starts an HTTPS server that responds with the client's certificate. */
+async function serveHttps(resources: AsyncDisposableStack, certificate: ManagedCertificate): Promise<number> {
+  const server = createServer({ requestCert: true }, ({ socket }, response) =>
+    response.end((socket as TLSSocket).getPeerCertificate().raw.toString('base64')),
+  );
+  resources.use(certificate.attach(server));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return (server.address() as AddressInfo).port;
+}
+
+function getHttps(port: number, agent: Agent): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const options = { host: '127.0.0.1', port, servername: 'web.internal', agent };
+    get(options, (response) => resolve(text(response))).on('error', reject);
+  });
+}
+
+const identity = (bytes: Buffer): Buffer => bytes;
+
+/** Starts a gRPC server that responds with the client's certificate. */
+async function serveGrpc(resources: AsyncDisposableStack, certificate: ManagedCertificate): Promise<number> {
+  const server = resources.adopt(new grpc.Server(), (one) => one.forceShutdown());
+  const handle: grpc.handleUnaryCall<Buffer, Buffer> = (call, respond) =>
+    respond(null, call.getAuthContext().sslPeerCertificate?.raw);
+  server.register('/test.Peer/Get', handle, identity, identity, 'unary');
+  return await promisify(server.bindAsync.bind(server))('127.0.0.1:0', certificate.createGrpcServerCredentials());
+}
+
+/** Calls the gRPC server on a new connection. */
+function callGrpc(port: number, credentials: grpc.ChannelCredentials): Promise<Buffer> {
+  const options = { 'grpc.ssl_target_name_override': 'web.internal', 'grpc.use_local_subchannel_pool': 1 };
+  const client = new grpc.Client(`127.0.0.1:${port}`, credentials, options);
+  return new Promise<Buffer>((resolve, reject) => {
+    client.makeUnaryRequest('/test.Peer/Get', identity, identity, Buffer.alloc(0), (error, response) =>
+      response === undefined ? reject(error) : resolve(response),
+    );
+  }).finally(() => client.close());
+}
+
+test.concurrent('moves https, tls and gRPC peers to a new root, and then distrusts the old one', {
+  timeout: 60_000,
+}, async ({ expect }) => {
+  await using resources = new AsyncDisposableStack();
+  await enableRoot('rotated');
+  const open = async (ttl: string): Promise<ManagedCertificate> =>
+    resources.adopt(await manageCertificate(cluster.admin, { ...request, mount: 'rotated', ttl }), (one) =>
+      one.close(),
+    );
+  const [server, client, stale] = [await open('4s'), await open('4s'), await open('1h')];
+  const httpsPort = await serveHttps(resources, server);
+  const grpcPort = await serveGrpc(resources, server);
+  const agent = resources.adopt(client.createAgent(), (one) => one.destroy());
+  const credentials = client.createGrpcChannelCredentials();
+  const history: { readonly cert: string; readonly ca: string }[] = [];
+  client.onChange((options) => history.push(options));
+
+  const next = await cluster.write('rotated/root/rotate/internal', { ...rootFields, issuer_name: 'next' });
+  await cluster.write('rotated/root/replace', { default: 'next' });
+  const { publicKey } = new X509Certificate(next['certificate'] as string);
+  const hasNewRoot = (certificate: string | Buffer): boolean => new X509Certificate(certificate).verify(publicKey);
+  const getPresented = async (): Promise<readonly Buffer[]> => {
+    const socket = connect({ host: '127.0.0.1', port: httpsPort, servername: 'web.internal', ...client.tlsOptions() });
+    await once(socket, 'secureConnect');
+    const { raw } = socket.getPeerCertificate();
+    socket.destroy();
+    return [raw, Buffer.from(await getHttps(httpsPort, agent), 'base64'), await callGrpc(grpcPort, credentials)];
+  };
+  await expect.poll(async () => (await getPresented()).map(hasNewRoot), patience).toEqual([true, true, true]);
+  expect(countCertificates(history.find(({ cert }) => hasNewRoot(cert))?.ca ?? '')).toBe(2);
+
+  // This client still has a certificate from the first root.
+  const staleOptions = { ...stale.tlsOptions(), ca: client.tlsOptions().ca };
+  const staleAgent = stale.createAgent({ keepAlive: false, maxCachedSessions: 0 });
+  Object.assign(staleAgent.options, staleOptions);
+  await expect.poll(() => getHttps(httpsPort, staleAgent), patience).not.toBe('');
+  await cluster.admin.request('delete', 'rotated/issuer/first');
+  await expect.poll(() => countCertificates(server.tlsOptions().ca), patience).toBe(1);
+  await expect(getHttps(httpsPort, staleAgent)).rejects.toThrow();
+  await expect.poll(async () => (await getPresented()).length, patience).toBe(3);
+});
+
+test.concurrent('reports failures, keeps the certificate, and recovers', { timeout: 60_000 }, async ({ expect }) => {
+  await enableRoot('flaky');
+  const errors: string[] = [];
+  const onError = (error: Error): void => void errors.push(inspect(error, { depth: 9 }));
+  const certificate = await manageCertificate(cluster.admin, { ...request, mount: 'flaky', ttl: '3s', onError });
+  certificate.onChange(() => {
+    throw new Error('listener bug');
+  });
+  await cluster.admin.request('delete', 'flaky/roles/web');
+  await expect.poll(() => errors.join(), patience).toContain('cannot renew the certificate from flaky/issue/web');
+  const { cert } = certificate.tlsOptions();
+  await cluster.write('flaky/roles/web', { allow_any_name: true, key_type: 'ec' });
+  await expect.poll(() => certificate.tlsOptions().cert, patience).not.toBe(cert);
+  await expect.poll(() => errors.join(), patience).toContain('listener bug');
+  expect([errors, inspect(certificate, { depth: 9 }), JSON.stringify(certificate)].join()).not.toContain('PRIVATE KEY');
+  await certificate.close();
+});
+
+test('presents the intermediate, trusts only the root, and requires a client certificate over gRPC', async () => {
+  await using resources = new AsyncDisposableStack();
+  const root = await enableRoot('top');
+  await enablePki('middle');
+  const { csr } = await cluster.write('middle/intermediate/generate/internal', { common_name: 'Mid', key_type: 'ec' });
+  const signed = await cluster.write('top/root/sign-intermediate', { csr, common_name: 'Mid', ttl: '12h' });
+  await cluster.write('middle/intermediate/set-signed', { certificate: signed['certificate'] });
+  await expect(manageCertificate(cluster.admin, { ...request, mount: 'middle' })).rejects.toThrow('trustMounts');
+
+  const certificate = await manageCertificate(cluster.admin, { ...request, mount: 'middle', trustMounts: ['top'] });
+  resources.defer(() => certificate.close());
+  expect(certificate.tlsOptions().ca.trim()).toBe(root.trim());
+  const port = await serveGrpc(resources, certificate);
+  const presented = await callGrpc(port, certificate.createGrpcChannelCredentials());
+  expect(new X509Certificate(presented).issuer).toBe('CN=Mid');
+  await expect(callGrpc(port, grpc.credentials.createSsl(Buffer.from(root)))).rejects.toThrow('UNAVAILABLE');
+});
+
+test('rejects if the first certificate is denied', async () => {
+  await enableRoot('closed');
+  const client = await cluster.logIn('unprivileged', 'path "other" { capabilities = ["read"] }');
+  await expect(manageCertificate(client, { ...request, mount: 'closed' })).rejects.toMatchObject({ code: 'denied' });
+  await client.logOut();
+});

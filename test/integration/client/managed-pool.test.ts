@@ -1,0 +1,62 @@
+import { managePool } from '@lockstep/client';
+import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
+import pg from 'pg';
+import { afterAll, beforeAll, test } from 'vitest';
+import { definePoolTests } from './managed-pool.fixture.ts';
+import { patience, RotationCluster } from './rotation.fixture.ts';
+
+let cluster: RotationCluster;
+let server: PostgresqlTestServer;
+beforeAll(async () => {
+  [cluster, server] = await Promise.all([RotationCluster.start(), startPostgresql()]);
+  await cluster.write('sys/mounts/database', { type: 'database' });
+  const connection = { plugin_name: 'postgresql-database-plugin', connection_url: server.connectionUrl };
+  await cluster.write('database/config/test', { ...connection, ...server.admin, allowed_roles: '*' });
+});
+afterAll(async () => {
+  await cluster.close();
+  await server.stop();
+});
+
+const creationStatements = `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`;
+const createPool = (credentials: pg.PoolConfig): pg.Pool =>
+  new pg.Pool({ host: '127.0.0.1', port: server.port, database: 'postgres', max: 1, ...credentials });
+const getCurrentUser = async (pool: Pick<pg.Pool, 'query'>): Promise<string> =>
+  (await pool.query('SELECT current_user')).rows[0].current_user;
+
+definePoolTests<pg.Pool>(() => ({
+  cluster,
+  creationStatements,
+  createPool,
+  getCurrentUser,
+  checkOut: async (pool) => {
+    const connection = await pool.connect();
+    return { getUser: () => getCurrentUser(connection), release: () => connection.release() };
+  },
+}));
+
+test.concurrent('replaces a long lease when its token nears the maximum TTL', { timeout: 60_000 }, async ({
+  expect,
+}) => {
+  await cluster.write('database/roles/long', {
+    db_name: 'test',
+    creation_statements: creationStatements,
+    default_ttl: '1h',
+  });
+  const policy = `path "database/creds/long" { capabilities = ["read"] }
+    path "sys/leases/revoke/*" { capabilities = ["update"] }`;
+  const client = await cluster.logIn('long', policy, { role: { token_ttl: 4, token_max_ttl: 4 } });
+  let poolCount = 0;
+  // No query runs, so only the new login can cause the replacement.
+  const database = await managePool(client, {
+    role: 'long',
+    createPool: (credentials) => {
+      poolCount++;
+      return createPool(credentials);
+    },
+  });
+  await expect.poll(() => poolCount, patience).toBeGreaterThan(1);
+  await database.close();
+  await client.logOut();
+  await expect.poll(() => cluster.listLeases('database/creds/long'), patience).toEqual([]);
+});
