@@ -1,7 +1,7 @@
 // Installs the chart with helm into a real control plane, and runs the Kubernetes commands of the docs. The tests run in order.
 import { execFile, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { join } from 'node:path';
@@ -108,6 +108,14 @@ test('installs, and publishes the CA of certificates that have every name of the
 
 test('restores the published CA, and has no other access to ConfigMaps or Secrets', async () => {
   const path = '/api/v1/namespaces/vault/configmaps/vault-ca';
+  // The published CA must come from the replicated state, not from a disk.
+  await using restore = new AsyncDisposableStack();
+  for (const pod of kubelet.endpoints.keys()) {
+    const file = join(await locateClaim(plane, 'vault', `data-${pod}`), 'identity/ca.pem');
+    const original = readFileSync(file);
+    restore.defer(() => writeFileSync(file, original));
+    appendFileSync(file, plane.ca);
+  }
   await plane.request('PATCH', path, { data: { 'ca.crt': 'changed' } });
   await plane.waitFor(
     'the CA',

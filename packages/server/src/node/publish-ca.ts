@@ -1,32 +1,30 @@
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { getLocalApiServerUrl, readPodFile } from '@lockstep/auth/kubernetes/pod';
 import { LockstepError } from '@lockstep/contract/errors';
+import { readClusterCa } from '@lockstep/engine-system/cluster-state';
 import { sendRequest } from '@lockstep/net/http-client';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
 import { caPublishIntervalMs, caPublishRetryMs, caPublishTimeoutMs } from '../limits.ts';
-import { NodeIdentityStore } from './bootstrap/node-identity.ts';
-import type { CaConfigMap, NodeConfig } from './config.ts';
-import type { NodeContext } from './node-context.ts';
+import type { CaConfigMap } from './config.ts';
+import { getHealthCondition, type NodeContext } from './node-context.ts';
+import { createBootstrapCaReader } from './open-members.ts';
 
 /**
- * Keeps the CA certificate in the configured Kubernetes ConfigMap, until `opened` is disposed. Only the leader writes,
- * so a pod with the disk of a former cluster cannot replace the certificate.
+ * Keeps the CA certificate in the configured Kubernetes ConfigMap, until `opened` is disposed. Only a ready leader
+ * writes, so a pod with the disk of a former cluster cannot replace the certificate.
  */
-export function startCaPublisher(
-  { config, consensus, log }: Pick<NodeContext, 'config' | 'consensus' | 'log'>,
-  opened: AsyncDisposableStack,
-): void {
+export function startCaPublisher(node: NodeContext, opened: AsyncDisposableStack): void {
+  const { config, log } = node;
   const target = config.caConfigMap;
   if (target === undefined) return;
   const stopped = new AbortController();
   let dueMs = 0;
   let lastFailure: string | undefined;
   const publishIfDue = async (): Promise<void> => {
-    if (performance.now() < dueMs || consensus.status().raft.role !== 'leader') return;
+    if (performance.now() < dueMs || getHealthCondition(node) !== 'active') return;
     dueMs = performance.now() + caPublishIntervalMs;
     try {
-      await publishCa(config, target, AbortSignal.any([stopped.signal, AbortSignal.timeout(caPublishTimeoutMs)]));
+      await publishCa(node, target, AbortSignal.any([stopped.signal, AbortSignal.timeout(caPublishTimeoutMs)]));
       lastFailure = undefined;
     } catch (error) {
       dueMs = 0;
@@ -44,26 +42,21 @@ export function startCaPublisher(
 }
 
 /** Sets the key `ca.crt` with a JSON merge patch (RFC 7386). The API server stores nothing if the value is unchanged. */
-async function publishCa(
-  { environment, dataDirectory }: NodeConfig,
-  { name, caFile = join(new NodeIdentityStore(dataDirectory).path, 'ca.pem') }: CaConfigMap,
-  signal: AbortSignal,
-): Promise<void> {
+async function publishCa(node: NodeContext, { name, caFile }: CaConfigMap, signal: AbortSignal): Promise<void> {
+  const { environment } = node.config;
+  const certificates = caFile === undefined ? [getClusterCaCertificate(node)] : await readCertificates(caFile);
   const server = getLocalApiServerUrl(environment);
   const [ca, token, namespace] = await Promise.all(
     ['ca.crt', 'token', 'namespace'].map((file) => readPodFile(environment, file)),
   );
   if (server === undefined || ca === undefined || token === undefined || namespace === undefined)
     throw new LockstepError('failed-precondition', 'this node is not in a pod with a mounted service account token');
-  // Copy only certificates, in case the file also holds a private key.
-  const certificates = parsePemBlocks(await readFile(caFile, 'utf8'), caFile)
-    .filter(({ label }) => label === 'CERTIFICATE')
-    .map(({ der }) => `${encodePem('CERTIFICATE', der)}\n`);
-  if (certificates.length === 0) throw new LockstepError('failed-precondition', `${caFile} holds no certificate`);
   const { status } = await sendRequest(new URL(`/api/v1/namespaces/${namespace}/configmaps/${name}`, server), {
     method: 'PATCH',
     headers: { authorization: `Bearer ${token}`, 'content-type': 'application/merge-patch+json' },
-    body: JSON.stringify({ data: { 'ca.crt': certificates.join('') } }),
+    body: JSON.stringify({
+      data: { 'ca.crt': certificates.map((der) => `${encodePem('CERTIFICATE', der)}\n`).join('') },
+    }),
     responseBytesMax: 'headers-only',
     ca,
     signal,
@@ -73,4 +66,18 @@ async function publishCa(
       'unavailable',
       `the API server returned ${status}; the ConfigMap must exist, and the pod's service account must be allowed to patch it`,
     );
+}
+
+/** Prefers the replicated CA to `ca.pem`, because write access to one disk must not change which CA clients trust. */
+function getClusterCaCertificate({ host, config }: NodeContext): Uint8Array {
+  const ca = readClusterCa(host.state(host.mounts.system)) ?? createBootstrapCaReader(config)();
+  if (ca === undefined) throw new LockstepError('failed-precondition', 'the cluster has no CA; set ca_file');
+  return ca.certificate;
+}
+
+/** Reads the certificates of a PEM file as DER. Other blocks, such as a private key, are left out. */
+async function readCertificates(file: string): Promise<readonly Uint8Array[]> {
+  const blocks = parsePemBlocks(await readFile(file, 'utf8'), file).filter(({ label }) => label === 'CERTIFICATE');
+  if (blocks.length === 0) throw new LockstepError('failed-precondition', `${file} holds no certificate`);
+  return blocks.map(({ der }) => der);
 }
