@@ -86,6 +86,20 @@ describe('the chart', () => {
     expect(Object.keys(renderService('ClusterIP')).toSorted()).toEqual(['ports', 'selector', 'type']);
   });
 
+  it.for([
+    ['auditStorage.size=10Gi', { max_age: '24h', max_bytes: 2 ** 28, max_total_bytes: 2 ** 32 }],
+    ['auditStorage.size=1.5G', { max_age: '24h', max_bytes: 75e6, max_total_bytes: 600e6 }],
+    ['auditRotation.max_total_bytes=0', { max_age: '24h', max_bytes: 2 ** 28, max_total_bytes: 0 }],
+    ['auditRotation.keep_files=9', { max_age: '24h', max_bytes: 2 ** 28, keep_files: 9 }],
+    ['auditRotation.enabled=false', { enabled: false }],
+  ] as const)('fits the audit files to their volume with %s', ([value, rotate], context) => {
+    const { stdout } = run(context, `${template} -s templates/config.yaml --set server.${value}`);
+    const { data } = parseAllDocuments(stdout)
+      .map((one) => one.toJS())
+      .find(({ kind }) => kind === 'ConfigMap');
+    expect(JSON.parse(data['node.json']).audit[0].rotate).toEqual(rotate);
+  });
+
   it('passes the log settings to the nodes', (context) => {
     const { stdout } = run(context, `${template} --set server.logLevel=debug,server.logFormat=standard`);
     expect(stdout).toMatch(/"log_format": "standard",\s+"log_level": "debug"/);

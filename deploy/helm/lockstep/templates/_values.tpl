@@ -61,6 +61,22 @@ tcpSocket: { port: {{ $port }} }
 {{ $key }}: {{ $value }}
 {{- end }}
 {{- end -}}
+{{- /* server.auditRotation in JSON, with size limits that fit the audit volume unless it sets a retention of its own. */ -}}
+{{- define "lockstep.auditRotation" -}}
+{{- $given := .Values.server.auditRotation -}}
+{{- $size := .Values.server.auditStorage.size -}}
+{{- $units := dict "" 1 "M" 1000000 "G" 1000000000 "T" 1000000000000 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
+{{- $number := regexFind "^[0-9.]+" $size -}}
+{{- $bytes := get $units (trimPrefix $number $size) | required "server.auditStorage.size must have the unit M, G, T, Mi, Gi or Ti" | mulf $number | int64 -}}
+{{- if eq (toString $given.enabled) "false" -}}
+{{- pick $given "enabled" | toJson -}}
+{{- else -}}
+{{- $limits := dict "max_bytes" (div $bytes 20 | min 268435456 | max 1048576) -}}
+{{- if not (pick $given "keep_files" "keep_for") }}{{ $_ := set $limits "max_total_bytes" (div (mul $bytes 2) 5) }}{{ end -}}
+{{- range $key, $value := $given }}{{ $_ := set $limits $key $value }}{{ end -}}
+{{- toJson $limits -}}
+{{- end -}}
+{{- end -}}
 {{- /* A node's configuration. start.sh replaces @POD@ with the pod's name. */ -}}
 {{- define "lockstep.config" -}}
 {{- $server := .Values.server -}}
@@ -74,7 +90,7 @@ tcpSocket: { port: {{ $port }} }
   "grpc" (merge (dict "address" "0.0.0.0:8202" "advertise" (printf "%s:8202" (include "lockstep.serviceHost" .))) $tls)
   "peer" (dict "address" "0.0.0.0:8201" "advertise" (printf "%s:8201" $pod))
   "auto_join" (dict "nodes" (include "lockstep.nodes" . | fromJsonArray) "secret_file" "/run/auto-join/secret")
-  "audit" (list (dict "type" "file" "path" "/var/log/lockstep/audit.log" "rotate" $server.auditRotation))
+  "audit" (list (dict "type" "file" "path" "/var/log/lockstep/audit.log" "rotate" (include "lockstep.auditRotation" . | fromJson)))
 -}}
 {{- if $server.caConfigMap.enabled -}}
 {{- $file := empty $server.tlsSecretName | ternary dict (dict "ca_file" "/run/tls/ca.crt") -}}
