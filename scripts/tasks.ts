@@ -56,7 +56,10 @@ export const systemTests: Tasks = {
     file: 'test/compatibility/transit-interop/main.ts',
     summary: 'Check transit interoperability with OpenBao (needs bao)',
   },
-  examples: { file: 'test/compatibility/examples/main.ts', summary: 'Run the Python example against a cluster' },
+  examples: {
+    file: 'test/compatibility/examples/main.ts',
+    summary: 'Run the Python and Go examples against a cluster',
+  },
   rotation: suiteTask(['rotation'], 'Run the example services through credential, CA and leader changes'),
   install: suiteTask(['install'], 'Build, install and run the archive and the npm packages'),
 };

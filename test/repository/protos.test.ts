@@ -1,6 +1,7 @@
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pullSnapshotMethodPath, receiveMethodPath } from '@lockstep/core/peers/peer-method';
 import protobuf from 'protobufjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { checkCompatibility, generateApiFiles, runBuf } from '../../scripts/generate-api.ts';
@@ -28,6 +29,14 @@ describe('the protos', () => {
     });
     expect(misplaced).toEqual([]);
   });
+});
+
+it('the peer service is declared with the paths that nodes call', () => {
+  const { fullName, methodsArray } = loadProtos(['lockstep/peer/v1/peer.proto']).lookupService('Peer');
+  expect(methodsArray.map(({ name }) => `/${fullName.slice(1)}/${name}`)).toEqual([
+    receiveMethodPath,
+    pullSnapshotMethodPath,
+  ]);
 });
 
 describe('buf', { timeout: 60_000 }, () => {

@@ -65,7 +65,7 @@ export interface RefusedOutcome {
   readonly message: string;
   /** The request field that failed validation, if any. */
   readonly field?: string;
-  /** Time after which a `rate-limited` request may succeed, if the node reported one. */
+  /** Time after which the request may succeed, if the node reported one. */
   readonly retryAfterMs?: number;
 }
 

@@ -8,7 +8,7 @@ import { pkiRoleName, setUpPki } from '../../support/pki-cluster.ts';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 
-/** Timeout per example. The first run creates a virtual environment and downloads gRPC. */
+/** Timeout per example. The first run downloads gRPC, and compiles it for Go. */
 const exampleTimeoutMs = 180_000;
 /** Directory that caches the Python packages between runs. */
 const pythonFolder = join(repositoryRoot, '.lockstep', 'python');
@@ -39,16 +39,22 @@ function run(command: string, args: readonly string[]): Promise<ProgramResult> {
 async function runPythonExample(cluster: DevCluster, ca: X509Certificate): Promise<ExampleResult> {
   const python = await run('python3', ['-c', 'import venv, ensurepip']);
   if (python.status !== 0) return { kind: 'skipped', reason: 'python3 with venv is not installed' };
+  const result = await runIssuingExample('python', cluster, ca);
+  if (result.kind !== 'failed' || existsSync(join(pythonFolder, 'installed'))) return result;
+  return { kind: 'skipped', reason: `cannot install the Python packages: ${result.reason}` };
+}
+
+async function runGoExample(cluster: DevCluster, ca: X509Certificate): Promise<ExampleResult> {
+  if ((await run('go', ['version'])).status !== 0) return { kind: 'skipped', reason: 'go is not installed' };
+  return await runIssuingExample('go', cluster, ca);
+}
+
+/** Runs an example that issues one certificate through each of two nodes, and verifies the certificates. */
+async function runIssuingExample(name: string, cluster: DevCluster, ca: X509Certificate): Promise<ExampleResult> {
   const nodes = cluster.nodes.slice(0, 2).map((node) => node.grpc);
-  const script = join(repositoryRoot, 'examples/python/run.sh');
+  const script = join(repositoryRoot, 'examples', name, 'run.sh');
   const result = await run(script, [cluster.files.caFile, cluster.rootToken, pkiRoleName, ...nodes]);
-  if (result.status !== 0) {
-    const reason = result.stderr.trim().split('\n').at(-1) ?? '';
-    const isInstalled = existsSync(join(pythonFolder, 'installed'));
-    return isInstalled
-      ? { kind: 'failed', reason }
-      : { kind: 'skipped', reason: `cannot install the Python packages: ${reason}` };
-  }
+  if (result.status !== 0) return { kind: 'failed', reason: result.stderr.trim().split('\n').at(-1) ?? '' };
   const issued = result.stdout.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   const verified = issued.filter((pem) => new X509Certificate(pem).verify(ca.publicKey));
   return verified.length === nodes.length
@@ -65,10 +71,13 @@ async function main(): Promise<number> {
   const cluster = await DevCluster.start(choice, { report: (line) => console.log(line) });
   try {
     const ca = new X509Certificate(await setUpPki(cluster));
-    console.log('running examples/python');
-    const verdict = await runPythonExample(cluster, ca);
-    if (verdict.kind !== 'passed') console.log(`${verdict.kind}  examples/python: ${verdict.reason}`);
-    const count = (kind: ExampleResult['kind']): number => (verdict.kind === kind ? 1 : 0);
+    console.log('running examples/python and examples/go');
+    const [python, go] = await Promise.all([runPythonExample(cluster, ca), runGoExample(cluster, ca)]);
+    const verdicts = Object.entries({ python, go });
+    for (const [name, verdict] of verdicts)
+      if (verdict.kind !== 'passed') console.log(`${verdict.kind}  examples/${name}: ${verdict.reason}`);
+    const count = (kind: ExampleResult['kind']): number =>
+      verdicts.filter(([, verdict]) => verdict.kind === kind).length;
     const skipped = count('skipped') > 0 ? `, ${count('skipped')} skipped` : '';
     console.log(`${count('passed')} passed, ${count('failed')} failed${skipped}`);
     return count('failed');

@@ -199,6 +199,16 @@ describe('typed methods', { timeout: 60_000 }, () => {
     expect(() => requireApplied(outcome)).toThrow(expect.objectContaining({ name: 'RequestError', field }));
   });
 
+  test('a rate-limited request reports when to retry', async () => {
+    await applied(client.mount.enableEngine({ path: 'limited', type: 'transit' }));
+    await applied(client.request('write', 'sys/quotas/rate-limit/one', { path: 'limited/', rate: 1, interval: '1h' }));
+    await client.transit.listKeys({ mount: 'limited' });
+    expect(await client.transit.listKeys({ mount: 'limited' })).toMatchObject({
+      code: 'rate-limited',
+      retryAfterMs: 1000,
+    });
+  });
+
   test('a method that changes one node needs a client with one address', async () => {
     const several = openClient({ addresses: [node.files.grpc, node.files.grpc], caFile: node.caFile });
     await expect(several.cluster.leave()).rejects.toThrow("only that node's address");

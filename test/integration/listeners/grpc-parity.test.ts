@@ -253,6 +253,11 @@ describe('authorization and auditing', { timeout: 60_000 }, () => {
     if (rpc.route.operation === 'write') expect(isDenied).toEqual([true, false, true]);
   });
 
+  test('EventService.Subscribe is denied and audited like its route', async () => {
+    const rpc = rpcs.find(({ name }) => name === 'EventService.Subscribe')!;
+    expect(await compare(rpc, 'capabilities = ["list"]', [{ path: 'secret' }, { path: 'secret' }])).toBe(true);
+  });
+
   test('an optional field counts as sent even with its default value, and so does an entry of empty_fields', async () => {
     const rpc = rpcs.find(({ name }) => name === 'AppRoleService.PutRole')!;
     const rules = `${withSudo} denied_parameters = { "bind_secret_id" = [], "token_policies" = [] }`;

@@ -1,4 +1,4 @@
-/** gRPC path of the peer service. It carries raw frames (peer-codec.ts, snapshot-transfer.ts). */
+/** gRPC path of the peer service (protos/lockstep/peer/v1/peer.proto). It carries raw frames, not protobuf. */
 const service = '/lockstep.peer.v1.Peer';
 
 /**
