@@ -123,11 +123,12 @@ describe('listField', () => {
   it('accepts an array or comma-separated string, trims elements and drops empty ones', () => {
     expect(parse(spec, ['a', ' b ', '', 3])).toEqual(['a', 'b', '3']);
     expect(parse(spec, 'a, b,,c')).toEqual(['a', 'b', 'c']);
+    expect(parse(spec, 7)).toEqual(['7']);
     expect(parse(spec, '')).toEqual([]);
     expect(parse(spec, [])).toEqual([]);
   });
 
-  it.each([7, true, {}])('rejects %j', (raw) => {
+  it.each([true, {}])('rejects %j', (raw) => {
     expect(getParseError(spec, raw)).toBe('field must be a list of strings, or one string with commas');
   });
 

@@ -187,10 +187,10 @@ function parseList(options: ListOptions): (name: string, raw: unknown) => readon
   return (name, raw) => {
     const parts = Array.isArray(raw)
       ? raw
-      : typeof raw === 'string'
+      : typeof raw === 'string' || typeof raw === 'number'
         ? raw === ''
           ? []
-          : raw.split(',')
+          : String(raw).split(',')
         : throwFieldError(name, 'must be a list of strings, or one string with commas');
     if (parts.length > max) return throwFieldError(name, `must have at most ${max} elements`);
     return parts.map((part: unknown) => element(name, part).trim()).filter((part) => part !== '');

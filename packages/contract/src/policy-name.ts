@@ -13,12 +13,17 @@ export const policyNameLengthMax = 128;
 export function parsePolicyName(field: string, name: string): string {
   if (name.length > policyNameLengthMax)
     throw fieldError(field, `must be at most ${policyNameLengthMax} characters long`);
-  if (!name.split('/').every(isValidSegment) || /^\.\.?(?:\/|$)/.test(name))
+  if (!isPolicyName(name))
     throw fieldError(
       field,
       'must be ascii letters, digits, inner spaces, inner slashes, or punctuation other than , * " \\ { }',
     );
   return name.toLowerCase();
+}
+
+/** Reports whether `parsePolicyName` accepts the name. */
+export function isPolicyName(name: string): boolean {
+  return name.length <= policyNameLengthMax && name.split('/').every(isValidSegment) && !/^\.\.?(?:\/|$)/.test(name);
 }
 
 /** Excludes the characters that have a meaning in lists, globs, HCL strings and templates. */

@@ -1,12 +1,13 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { parsePolicyName } from '@lockstep/contract/policy-name';
+import { isPolicyName, parsePolicyName } from '@lockstep/contract/policy-name';
 import { defaultPolicyName, rootPolicyName } from './built-in.ts';
 import type { PolicyFact } from './facts.generated.ts';
 import { policyStorageKey } from './keys.ts';
 
 /** Deletes a policy other than `root` or `default`. Succeeds if it does not exist, as in Vault. */
 export function deletePolicy(call: Call, request: { readonly name: string }): Decision<PolicyFact> {
+  if (!isPolicyName(request.name)) return { reply: {} };
   const name = parsePolicyName('name', request.name);
   if (name === rootPolicyName || name === defaultPolicyName)
     throw new LockstepError('invalid-input', `cannot delete "${name}" policy`);

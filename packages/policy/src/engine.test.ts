@@ -48,9 +48,10 @@ describe('validation', () => {
   });
 
   it.each([' web', 'web ', 'ｗeb', 'KELVIN\u212a', 'a,b', 'a*', 'a\n'])(
-    'rejects the name %j in every operation',
+    'rejects the name %j, except that deleting it succeeds as in Vault',
     async (name) => {
-      for (const operation of ['read', 'write', 'delete'] as const) {
+      expect(await engine().request('delete', `policies/acl/${name}`)).toEqual({});
+      for (const operation of ['read', 'write'] as const) {
         const refusal = await refusalOf(engine().request(operation, `policies/acl/${name}`, { policy: readAll }));
         expect(refusal).toMatch(/^invalid-input: name must be ascii letters/);
       }
