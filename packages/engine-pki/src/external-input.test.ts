@@ -85,6 +85,7 @@ test.for<readonly [string, IssuanceRequest, string | RegExp]>([
   ['other_sans next to a CSR', { role: { allowed_other_sans: '*' }, csr: web, body: { other_sans: '1.2.3;UTF8:a' } }, /othername: ?1.2.3:+a/],
   ['a registered ID, with a warning', { csr: san('RID:1.2.3') }, /\nDNS:web.example.com\n.*Warnings: .*alternative names/s],
   ['a custom extension, with a warning', { csr: `${web} -addext 1.2.3.4=ASN1:NULL` }, /Warnings: .*1.2.3.4/],
+  ['a postal code that is a JSON number', { role: { postal_code: 12345 }, csr: web }, 'postalCode=12345'],
   ['a country name', { role: { country: 'Norway' }, csr: web }, 'C=Norway'],
   ["a full subject, in Vault's order", { role: address, csr: web }, 'Subject: C=NO,ST=P,L=L,street=S,postalCode=1,O=O,OU=a+OU=b,CN=web'],
   ['NonRepudiation', { role: { key_usage: 'DigitalSignature,NonRepudiation' }, csr: web }, 'Digital Signature, Non Repudiation'],

@@ -1,6 +1,6 @@
 // Regression tests for problems that Vault's users reported.
 import { expect, test } from 'vitest';
-import { describeIssuance, type IssuanceRequest, openssl } from './openssl.fixture.ts';
+import { describeIssuance, type IssuanceRequest, openssl, opensslRequest } from './openssl.fixture.ts';
 import { createTestPkiMount, issue } from './pki-mount.fixture.ts';
 
 const web = '/CN=web.example.com';
@@ -25,6 +25,13 @@ test.for<readonly [string, string, IssuanceRequest, string | RegExp]>([
   ['writes one SAN extension for an otherName', 'https://github.com/hashicorp/vault/pull/16700', { path: 'sign-verbatim', csr: `${web} -addext subjectAltName=otherName:${upn}` }, /^(?!(.*Alternative Name){2}).*UPN/s],
   ['reports omitted subject attributes', 'https://github.com/hashicorp/vault/issues/17313', { csr: `/O=Shop${web}` }, /Subject: CN=web.example.com\n.*Warnings: .*O=Shop/s],
   ['ignores case in globs', 'https://github.com/hashicorp/vault/issues/20562', { role: { allowed_domains: '*.shop.test', allow_glob_domains: true }, body: { common_name: 'A.SHOP.TEST' } }, 'DNS:a.shop.test'],
+  ['signs verbatim without common_name', 'https://github.com/hashicorp/vault/pull/2243', { path: 'sign-verbatim', csr: '/C=US/OU=vault/CN=vault' }, 'Subject: C=US,OU=vault,CN=vault\n'],
+  ['warns that the CSR overrides names in the request', 'https://github.com/hashicorp/vault/issues/2770', { csr: web, body: { alt_names: 'a.example.com' } }, /Warnings: .*use_csr_sans/],
+  ['keeps a comma in an organization', 'https://github.com/hashicorp/vault/issues/3698', { role: { organization: ['Shop, Inc.'] }, csr: web }, 'O=Shop, Inc.,CN='],
+  ['adds other_sans to a root', 'https://github.com/hashicorp/vault/issues/5459', { path: 'root/generate/internal', body: { common_name: 'Root', key_type: 'ec', other_sans: '1.3.6.1.4.1.52683;UTF-8:Shop' } }, /52683:+Shop/],
+  ['does not make an address a DNS name', 'https://github.com/hashicorp/vault/issues/8424', { role: { allow_any_name: true }, body: { common_name: '127.0.0.9' } }, /^(?!.*DNS:).*CN=127.0.0.9/s],
+  ['sorts a multi-valued RDN as DER requires', 'https://github.com/hashicorp/vault/issues/9705', { role: { ou: 'long test,test' }, csr: web }, 'OU=test+OU=long test'],
+  ['omits the extended key usage if the role has none', 'https://github.com/openbao/openbao/issues/217', { role: { server_flag: false, client_flag: false, key_usage: 'DigitalSignature' }, csr: web }, /^(?!.*Extended Key Usage).*Digital Signature\n/s],
 ])('%s (%s)', async ([, , request, expected]) => {
   expect(await describeIssuance(request)).toMatch(expected);
 });
@@ -37,3 +44,15 @@ test('imports a bundle with EC parameters (https://github.com/hashicorp/vault/is
     imported_keys: [expect.any(String)],
   });
 });
+
+test.for([
+  ['keyCertSign', 'lacks cRLSign'],
+  ['digitalSignature,cRLSign', 'lacks keyCertSign'],
+] as const)(
+  'warns about an imported CA with the key usage %s (https://github.com/hashicorp/vault/pull/16865)',
+  async ([keyUsage, warning]) => {
+    const pem_bundle = opensslRequest(`/CN=Imported -x509 -keyout - -addext keyUsage=${keyUsage}`);
+    const { warnings } = await (await createTestPkiMount()).request('write', 'config/ca', { pem_bundle });
+    expect(warnings).toContainEqual(expect.stringContaining(warning));
+  },
+);

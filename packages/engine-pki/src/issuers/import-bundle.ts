@@ -2,6 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { mapYielding } from '@lockstep/contract/work-budget';
+import { readKeyUsage } from '@lockstep/x509/extensions';
 import { importPrivateKey, isPrivateKey } from '@lockstep/x509/import-key';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { type PemBlock, parsePemBlocks } from '@lockstep/x509/pem';
@@ -87,7 +88,8 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
     if (!keys.some(({ publicKey }) => isSameKey(publicKey, imported.publicKey))) keys.push(imported);
   });
   const held = [...before.keys, ...keys];
-  const issuers = await mapYielding(await parseCaCertificates(blocks), (certificate) =>
+  const certificates = await parseCaCertificates(blocks);
+  const issuers = await mapYielding(certificates, (certificate) =>
     resolveImportedIssuer(call, certificate, { before, availableKeys: held }),
   );
   const added = issuers.flatMap(({ id, added: record }) => (record === undefined ? [] : [{ id, record }]));
@@ -122,9 +124,21 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
         existing_keys: listOrNull(keys.filter((key) => key.added === undefined).map(({ id }) => id)),
         mapping: Object.fromEntries(issuers.map(({ id, keyId }) => [id, keyId])),
       },
-      getAiaWarnings(call),
+      [...certificates.flatMap(getKeyUsageWarnings), ...getAiaWarnings(call)],
     ),
   };
+}
+
+/** Warns if verifiers will reject the certificates or CRLs that a CA signs (RFC 5280 §4.2.1.3). */
+function getKeyUsageWarnings({ extensions, serial }: ParsedCertificate): readonly string[] {
+  const usages = readKeyUsage(extensions, 'certificate');
+  const warn = (usage: string, signed: string): string =>
+    `the key usage of the CA with serial ${serial} lacks ${usage}, so clients will reject its ${signed}`;
+  if (usages.length === 0) return [];
+  return [
+    ...(usages.includes('certsign') ? [] : [warn('keyCertSign', 'certificates')]),
+    ...(usages.includes('crlsign') ? [] : [warn('cRLSign', 'CRLs')]),
+  ];
 }
 
 /** Returns null for an empty list, as Vault's clients expect in this response. */
