@@ -130,6 +130,9 @@ describe.each([false, true])('with verify_locally=%s', (verify_locally) => {
     await write(`${path}/role/app`, { audience: 'vault://shop/issuer' });
     expect(await logIn(jwt)).toMatchObject(success);
     expect(await logIn()).toMatchObject(failure(403, 'invalid audience'));
+    // https://github.com/hashicorp/terraform-provider-vault/pull/1022
+    await write(`${path}/role/app`, { audience: '' });
+    expect(await logIn()).toMatchObject(success);
   });
 
   test('ignores whitespace around tokens', async () => {
@@ -169,6 +172,36 @@ test('accepts a configuration without a CA, but never an untrusted server', asyn
     const { logIn } = await enableKubernetes({ kubernetes_ca_cert });
     expect(await logIn()).toMatchObject(failure(503, 'UNABLE_TO_GET_ISSUER_CERT'));
   }
+});
+
+test.each<[string, (url: string) => string]>([
+  // https://github.com/hashicorp/vault-plugin-auth-kubernetes/issues/59
+  ['a trailing slash', (url) => `${url}/`],
+  ['no scheme', (url) => url.replace('https://', '')],
+])('accepts kubernetes_host with %s', async (_, change) => {
+  const { logIn } = await enableKubernetes({ kubernetes_host: change(plane.url) });
+  expect(await logIn()).toMatchObject(success);
+});
+
+// https://github.com/bank-vaults/bank-vaults/issues/588
+test('rejects kubernetes_host with a control character when it is written', async () => {
+  await expect(enableKubernetes({ kubernetes_host: `${plane.url}/\u001b[0m` })).rejects.toThrow('kubernetes_host must');
+});
+
+// https://github.com/ricoberger/vault-secrets-operator/issues/104
+test("accepts a projected token's issuer by default, and validates it on request", async () => {
+  const logIn = async (config: Fields) => await (await enableKubernetes(config)).logIn();
+  expect(await logIn({})).toMatchObject(success);
+  expect(await logIn({ disable_iss_validation: false })).toMatchObject({ status: 403 });
+  expect(await logIn({ disable_iss_validation: false, issuer: plane.url })).toMatchObject(success);
+});
+
+// https://github.com/hashicorp/vault-secrets-operator/issues/379
+test('logs that a token with a custom audience cannot review itself', async () => {
+  const { logIn } = await enableKubernetes({ token_reviewer_jwt: '' });
+  const jwt = await plane.createToken('shop', 'delegator', { audiences: ['vault'] });
+  expect(await logIn(jwt)).toMatchObject(failure(403, 'permission denied'));
+  expect(node.logged).toContain('for another audience');
 });
 
 // https://github.com/coreos/vault-operator/issues/359

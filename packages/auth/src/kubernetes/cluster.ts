@@ -76,7 +76,7 @@ export async function writeConfig(
   fields: FieldValues<typeof configFields>,
 ): Promise<Decision<KubernetesFact>> {
   const config: KubernetesConfig = {
-    host: fields.kubernetes_host.replace(/\/+$/, ''),
+    host: parseHost(fields.kubernetes_host),
     caCertificate: fields.kubernetes_ca_cert,
     reviewerToken: fields.token_reviewer_jwt,
     publicKeys: fields.pem_keys,
@@ -93,8 +93,6 @@ export async function writeConfig(
     );
   if (/[^!-~]/.test(config.reviewerToken))
     throw fieldError('token_reviewer_jwt', 'must be one line of printable ASCII without spaces');
-  if (config.host !== '' && !/^https?:\/\/[^/]/.test(config.host))
-    throw fieldError('kubernetes_host', 'must be an address such as https://10.96.0.1:443');
   checkTlsCertificates(config.caCertificate, 'kubernetes_ca_cert');
   parsePemKeys('pem_keys', config.publicKeys);
   const { url, isPodTokenWithheld } = await resolveApiServerConnection(call.environment, config);
@@ -103,6 +101,14 @@ export async function writeConfig(
     facts: [{ type: 'configWritten', ...config }],
     reply: isPodTokenWithheld ? { warnings: [podTokenWithheld] } : {},
   };
+}
+
+/** Returns the API server's URL without a trailing slash. A host or `host:port` uses HTTPS. */
+function parseHost(text: string): string {
+  const host = text.replace(/\/+$/, '');
+  const url = /^(?:[\w.-]+|\[[\da-f:]+\])(?::\d+)?$/i.test(host) ? `https://${host}` : host;
+  if (url === '' || (/^https?:\/\/[^/]\P{Cc}*$/u.test(url) && URL.canParse(url))) return url;
+  throw fieldError('kubernetes_host', 'must be an address such as https://10.96.0.1:443');
 }
 
 const podTokenWithheld =

@@ -217,7 +217,7 @@ describe('pod defaults', () => {
 describe('a configuration', () => {
   it.each([
     [{}, 'no host provided'],
-    [{ kubernetes_host: 'cluster' }, 'kubernetes_host must be an address'],
+    [{ kubernetes_host: 'ftp://cluster' }, 'kubernetes_host must be an address'],
     [{ kubernetes_host: 'https://a', token_reviewer_jwt: 'a\nb' }, 'token_reviewer_jwt must be one line'],
     [{ kubernetes_host: 'https://a', kubernetes_ca_cert: 'x' }, 'kubernetes_ca_cert must be certificates in PEM'],
     [{ kubernetes_host: 'https://a', kubernetes_ca_cert: certificate, pem_keys: 'x' }, 'pem_keys must be public keys'],
