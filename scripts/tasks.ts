@@ -27,6 +27,7 @@ export const systemTests: Tasks = {
     args: ['--suite=kubernetes', 'test/kubernetes/'],
     summary: 'Test against a real Kubernetes control plane (see test/README.md)',
   },
+  mysql: suiteTask(['mysql'], "Test the database engine against MySQL 8 (needs MySQL's mysqld on the PATH)"),
   mutants: { file: 'test/simulator/mutants/main.ts', summary: 'Check that the simulator detects deliberate bugs' },
   'etcd-cases': { file: 'test/simulator/etcd-cases/main.ts', summary: "Run etcd's Raft test cases from a folder" },
   chaos: { file: 'test/faults/chaos/main.ts', summary: 'Inject network, process, clock and disk faults under load' },

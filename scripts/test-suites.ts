@@ -80,6 +80,8 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   kubernetes: ['test/kubernetes'],
   // Too slow for CI, which runs the shorter tests in test/integration/client.
   rotation: ['test/rotation'],
+  // CI installs MariaDB, but not MySQL.
+  mysql: ['packages/engine-database/src/mysql/mysql-server.test.ts'],
 };
 
 const isRoot = process.getuid?.() === 0;

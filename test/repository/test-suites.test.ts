@@ -15,8 +15,9 @@ test('no path is listed twice', () => {
   expect(paths).toEqual([...new Set(paths)]);
 });
 
-test('CI runs every test file exactly once, except for the kubernetes and rotation suites', () => {
+test('CI runs every test file exactly once, except for the kubernetes, mysql and rotation suites', () => {
   const args = ['suites', 'install'].flatMap((name) => systemTests[name]?.args ?? []);
-  const suites = ['unit', 'integration', 'kubernetes', 'rotation', ...args.map((arg) => arg.replace('--suite=', ''))];
+  const excluded = ['kubernetes', 'mysql', 'rotation'];
+  const suites = ['unit', 'integration', ...excluded, ...args.map((arg) => arg.replace('--suite=', ''))];
   expect(suites.flatMap((suite) => listSuiteTestFiles([suite])).sort()).toEqual(files);
 });

@@ -131,7 +131,12 @@ export interface DatabaseKind {
   readonly credentialTypes: readonly CredentialType[];
   /** Default `username_template`, in Go template syntax as in Vault. */
   readonly usernameTemplate: string;
+  /** Maximum length of a username, in bytes. */
   readonly usernameLengthMax: number;
+  /** Whether the database truncates longer usernames. If so, Lockstep does too; otherwise it rejects them. */
+  readonly truncatesUsernames?: boolean;
+  /** Whether `createUser` may be called without statements, because it has default ones. */
+  readonly acceptsEmptyCreationStatements?: boolean;
   /**
    * Returns the host parts of the accounts in creation statements, for databases with `user@host` accounts. The lease
    * stores them, because the administrator may be unable to list accounts.

@@ -16,7 +16,7 @@ export function readStringSetting(fields: JsonObject, name: string): string {
 export function readIntegerSetting(fields: JsonObject, name: string, defaultValue: number): number {
   const text = readStringSetting(fields, name);
   if (text === '') return defaultValue;
-  if (!/^-?\d{1,9}$/.test(text)) throw fieldError(name, 'must be a whole number');
+  if (!/^-?\d{1,15}$/.test(text)) throw fieldError(name, 'must be a whole number');
   return Number(text);
 }
 

@@ -1,3 +1,4 @@
+import { unescape } from 'node:querystring';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { generatePassword } from '@lockstep/contract/generate-password';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -7,8 +8,9 @@ import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { resolvePasswordPolicy } from '../credentials/password-policy.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { passwordRestoreAttemptsMax } from '../limits.ts';
+import { isConnectionUri } from '../postgresql/connection-string.ts';
 import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
-import { readStringSetting } from './detail-fields.ts';
+import { readBooleanSetting, readStringSetting } from './detail-fields.ts';
 import { findConnection, requireConnection } from './find-connection.ts';
 import { isRejection } from './is-rejection.ts';
 import { prefixErrorMessage, withTemporaryDatabase, withDatabase } from './open-databases.ts';
@@ -62,7 +64,16 @@ export function requireRotatableRootPassword(connection: Connection): void {
 }
 
 function generateRootPassword(call: Call, connection: Connection): Uint8Array {
-  return Buffer.from(generatePassword(call.random, resolvePasswordPolicy(call, connection)));
+  const password = generatePassword(call.random, resolvePasswordPolicy(call, connection));
+  return Buffer.from(hasEscapedLogin(connection) ? encodeURIComponent(password) : password);
+}
+
+/** Returns whether the username and password are stored percent-encoded, as `disable_escaping` declares for a URI. */
+function hasEscapedLogin(connection: Connection): boolean {
+  const details = JSON.parse(connection.details);
+  return (
+    isConnectionUri(readStringSetting(details, 'connection_url')) && readBooleanSetting(details, 'disable_escaping')
+  );
 }
 
 /** Sets the pending root password on the database and verifies it. Safe to repeat. */
@@ -115,8 +126,9 @@ async function restoreNewerPassword(
 }
 
 function setPassword(call: Call, database: Database, connection: Connection, password: Uint8Array): Promise<void> {
-  const username = readStringSetting(JSON.parse(connection.details), 'username');
-  const credential = { type: 'password', password: new Secret(Buffer.from(password)) } as const;
+  const decode = (text: string): string => (hasEscapedLogin(connection) ? unescape(text) : text);
+  const username = decode(readStringSetting(JSON.parse(connection.details), 'username'));
+  const credential = { type: 'password', password: Secret.fromText(decode(Buffer.from(password).toString())) } as const;
   return database.changeUser({ username, credential, statements: connection.rootRotationStatements }, call.signal);
 }
 

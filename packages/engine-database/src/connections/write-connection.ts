@@ -35,7 +35,9 @@ export async function writeConnection(
   const pluginName = fields.plugin_name ?? before?.pluginName ?? '';
   if (pluginName === '') throw new LockstepError('invalid-input', 'empty plugin name');
   const versionBefore = before?.pluginName === pluginName ? before.pluginVersion : undefined;
-  const pluginVersion = (fields.plugin_version ?? versionBefore) || getDefaultPluginVersion(call, pluginName);
+  // As in Vault, the version of a built-in plugin, such as v1.15.0+builtin.vault, is not stored.
+  const requestedVersion = fields.plugin_version?.replace(/^[^+]*\+builtin\b.*/, '');
+  const pluginVersion = (requestedVersion ?? versionBefore) || getDefaultPluginVersion(call, pluginName);
   rejectUnsupportedSettings(requireDatabaseKind(call, { pluginName, pluginVersion }), fields.details);
 
   const provided = readStringSetting(fields.details, 'password');

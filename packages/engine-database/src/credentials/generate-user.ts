@@ -22,7 +22,7 @@ export async function generateUser(
   { role, connection }: { readonly role: Role; readonly connection: Connection },
 ): Promise<GeneratedUser> {
   const kind = requireDatabaseKind(call, connection);
-  if (role.creationStatements.length === 0)
+  if (role.creationStatements.length === 0 && kind.acceptsEmptyCreationStatements !== true)
     throw new LockstepError('failed-precondition', `the role "${role.name}" has empty creation statements`);
   const { credentialType, credentialConfig: settings, revocationStatements } = role;
   const template = settings.find(({ name }) => name === 'common_name_template')?.value;

@@ -31,9 +31,9 @@ test.each(['{{.RoleName}}', 'billing', '{{ printf "%s-%s" .RoleName (random 20) 
   },
 );
 
-test('creates no lease if a long role name truncates the random part', async () => {
+test.each(['| truncate 63', ''])('creates no lease if a long role name truncates the random part %s', async (limit) => {
   const role = 'r'.repeat(63);
-  const engine = await setUpEngine('{{ printf "%s-%s" .RoleName (random 20) | truncate 63 }}', role);
+  const engine = await setUpEngine(`{{ printf "%s-%s" .RoleName (random 20) ${limit} }}`, role);
   await expect(engine.request('read', `creds/${role}`)).rejects.toThrow('produces the same name every time');
   expect(engine.leases()).toEqual([]);
 });

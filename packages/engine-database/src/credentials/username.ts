@@ -28,7 +28,9 @@ export function generateUsername(
     DisplayName: (call.caller?.displayName ?? '').replace(/[^\w.@-]/g, '-'),
     RoleName: options.roleName,
   };
-  const username = renderTemplate(template, {
+  const { kind } = options;
+  const bytesMax = kind.truncatesUsernames === true ? kind.usernameLengthMax : undefined;
+  const rendered = renderTemplate(template, {
     fields,
     randomString: (length) =>
       mark === undefined
@@ -36,14 +38,15 @@ export function generateUsername(
         : generateHmacTaggedName(mark, call.random, length),
     nowMs: call.now,
   });
-  if (isConstantTemplate(template, fields))
+  const username = truncateUtf8(rendered, bytesMax);
+  if (isConstantTemplate(template, fields, bytesMax))
     throw new LockstepError('failed-precondition', `username_template ${constantTemplateMessage}: "${username}"`);
   if (call.state.get(leasedUserStorageKey(username)) !== undefined)
     throw new LockstepError('failed-precondition', `username_template produced "${username}", which is already leased`);
-  if (username.length > 0 && Buffer.byteLength(username) <= options.kind.usernameLengthMax) return username;
+  if (username.length > 0 && Buffer.byteLength(username) <= kind.usernameLengthMax) return username;
   throw new LockstepError(
     'failed-precondition',
-    `username_template produced a name of ${username.length} characters: the length must be from 1 to ${options.kind.usernameLengthMax}`,
+    `username_template produced a name of ${username.length} characters: the length must be from 1 to ${kind.usernameLengthMax}`,
   );
 }
 
@@ -66,9 +69,17 @@ const constantTemplateMessage = 'produces the same name every time; add {{random
  * Returns whether the template always produces the same username. Such a template is unsafe: if the account already
  * exists, creation fails and the cleanup drops that account.
  */
-function isConstantTemplate(template: string, fields: { readonly [name: string]: string }): boolean {
+function isConstantTemplate(template: string, fields: { readonly [name: string]: string }, bytesMax?: number): boolean {
   const [one, other] = ['x', 'y'].map((letter, index) =>
-    renderTemplate(template, { fields, randomString: (length) => letter.repeat(length), nowMs: index * 1e12 }),
+    truncateUtf8(
+      renderTemplate(template, { fields, randomString: (length) => letter.repeat(length), nowMs: index * 1e12 }),
+      bytesMax,
+    ),
   );
   return one === other;
+}
+
+/** Truncates text at a character boundary, as PostgreSQL does with identifiers. */
+function truncateUtf8(text: string, bytesMax: number | undefined): string {
+  return bytesMax === undefined ? text : text.slice(0, new TextEncoder().encodeInto(text, Buffer.alloc(bytesMax)).read);
 }

@@ -87,6 +87,46 @@ describe.each(['lockstep', 'limited'])('with the administrator %s', (admin) => {
   });
 });
 
+test.for(['', drop])('revokes a backup account that holds the global read lock, with "%s"', async (revocation) => {
+  const engine = await setUp();
+  const login = await engine.issue(`${create()}; GRANT RELOAD ON *.* TO '{{name}}'@'%'`, revocation);
+  const session = await connect(login);
+  await session.query('FLUSH TABLES WITH READ LOCK');
+  await engine.revokeAll();
+  await expectNoAccess(login, session);
+});
+
+// https://github.com/hashicorp/vault/issues/4602
+test.for(['', drop])('ends the lease of a name that is too long for the server, with "%s"', async (revocation) => {
+  const engine = await setUp('lockstep', { username_template: '{{random 150}}' });
+  await expect(engine.issue(create(), revocation)).rejects.toThrow('too long');
+  expect(engine.leases()).toHaveLength(1);
+  await engine.revokeAll();
+});
+
+// https://github.com/hashicorp/vault/issues/19489
+test('grants on a quoted database with a hyphen, and drops the account if the name is not quoted', async () => {
+  const engine = await setUp('lockstep', { username_template: 'hyphen_{{random 20}}' });
+  await expect(engine.issue(`${create()}; GRANT SELECT ON a-core.* TO '{{name}}'@'%'`)).rejects.toThrow('1064');
+  expect(await server.query(`SELECT 1 FROM mysql.user WHERE User LIKE 'hyphen%'`)).toEqual([]);
+  await connect(await engine.issue(`${create()}; GRANT SELECT ON \`a-core\`.* TO '{{name}}'@'%'`));
+});
+
+// https://github.com/hashicorp/vault/issues/2499
+test("returns the server's error unchanged if it contains a percent sign", async () => {
+  const engine = await setUp('limited');
+  await expect(engine.issue(`${create()}; GRANT SELECT ON *.* TO '{{name}}'@'%'`)).rejects.toThrow(`'limited'@'%' (`);
+});
+
+// https://github.com/hashicorp/vault/issues/10476
+test('generates distinct names of 16 characters for the legacy plugin, unless a template allows more', async () => {
+  const engine = await setUp('lockstep', { plugin_name: 'mysql-legacy-database-plugin' });
+  const [one, other] = [await engine.issue(create()), await engine.issue(create())];
+  expect([one.user.length, one.user === other.user]).toEqual([16, false]);
+  await engine.request('write', 'config/db', { username_template: 'v_{{.RoleName}}_{{random 20}}' });
+  await connect(await engine.issue(create()));
+});
+
 // https://github.com/hashicorp/vault/issues/1386
 test('revokes with only the CREATE USER privilege', async () => {
   await createAdmin('minimal', 'CREATE USER');

@@ -60,7 +60,15 @@ function tryDecodeStatements(entry: string): string | readonly string[] {
 export async function lockAccounts(session: SqlSession, accounts: readonly string[]): Promise<'absent' | 'present'> {
   const errors: (number | undefined)[] = [];
   for (const account of accounts) errors.push(await tryStatement(session, `ALTER USER ${account} ACCOUNT LOCK`));
-  return errors.every((number) => number === unknownAccount) ? 'absent' : 'present';
+  return errors.every(isMissingAccount) ? 'absent' : 'present';
+}
+
+/** Drops the accounts that exist. MySQL before 5.7.8 has no DROP USER IF EXISTS. */
+export async function dropAccounts(session: SqlSession, accounts: readonly string[]): Promise<void> {
+  for (const account of accounts)
+    await session.query(`DROP USER ${account}`).catch((error: unknown) => {
+      if (!isMissingAccount(getErrorNumber(error))) throw error;
+    });
 }
 
 /**
@@ -82,6 +90,9 @@ export async function killSessions(session: SqlSession, username: string): Promi
 
 const unknownSession = 1094;
 const unknownAccount = 1396;
+const nameTooLong = 1470;
+
+const isMissingAccount = (error: number | undefined): boolean => error === unknownAccount || error === nameTooLong;
 
 /** Runs a statement. Returns the error number if the server rejects it. */
 async function tryStatement(session: SqlSession, statement: string): Promise<number | undefined> {

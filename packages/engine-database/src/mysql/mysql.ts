@@ -15,7 +15,14 @@ import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrust
 import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
 import { bindStatement, quoteLiteral, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
 import { isRejection } from '../connections/is-rejection.ts';
-import { findAccountHosts, killSessions, listAccounts, lockAccounts, readLoginRules } from './accounts.ts';
+import {
+  dropAccounts,
+  findAccountHosts,
+  killSessions,
+  listAccounts,
+  lockAccounts,
+  readLoginRules,
+} from './accounts.ts';
 import { parseConnectionUrl } from './server-address.ts';
 import { MysqlSessionPool } from './sessions.ts';
 
@@ -26,8 +33,8 @@ export const mysql: DatabaseKind = {
   // those characters to recognize the accounts that it created.
   usernameTemplate:
     '{{ printf "v-%s-%s-%s" (.DisplayName | truncate 4) (.RoleName | truncate 4) (random 20) | truncate 32 }}',
-  // This is MariaDB's limit. MySQL rejects names longer than 32 characters.
-  usernameLengthMax: 80,
+  // The server enforces its own limit, which is from 16 to 128 characters depending on its version.
+  usernameLengthMax: 255,
   findAccountHosts,
   open: (details, logStatement) => new MysqlDatabase(details, logStatement),
 };
@@ -40,7 +47,6 @@ export const legacyMysql: DatabaseKind = {
   ...mysql,
   names: ['mysql-legacy-database-plugin'],
   usernameTemplate: '{{ printf "v-%s-%s-%s" (.RoleName | truncate 4) (random 20) (unix_time) | truncate 16 }}',
-  usernameLengthMax: 16,
 };
 
 class MysqlDatabase implements Database {
@@ -104,22 +110,24 @@ class MysqlDatabase implements Database {
 
   /** Locks the accounts and kills their sessions first, so that a failing statement leaves no access. */
   async dropUser({ username, statements, hosts = [] }: DropUserParams, signal: AbortSignal): Promise<void> {
-    const { accounts, remainingSessions } = await this.#sessions.use(signal, async (connection) => {
-      const found = await listAccounts(connection, username, [...hosts, ...findAccountHosts(statements)]);
-      if (statements.length > 0) await lockAccounts(connection, found);
-      else await connection.query(`DROP USER IF EXISTS ${found.join(', ')}`);
-      return { accounts: found, remainingSessions: await killSessions(connection, username) };
+    const accounts = await this.#sessions.use(signal, async (session) => {
+      // A session can block account changes, for example with FLUSH TABLES WITH READ LOCK.
+      await killSessions(session, username);
+      const found = await listAccounts(session, username, [...hosts, ...findAccountHosts(statements)]);
+      await lockAccounts(session, found);
+      await killSessions(session, username);
+      return found;
     });
-    if (statements.length > 0) {
-      try {
-        await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
-      } catch (error) {
-        if (!isRejection(error)) throw error;
-        // Succeed if the account does not exist. Trying to lock it detects that, even without access to mysql.user.
-        if ((await this.#sessions.use(signal, (session) => lockAccounts(session, accounts))) === 'present') throw error;
-      }
+    try {
+      if (statements.length === 0) await this.#sessions.use(signal, (session) => dropAccounts(session, accounts));
+      else await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
+    } catch (error) {
+      if (!isRejection(error)) throw error;
+      // Succeed if the account does not exist. Trying to lock it detects that, even without access to mysql.user.
+      if ((await this.#sessions.use(signal, (session) => lockAccounts(session, accounts))) === 'present') throw error;
     }
-    if (remainingSessions > 0 && (await this.#sessions.use(signal, (session) => killSessions(session, username))) > 0)
+    // An account that could not be locked may have connected again.
+    if ((await this.#sessions.use(signal, (session) => killSessions(session, username))) > 0)
       throw new LockstepError(
         'failed-precondition',
         `the account "${username}" still has open sessions: kill them, or grant the administrator CONNECTION_ADMIN (CONNECTION ADMIN in MariaDB)`,

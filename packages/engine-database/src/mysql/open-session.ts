@@ -44,7 +44,15 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
   const stream = Object.assign(socket, { _host: serverName });
   try {
     // The driver can emit `error` events both before and after its promise settles.
-    const connecting = createConnection({ ...login, host: serverName, stream, connectTimeout: connectTimeoutMs });
+    const connecting = createConnection({
+      ...login,
+      host: serverName,
+      stream,
+      connectTimeout: connectTimeoutMs,
+      // Without TLS, MySQL 8's default authentication needs the server's RSA key. Go's driver requests it too. Such a
+      // connection already exposes every password that it sets.
+      allowPublicKeyRetrieval: true,
+    });
     const connection = await untilAborted(connecting, signal);
     let isReusable = true;
     const markBroken = (): void => {

@@ -60,6 +60,8 @@ export class MysqlSessionPool {
       return true;
     } catch (error) {
       if (getErrorNumber(error) === accessDenied) return false;
+      // For an unknown account, MySQL picks a random authentication plugin, which may be disabled.
+      if (getErrorNumber(error) === pluginNotLoaded) return false;
       // A connection limit error means that the password is correct, because the server checks limits after
       // authentication.
       if (getErrorNumber(error) === userLimitReached) return true;
@@ -98,6 +100,7 @@ export class MysqlSessionPool {
 
 const accessDenied = 1045;
 const userLimitReached = 1226;
+const pluginNotLoaded = 1524;
 /** Transient MySQL errors: too many connections, shutdown, lock wait timeout, deadlock and read-only mode. */
 export const transientErrorNumbers: ReadonlySet<number> = new Set([1040, 1053, 1205, 1213, 1290, 1792]);
 

@@ -63,12 +63,22 @@ test.each(['skip-verify', 'preferred', 'false'])('verifies the server against tl
   await expect(configure(address, { tls_ca: (await createTestCa()).certificate })).rejects.toThrow('certificate');
 });
 
-test('moves to the next host when its server becomes read-only', async () => {
+// https://github.com/hashicorp/vault/issues/12306
+test('rejects a file name as tls_ca', async () => {
+  await expect(configure(base, { tls_ca: '/vault/userconfig/ca.pem' })).rejects.toMatchObject({ field: 'tls_ca' });
+});
+
+// https://github.com/hashicorp/vault/issues/29125
+test('issues and rotates on the next host when its server becomes read-only', async () => {
   const engine = await configure(`tcp(127.0.0.1:PORT,127.0.0.1:${tlsServer?.port})/`);
   await checkLifecycle(engine, logIn);
+  for (const one of [server, tlsServer]) await one?.query('CREATE USER reports');
+  await engine.request('write', 'static-roles/reports', { db_name: 'db', username: 'reports', rotation_period: '1h' });
   await server?.query('SET GLOBAL read_only = ON');
   onTestFinished(async () => void (await server?.query('SET GLOBAL read_only = OFF')));
   await checkLifecycle(engine, (user, password) => logIn(user, password, tlsServer?.port));
+  await engine.request('write', 'rotate-role/reports');
+  await logIn(...(await readCredentials(engine, 'static-creds/reports')), tlsServer?.port);
 });
 
 test.each([

@@ -28,8 +28,8 @@ export const postgresql: DatabaseKind = {
   credentialTypes: ['password', 'client_certificate'],
   usernameTemplate:
     '{{ printf "v-%s-%s-%s-%s" (.DisplayName | truncate 8) (.RoleName | truncate 8) (random 20) (unix_time) | truncate 63 }}',
-  // PostgreSQL silently truncates longer identifiers.
   usernameLengthMax: 63,
+  truncatesUsernames: true,
   open: (details, logStatement) => new PostgresqlDatabase(details, logStatement),
 };
 

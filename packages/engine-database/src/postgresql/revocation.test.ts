@@ -142,6 +142,14 @@ test('ends the lease of an account whose creation failed', async () => {
   await engine.revokeAll();
 });
 
+// https://github.com/hashicorp/vault/issues/9018
+test.for(['', reassign])('ends the lease of an account that was dropped manually, with "%s"', async (revocation) => {
+  const engine = await setUp();
+  await server.query(`DROP ROLE "${(await engine.issue(create, revocation)).user}"`);
+  await expect(engine.revokeAll()).resolves.toBeUndefined();
+});
+
+// https://github.com/hashicorp/vault/issues/4846
 test.for(['delete', 'write'] as const)(
   "uses the lease's statements after a %s removes the role from the connection",
   async (operation) => {
@@ -190,6 +198,7 @@ test("does not run an account's functions as the administrator", async () => {
   await expect(engine.revokeAll()).rejects.toThrow('owns objects');
 });
 
+// https://github.com/hashicorp/vault/issues/9420
 test('retains a deleted connection only to revoke its leases', async () => {
   const engine = await setUp();
   const logins = [await engine.issue(create), await engine.issue(create)];

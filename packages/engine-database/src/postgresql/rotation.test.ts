@@ -158,3 +158,15 @@ test('sets the current password through the connection that a role moves to', as
   await engine.writeStaticRole('moved', { db_name: 'new' });
   expect(await expectWorkingPassword(engine)).toEqual(before);
 });
+
+// https://github.com/hashicorp/vault/issues/31918
+test('reports a TTL of 0 until a scheduled rotation has changed the password', async () => {
+  const engine = await setUp('scheduled');
+  await engine.writeStaticRole('scheduled', { rotation_period: 0, rotation_schedule: '0 * * * *' });
+  const before = await engine.readStaticLogin();
+  engine.advance(3_600_000);
+  const { data } = await engine.request('read', 'static-creds/fixed');
+  expect(data).toMatchObject({ ttl: 0, password: before.password });
+  await engine.runDue();
+  expect(await expectWorkingPassword(engine)).not.toEqual(before);
+});

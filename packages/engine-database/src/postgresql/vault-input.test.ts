@@ -71,6 +71,13 @@ test("applies server settings to every request, and none from the node's environ
 
 test.each([
   { max_open_connections: -1, max_idle_connections: -1, max_connection_lifetime: '-1s' },
+  { max_open_connections: 2_147_483_647 },
+  { rotation_period: 0, rotation_schedule: '', rotation_window: 0 },
+  // https://github.com/hashicorp/vault/pull/18051
+  { plugin_version: 'v1.12.0+builtin.vault' },
+  // https://github.com/hashicorp/vault/issues/326
+  { username_template: 'v-{{random 70}}' },
+  { username_template: 'v-{{random 60}}ø' },
   { auth_type: '', self_managed: false, service_account_json: '' },
   { username_template: '{{if eq .RoleName "app"}}a{{else}}b{{end}}_{{random 20}}' },
   { username_template: '{{printf "v_%.2s_%s" .RoleName (random 20)}}' },
@@ -121,10 +128,37 @@ test.each(['u{{random 20 | lowercase}}', 'a"; --{{random 20}}'])(
   },
 );
 
-// https://github.com/hashicorp/vault/issues/6092
-test("accepts braces in the administrator's password", async () => {
-  await server.query(`CREATE ROLE braces LOGIN CREATEROLE PASSWORD 'a*{b}c'`);
-  await checkLifecycle(await configure(base, { username: 'braces', password: 'a*{b}c' }), server.logIn);
+test.each([
+  // https://github.com/hashicorp/vault/issues/6092
+  ['braces', 'a*{b}c'],
+  // https://github.com/hashicorp/vault/issues/6752
+  ['hash', 'root#'],
+  // https://github.com/hashicorp/vault/issues/21610
+  ['reserved', 'a@b/c%41'],
+])('accepts the administrator %s with the password %s', async (username, password) => {
+  await server.query(`CREATE ROLE ${username} LOGIN CREATEROLE PASSWORD '${password}'`);
+  await checkLifecycle(await configure(base, { username, password }), server.logIn);
+});
+
+test.each([
+  ['escaped', 'escaped'],
+  ['admin@server', 'admin%40server'],
+])('rotates the administrator %s with disable_escaping and percent signs in passwords', async (role, username) => {
+  await server.query(`CREATE ROLE "${role}" LOGIN CREATEROLE PASSWORD 'a/b'`);
+  const engine = await configure(base, { username, password: 'a%2Fb', disable_escaping: true, password_policy: '%41' });
+  await engine.request('write', 'rotate-root/db');
+  await expect(server.logIn(role, 'a/b')).rejects.toThrow('authentication failed');
+  await checkLifecycle(engine, server.logIn);
+});
+
+// https://github.com/hashicorp/terraform-provider-vault/issues/1629
+test('keeps the rotated password if an update repeats the initial one', async () => {
+  await server.query(`CREATE ROLE terraform LOGIN CREATEROLE PASSWORD 'initial'`);
+  const engine = await configure(base, { username: 'terraform', password: 'initial' });
+  await engine.request('write', 'rotate-root/db');
+  await expect(engine.request('write', 'config/db', { password: 'initial' })).rejects.toThrow('authentication failed');
+  await engine.request('write', 'config/db', { allowed_roles: 'app' });
+  await checkLifecycle(engine, server.logIn);
 });
 
 // https://github.com/openbao/openbao/issues/3991

@@ -63,7 +63,7 @@ test('closes sessions on revocation, and rotates a disabled account and the admi
   await expect(server.command('AUTH', user, password)).rejects.toThrow('WRONGPASS');
 });
 
-test.for(['["~*", "+ping"]', btoa('["~*", "+ping"]'), 'allkeys +ping'])(
+test.for(['', '["~*", "+ping"]', btoa('["~*", "+ping"]'), 'allkeys +ping'])(
   'accepts a URL and the rules %s',
   async (rules, context) => {
     if (server === undefined) return context.skip('neither valkey-server nor redis-server is installed');

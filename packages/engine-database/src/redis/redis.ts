@@ -21,6 +21,7 @@ export const redis: DatabaseKind = {
   usernameTemplate:
     '{{ printf "V_%s_%s_%s_%s" (.DisplayName | truncate 15) (.RoleName | truncate 15) (random 20) (unix_time) | truncate 100 | replace "-" "_" | uppercase }}',
   usernameLengthMax: 255,
+  acceptsEmptyCreationStatements: true,
   open: (details, logStatement) => new RedisDatabase(details, logStatement),
 };
 

@@ -18,6 +18,7 @@ test.each([
   [{ rotation_schedule: '0 0 * * *', rotation_window: 3599 }, /must be 3600 seconds or more/],
   [{ rotation_schedule: 'at noon' }, /could not parse rotation_schedule/],
   [{ rotation_schedule: '0 0 0 * * *' }, /five fields/],
+  [{ rotation_schedule: 'TZ=Nowhere 0 0 * * *' }, /could not parse rotation_schedule/],
   [{ rotation_schedule: '0 0 31 2 *' }, /never matches/],
 ])('rejects %o', (fields, expectedError) => {
   expect(() => updateRotationPlan(emptyRotationPlan, { ...unsetFields, ...fields })).toThrow(expectedError);
@@ -40,4 +41,20 @@ test('allows rotation only within the window', () => {
   });
   expect(isInRotationWindow(plan, nowMs, nowMs + 3_600_000)).toBe(true);
   expect(isInRotationWindow(plan, nowMs, nowMs + 3_600_001)).toBe(false);
+});
+
+test.each(['CRON_TZ', 'TZ'])('evaluates a schedule in the time zone of its %s prefix', (prefix) => {
+  const plan = { ...emptyRotationPlan, rotationSchedule: `${prefix}=Europe/Oslo 0 3 * * *` };
+  expect(new Date(getNextRotationMs(plan, nowMs)).toISOString()).toBe('2026-01-02T02:00:00.000Z');
+});
+
+test('a zero value clears only its own setting', () => {
+  const periodic = { ...emptyRotationPlan, rotationPeriodSeconds: 60 };
+  const scheduled = { ...emptyRotationPlan, rotationSchedule: '0 3 * * *', rotationWindowSeconds: 3600 };
+  const noPeriod = { ...unsetFields, rotation_period: 0 };
+  const noSchedule = { ...unsetFields, rotation_schedule: '' };
+  expect(updateRotationPlan(periodic, noPeriod)).toEqual(emptyRotationPlan);
+  expect(updateRotationPlan(periodic, noSchedule)).toEqual(periodic);
+  expect(updateRotationPlan(scheduled, noSchedule)).toEqual(emptyRotationPlan);
+  expect(updateRotationPlan(scheduled, noPeriod)).toEqual(scheduled);
 });

@@ -27,8 +27,8 @@ export const emptyRotationPlan: RotationPlan = {
 };
 
 /**
- * Applies request fields to a rotation plan. Setting a period clears the schedule, and vice versa. Throws
- * `invalid-input` with Vault's messages.
+ * Applies request fields to a rotation plan. Setting a period clears the schedule, and vice versa. A zero value
+ * clears its own setting. Throws `invalid-input` with Vault's messages.
  */
 export function updateRotationPlan(before: RotationPlan, fields: FieldValues<typeof rotationPlanFields>): RotationPlan {
   const refuse = (reason: string): never => {
@@ -39,21 +39,21 @@ export function updateRotationPlan(before: RotationPlan, fields: FieldValues<typ
     refuse(
       'mutually exclusive fields rotation_period and rotation_schedule were both specified; only one of them can be provided',
     );
-  if (fields.rotation_period !== undefined && schedule === '') {
+  if (period > 0) {
     if (period < rotationPeriodSecondsMin)
       refuse(`rotation_period must be ${rotationPeriodSecondsMin} seconds or more`);
     if ((window ?? 0) > 0) refuse('rotation_window is invalid with use of rotation_period');
     return { ...emptyRotationPlan, rotationPeriodSeconds: period };
   }
-  const rotationSchedule = schedule || before.rotationSchedule;
-  const rotationWindowSeconds = window ?? before.rotationWindowSeconds;
+  const rotationSchedule = fields.rotation_schedule ?? before.rotationSchedule;
+  const rotationWindowSeconds = window ?? (rotationSchedule === '' ? 0 : before.rotationWindowSeconds);
   if (rotationSchedule === '' && rotationWindowSeconds > 0)
     refuse('rotation_window is invalid without a rotation_schedule');
   if (rotationWindowSeconds > 0 && rotationWindowSeconds < rotationWindowSecondsMin)
     refuse(`rotation_window must be ${rotationWindowSecondsMin} seconds or more`);
   if (schedule !== '') validateSchedule(schedule);
   // Return only the rotation fields. Spreading `before` could copy unrelated fields of a connection or role.
-  const rotationPeriodSeconds = rotationSchedule === '' ? before.rotationPeriodSeconds : 0;
+  const rotationPeriodSeconds = rotationSchedule === '' ? (fields.rotation_period ?? before.rotationPeriodSeconds) : 0;
   return { rotationPeriodSeconds, rotationSchedule, rotationWindowSeconds };
 }
 
@@ -70,8 +70,10 @@ function validateSchedule(schedule: string): void {
   throw new LockstepError('invalid-input', `rotation_schedule "${schedule}" never matches a date`);
 }
 
+/** As in Vault, a prefix such as `CRON_TZ=Europe/Oslo` selects the time zone. */
 function parseCron(schedule: string): Cron {
-  return new Cron(schedule, { timezone: 'UTC', mode: '5-part', paused: true });
+  const [prefix = '', timezone = 'UTC'] = /^(?:CRON_)?TZ=(\S+)\s+/.exec(schedule) ?? [];
+  return new Cron(schedule.slice(prefix.length), { timezone, mode: '5-part', paused: true });
 }
 
 export function hasAutomaticRotation(plan: RotationPlan): boolean {
