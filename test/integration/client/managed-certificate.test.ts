@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { connect, type TLSSocket } from 'node:tls';
 import { inspect, promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
-import { manageCertificate, type ManagedCertificate } from '@lockstep/client';
+import { type Client, manageCertificate, type ManagedCertificate } from '@lockstep/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { patience, RotationCluster } from './rotation.fixture.ts';
 
@@ -110,6 +110,29 @@ test.concurrent('moves https, tls and gRPC peers to a new root, and then distrus
   await expect.poll(() => countCertificates(server.tlsOptions().ca), patience).toBe(1);
   await expect(getHttps(httpsPort, staleAgent)).rejects.toThrow();
   await expect.poll(async () => (await getPresented()).length, patience).toBe(3);
+});
+
+test.concurrent('gives peers time to trust a new issuer before it presents its certificate', {
+  timeout: 60_000,
+}, async ({ expect }) => {
+  await enableRoot('delayed');
+  await cluster.write('delayed/root/rotate/internal', { ...rootFields, issuer_name: 'next' });
+  let issueCount = 0;
+  let issuedMs = 0;
+  // Replace the root right after the first certificate, and record when the next one arrives.
+  const observed: Client['request'] = async (operation, path, ...rest) => {
+    const outcome = await cluster.admin.request(operation, path, ...rest);
+    if (path !== 'delayed/issue/web') return outcome;
+    if (++issueCount === 1) await cluster.write('delayed/root/replace', { default: 'next' });
+    issuedMs = Date.now();
+    return outcome;
+  };
+  const certificate = await manageCertificate({ request: observed }, { ...request, mount: 'delayed', ttl: '4s' });
+  const expiresMs = certificate.expiresAt.getTime();
+  const delayMs = await new Promise<number>((resolve) => certificate.onChange(() => resolve(Date.now() - issuedMs)));
+  await certificate.close();
+  // The delay is two trust bundle intervals of at least 250 ms, unless the first certificate is about to expire.
+  expect(delayMs).toBeGreaterThan(Math.min(500, (expiresMs - issuedMs) / 2) - 20);
 });
 
 test.concurrent('reports failures, keeps the certificate, and recovers', { timeout: 60_000 }, async ({ expect }) => {
