@@ -7,7 +7,7 @@ import type { DatabaseFact, StaticRole } from '../facts.generated.ts';
 import { staticRoleStorageKey } from '../keys.ts';
 import { getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { finishStaticRoleRotation, generateNextCredential } from './rotate.ts';
-import { testLogin } from './test-login.ts';
+import { testLogin } from './login-check.ts';
 
 /** Creates a static role. Rotates the account's password, or stores the given one if the rotation is skipped. */
 export async function importAccount(

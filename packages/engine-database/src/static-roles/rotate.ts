@@ -10,7 +10,7 @@ import { passwordRestoreAttemptsMax } from '../limits.ts';
 import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { findStaticRole } from '../roles/find-role.ts';
 import { setCredential } from './set-credential.ts';
-import { testLogin } from './test-login.ts';
+import { testLogin } from './login-check.ts';
 
 /**
  * Generates a static role's next credential. The caller must store the credential before changing the database, or a

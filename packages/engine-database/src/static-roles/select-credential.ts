@@ -4,7 +4,7 @@ import { findConnection } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { StaticCredential, StaticRole } from '../facts.generated.ts';
 import { pendingPasswordTestTimeoutMs } from '../limits.ts';
-import { testLogin } from './test-login.ts';
+import { testLogin } from './login-check.ts';
 
 /**
  * Returns the credential that `static-creds` serves. During an unfinished rotation the database may have either the

@@ -8,7 +8,7 @@ import { isRejection } from '../connections/is-rejection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
 import type { StaticCredential, StaticRole } from '../facts.generated.ts';
-import { testLogin } from './test-login.ts';
+import { testLogin } from './login-check.ts';
 
 /**
  * Sets a static role's credential in the database and verifies it. Safe to repeat.
