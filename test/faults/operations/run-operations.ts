@@ -71,7 +71,8 @@ export async function runOperations({ packages, directory, report }: OperationsO
   await load.verify(undone, 'absent', listRunning(run).map(toTarget));
   report(`every node has ${retained.length} writes, and none of the ${undone.length} between snapshot and loss`);
   await checkHealth(run);
-  for (const machine of listRunning(run)) await machine.stop();
+  // Stop the nodes together. Otherwise the last ones would correctly log the loss of quorum as an error.
+  await Promise.all(listRunning(run).map((machine) => machine.stop()));
   const journal = site.machines.flatMap((machine) => machine.journal);
   assert.deepEqual(
     site.machines.flatMap(({ badExits }) => badExits),
