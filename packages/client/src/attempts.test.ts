@@ -46,6 +46,16 @@ describe('does not retry', () => {
 });
 
 describe('retries', () => {
+  test("a read with the caller's idempotency key like a write, because it may create a lease", async () => {
+    const keys: unknown[] = [];
+    const retrier = new RequestRetrier({ addresses: ['a', 'b'], attemptsMax: 2 });
+    const outcome = await retrier.run('read', { idempotencyKey: 'k' }, async ({ idempotencyKey }) => {
+      keys.push(idempotencyKey);
+      return lost;
+    });
+    expect([keys, outcome]).toEqual([['k', 'k'], { kind: 'unknown', message: 'lost' }]);
+  });
+
   test.each<ErrorCode>(['no-leader', 'sealed', 'unavailable', 'contended'])('%s, at the next address', async (code) => {
     const { outcome, addresses } = await run('write', [refused(code), refused(code), applied], {
       idempotencyKeys: 'none',

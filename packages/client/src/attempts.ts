@@ -68,7 +68,10 @@ export class RequestRetrier {
     requestOptions: RequestOptions,
     send: SendAttempt<Data>,
   ): Promise<Outcome<Data>> {
-    const isRead = operation === 'read' || operation === 'list' || operation === 'scan';
+    // A read with a key may create a lease, so it is retried and reported like a write.
+    const isRead =
+      (operation === 'read' || operation === 'list' || operation === 'scan') &&
+      requestOptions.idempotencyKey === undefined;
     const { token = this.#options.token, wrapSeconds, signal } = requestOptions;
     const isCancelled = (): boolean => signal?.aborted === true;
     let idempotencyKey = isRead ? undefined : this.#getIdempotencyKey(requestOptions);

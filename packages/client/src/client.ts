@@ -83,6 +83,7 @@ export interface CallOptions {
   readonly deadlineMs?: number;
   /**
    * Key that lets the caller retry the write safely. By default, one is generated unless `idempotencyKeys` is `none`.
+   * Set it for a read that creates a lease, such as `database/creds/ROLE`, so that a retry revokes the first lease.
    */
   readonly idempotencyKey?: string;
   /**

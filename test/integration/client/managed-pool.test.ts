@@ -1,4 +1,4 @@
-import { managePool } from '@lockstep/client';
+import { type Client, managePool } from '@lockstep/client';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import pg from 'pg';
 import { afterAll, beforeAll, test } from 'vitest';
@@ -59,4 +59,29 @@ test.concurrent('replaces a long lease when its token nears the maximum TTL', { 
   await database.close();
   await client.logOut();
   await expect.poll(() => cluster.listLeases('database/creds/long'), patience).toEqual([]);
+});
+
+test.concurrent('leaves no lease if responses with credentials are lost', { timeout: 60_000 }, async ({ expect }) => {
+  const path = 'database/creds/lost';
+  await cluster.write('database/roles/lost', { db_name: 'test', creation_statements: creationStatements });
+  let reads = 0;
+  const request: Client['request'] = async (...args) => {
+    // A refused renewal makes the pool replace its account.
+    if (args[1] === 'sys/leases/renew') return { kind: 'refused', code: 'invalid-input', message: 'lease not found' };
+    if (args[1] !== path) return await cluster.admin.request(...args);
+    // The client repeats the first request and gives up on the second. The database rejects the third.
+    reads++;
+    await cluster.write('database/roles/lost', {
+      creation_statements: reads === 3 ? 'SELECT 1/0' : creationStatements,
+    });
+    const outcome = await cluster.admin.request(...args);
+    if (reads === 1) return await cluster.admin.request(...args);
+    return reads === 2 ? { kind: 'unknown', message: 'lost' } : outcome;
+  };
+  const database = await managePool({ request }, { role: 'lost', createPool, onError: () => undefined });
+  const firstUser = await getCurrentUser(database);
+  await database.use(() => Promise.reject(Object.assign(new Error(), { code: '28P01' }))).catch(() => undefined);
+  await expect.poll(() => getCurrentUser(database), patience).not.toBe(firstUser);
+  await database.close();
+  await expect.poll(() => cluster.listLeases(path), patience).toEqual([]);
 });

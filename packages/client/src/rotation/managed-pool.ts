@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { AuthenticatedClient } from '../authenticated-client.ts';
 import type { Client } from '../client.ts';
 import { RequestError } from '../request-error.ts';
@@ -76,6 +77,8 @@ class PoolRotator<Pool extends DatabasePool> {
   /** Aborts when `close` stops waiting for work in flight. */
   readonly #drainTimeout = new AbortController();
   readonly #wake = (): void => this.#renewal?.wake();
+  /** Key of the next request for credentials. A request that repeats a key revokes the lease of the earlier one. */
+  #idempotencyKey = randomUUID();
   #current: Account<Pool> | undefined;
   #renewal: RefreshLoop | undefined;
   #closing: Promise<void> | undefined;
@@ -150,7 +153,10 @@ class PoolRotator<Pool extends DatabasePool> {
 
   async #openAccount(): Promise<Account<Pool>> {
     const tokenSignal = this.#client.getTokenSignal?.();
-    const { data, lease } = requireAppliedOutcome(await this.#client.request('read', this.#path));
+    const outcome = await this.#client.request('read', this.#path, {}, { idempotencyKey: this.#idempotencyKey });
+    // After a failure the key is kept, because this or an earlier attempt may have created a lease.
+    const { data, lease } = requireAppliedOutcome(outcome);
+    this.#idempotencyKey = randomUUID();
     if (lease === undefined) throw new Error(`${this.#path} returned no lease; use a dynamic database role`);
     let pool: LeasedPool<Pool> | undefined;
     try {
