@@ -70,6 +70,23 @@ export function fieldError(field: string, rule: string, options: { readonly caus
   return new LockstepError('invalid-input', `${field} ${rule}`, { ...options, field });
 }
 
+/**
+ * Runs the synchronous validation of one request field. An `invalid-input` error that names no field is rethrown with
+ * `field` and the same message.
+ *
+ * @example
+ * const policy = attributeToField('policy', () => compilePolicy(text));
+ */
+export function attributeToField<T>(field: string, validate: () => T): T {
+  try {
+    return validate();
+  } catch (error) {
+    if (!(error instanceof LockstepError) || error.code !== 'invalid-input' || error.field !== undefined) throw error;
+    const { message, cause, hint } = error;
+    throw new LockstepError(error.code, message, { cause, field, ...(hint === undefined ? {} : { hint }) });
+  }
+}
+
 /** The prefix of a failed `assert` message. The rest may contain states and numbers, but never client input. */
 export const assertionPrefix = 'invariant broken: ';
 

@@ -85,6 +85,7 @@ function requireKind(values: EnableMountOptions, available: readonly AvailableEn
   throw new LockstepError(
     'invalid-input',
     `type must be one of ${types.join(', ')}; "${values.type}" is not supported`,
+    { field: 'type' },
   );
 }
 

@@ -13,11 +13,11 @@ export function decodeBase64(text: string): Buffer | undefined {
 }
 
 /** Decodes base64, or throws `invalid-input` with Go's error message, which includes the offset of the invalid byte. */
-export function requireBase64(text: string, messagePrefix: string = ''): Buffer {
+export function requireBase64(field: string, text: string, messagePrefix: string = ''): Buffer {
   const bytes = decodeBase64(text);
   if (bytes !== undefined) return bytes;
   const at = /[^A-Za-z0-9+/\r\n]/.exec(text)?.index ?? text.length;
-  throw new LockstepError('invalid-input', `${messagePrefix}illegal base64 data at input byte ${at}`);
+  throw new LockstepError('invalid-input', `${messagePrefix}illegal base64 data at input byte ${at}`, { field });
 }
 
 /** Decodes unpadded base64url, as used in JWS. Returns undefined for invalid input. */

@@ -46,7 +46,7 @@ export async function createKey(call: Call, request: CreateKeyRequest): Promise<
 
 export function requireKeyType(name: string): KeyType {
   const type = findKeyType(name);
-  if (type === undefined) throw new LockstepError('invalid-input', `unknown key type ${name}`);
+  if (type === undefined) throw new LockstepError('invalid-input', `unknown key type ${name}`, { field: 'type' });
   return type;
 }
 

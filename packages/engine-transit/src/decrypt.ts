@@ -1,5 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { attributeToField, LockstepError } from '@lockstep/contract/errors';
 import type { FieldSpecs } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBase64 } from './base64.ts';
@@ -71,12 +71,13 @@ async function decryptItem(call: Call, key: UsableKey, item: CiphertextItem): Pr
   requireEncryptionSupport(key);
   if (item.ciphertext === undefined || item.ciphertext === '')
     throw new LockstepError('invalid-input', 'missing ciphertext to decrypt', { field: 'ciphertext' });
-  const context = requireBase64(item.context);
-  const associatedData = requireBase64(item.associated_data);
-  const parsed = parseVersionedText(item.ciphertext, 'ciphertext');
-  const { version } = selectDecryptionVersion(key, parsed.version, 'ciphertext');
+  const context = requireBase64('context', item.context);
+  const associatedData = requireBase64('associated_data', item.associated_data);
+  const { ciphertext } = item;
+  const parsed = attributeToField('ciphertext', () => parseVersionedText(ciphertext, 'ciphertext'));
+  const { version } = attributeToField('ciphertext', () => selectDecryptionVersion(key, parsed.version, 'ciphertext'));
   requireDerivationContext(key.settings, context);
-  const sealed = decodeVersionedPayload(parsed, 'ciphertext');
+  const sealed = attributeToField('ciphertext', () => decodeVersionedPayload(parsed, 'ciphertext'));
   const { type, settings } = key;
   if (type.family === 'rsa') {
     requireNoAssociatedData(type.name, associatedData);
@@ -89,7 +90,8 @@ async function decryptItem(call: Call, key: UsableKey, item: CiphertextItem): Pr
   const plaintext = aeadDecrypt(sealed, { name: type.name, key: secret, associatedData });
   if (plaintext === 'short')
     throw new LockstepError('invalid-input', 'invalid ciphertext length', { field: 'ciphertext' });
-  if (plaintext === undefined) throw new LockstepError('invalid-input', 'cipher: message authentication failed');
+  if (plaintext === undefined)
+    throw new LockstepError('invalid-input', 'cipher: message authentication failed', { field: 'ciphertext' });
   return plaintext;
 }
 
@@ -107,6 +109,7 @@ async function openRsa(
     { key, hash: 'sha256', ciphertext: sealed },
     type.microseconds,
   );
-  if (plaintext === undefined) throw new LockstepError('invalid-input', 'failed to RSA decrypt the ciphertext');
+  if (plaintext === undefined)
+    throw new LockstepError('invalid-input', 'failed to RSA decrypt the ciphertext', { field: 'ciphertext' });
   return Buffer.from(plaintext);
 }

@@ -88,7 +88,7 @@ async function upsertKey(call: Call, request: EncryptRequest) {
 function encryptItem(call: Call, key: UsableKey, item: PlaintextItem): JsonObject {
   if (item.plaintext === undefined)
     throw new LockstepError('invalid-input', 'missing plaintext to encrypt', { field: 'plaintext' });
-  const plaintext = requireBase64(item.plaintext);
+  const plaintext = requireBase64('plaintext', item.plaintext);
   return encryptPlaintext(call, key, { ...item, plaintext });
 }
 
@@ -101,8 +101,8 @@ interface SealRequest {
 
 export function encryptPlaintext(call: Call, key: UsableKey, request: SealRequest): JsonObject {
   requireEncryptionSupport(key);
-  const context = requireBase64(request.context);
-  const associatedData = requireBase64(request.associated_data);
+  const context = requireBase64('context', request.context);
+  const associatedData = requireBase64('associated_data', request.associated_data);
   const chosen = selectEncryptionVersion(key, request.key_version);
   requireDerivationContext(key.settings, context);
   const sealed = sealWith(call, key, chosen, { plaintext: request.plaintext, context, associatedData });

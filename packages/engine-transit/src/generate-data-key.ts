@@ -31,7 +31,8 @@ export function generateDataKey(call: Call, request: DataKeyRequest): Decision<T
   if (request.plaintext !== 'plaintext' && request.plaintext !== 'wrapped')
     throw new LockstepError('invalid-input', "Invalid path, must be 'plaintext' or 'wrapped'");
   const key = requireUsableKey(call, request.name);
-  if (![128, 256, 512].includes(request.bits)) throw new LockstepError('invalid-input', 'invalid bit length');
+  if (![128, 256, 512].includes(request.bits))
+    throw new LockstepError('invalid-input', 'invalid bit length', { field: 'bits' });
   const created = call.random(request.bits / 8);
   const data = encryptPlaintext(call, key, { ...request, plaintext: created });
   const plain = request.plaintext === 'plaintext' ? { plaintext: created.toString('base64') } : {};

@@ -1,5 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { attributeToField, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
@@ -35,11 +35,13 @@ export const hmacRequestFields: FieldSpecs<HmacRequest> = {
 /** Computes an HMAC. Works with any key type, because every key version has an HMAC key. */
 export async function generateHmac(call: Call, request: HmacRequest): Promise<Decision<TransitFact>> {
   const key = requireUsableKey(call, request.name);
-  const hash = requireHashAlgorithm(request.urlalgorithm ?? request.algorithm, { sha1: true });
+  const hash = attributeToField('algorithm', () =>
+    requireHashAlgorithm(request.urlalgorithm ?? request.algorithm, { sha1: true }),
+  );
   const { number, version } = selectEncryptionVersion(key, request.key_version);
   const processItem = ({ input }: MacItem): JsonObject => {
     if (input === undefined) throw new LockstepError('invalid-input', 'missing input for HMAC');
-    const bytes = requireBase64(input, 'unable to decode input as base64: ');
+    const bytes = requireBase64('input', input, 'unable to decode input as base64: ');
     return { hmac: formatVersionedText(number, computeHmac(hash, version.hmacKey, bytes)) };
   };
   if (request.batch_input === undefined) return { reply: { data: processItem(request) } };

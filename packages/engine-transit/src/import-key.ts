@@ -183,7 +183,7 @@ async function importKeyMaterial(call: Call, type: KeyType, request: MaterialReq
     throw new LockstepError('invalid-input', 'only one of the following fields, ciphertext and public_key, can be set');
   const material = parsePrivateKeyMaterial(
     type,
-    await unwrapImportedKey(call, requireBase64(request.ciphertext), request.hash_function),
+    await unwrapImportedKey(call, requireBase64('ciphertext', request.ciphertext), request.hash_function),
   );
   await requireConsistentKeyPair(call, type, material);
   return material;

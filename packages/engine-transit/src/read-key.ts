@@ -113,7 +113,7 @@ interface VersionMetadataInput {
 }
 
 function formatPublicVersion({ type, settings, version, context }: VersionMetadataInput): JsonObject {
-  const derived = (): string => (context === '' ? '' : derivePublicKey(version, requireBase64(context)));
+  const derived = (): string => (context === '' ? '' : derivePublicKey(version, requireBase64('context', context)));
   return {
     certificate_chain: formatCertificateChain(version),
     creation_time: new Date(version.createdMs).toISOString(),

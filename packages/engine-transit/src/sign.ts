@@ -1,6 +1,6 @@
 import type { KeyObject } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { attributeToField, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
@@ -71,20 +71,23 @@ export const signFields: FieldSpecs<SignRequest> = {
 export type SignatureScheme = Omit<SignatureJob, 'key' | 'input'> & { readonly isJws: boolean };
 
 export function parseSignatureScheme(type: KeyType, request: SignatureSchemeRequest): SignatureScheme {
-  const refuse = (rule: string): never => {
-    throw new LockstepError('invalid-input', rule);
+  const refuse = (field: string, rule: string): never => {
+    throw new LockstepError('invalid-input', rule, { field });
   };
   const { marshaling_algorithm: marshaling, signature_algorithm: padding, prehashed } = request;
-  if (marshaling !== 'asn1' && marshaling !== 'jws') refuse(`invalid marshaling type "${marshaling}"`);
+  if (marshaling !== 'asn1' && marshaling !== 'jws')
+    refuse('marshaling_algorithm', `invalid marshaling type "${marshaling}"`);
   if (type.family === 'rsa' && !['', 'pss', 'pkcs1v15'].includes(padding))
-    refuse(`unsupported rsa signature algorithm ${padding}`);
+    refuse('signature_algorithm', `unsupported rsa signature algorithm ${padding}`);
   const name = resolveHashName(request);
-  if (type.family === 'raw' && prehashed) refuse(`key type ${type.name} does not support prehashed input`);
+  if (type.family === 'raw' && prehashed) refuse('prehashed', `key type ${type.name} does not support prehashed input`);
   const hashesItself = !['ec', 'rsa'].includes(type.family);
   const isBare = name === 'none';
   if (isBare && !hashesItself && !(prehashed && padding === 'pkcs1v15'))
-    refuse('hash_algorithm=none requires both prehashed=true and signature_algorithm=pkcs1v15');
-  const hash = isBare ? undefined : requireHashAlgorithm(name, { sha1: true });
+    refuse('hash_algorithm', 'hash_algorithm=none requires both prehashed=true and signature_algorithm=pkcs1v15');
+  const hash = isBare
+    ? undefined
+    : attributeToField('hash_algorithm', () => requireHashAlgorithm(name, { sha1: true }));
   return {
     // EdDSA, ML-DSA and SLH-DSA hash the message internally and ignore the requested hash.
     ...(hashesItself ? { hash: undefined, isPrehashed: false } : { hash, isPrehashed: prehashed }),
@@ -108,7 +111,9 @@ function parseSaltLength(text: string): SignatureJob['saltBytes'] {
   if (text === 'auto' || text === '0') return 'max';
   if (text === 'hash' || text === '-1') return 'hash';
   if (/^\d{1,4}$/.test(text)) return Number(text);
-  throw new LockstepError('invalid-input', `salt length must be 'auto', 'hash', or a number of bytes: ${text}`);
+  throw new LockstepError('invalid-input', `salt length must be 'auto', 'hash', or a number of bytes: ${text}`, {
+    field: 'salt_length',
+  });
 }
 
 /** Estimates the CPU time of one signature. Prehashed ECDSA runs in JavaScript and is much slower. */
@@ -163,8 +168,8 @@ async function signItem(
   { key, scheme, keyVersion }: SigningOptions,
   item: { readonly input: string; readonly context: string },
 ): Promise<JsonObject> {
-  const input = requireBase64(item.input, 'unable to decode input as base64: ');
-  const context = requireBase64(item.context);
+  const input = requireBase64('input', item.input, 'unable to decode input as base64: ');
+  const context = requireBase64('context', item.context);
   requireDerivationContext(key.settings, context);
   const { number, version } = selectEncryptionVersion(key, keyVersion);
   const work = { ...scheme, key: getSigningKey(key, version, context), input };

@@ -24,7 +24,7 @@ export const hashFields: FieldSpecs<HashRequest> = {
 
 export function hashInput(_call: Call, request: HashRequest): Decision<never> {
   if (request.input === undefined) throw new LockstepError('invalid-input', 'input missing');
-  const input = requireBase64(request.input, 'unable to decode input as base64: ');
+  const input = requireBase64('input', request.input, 'unable to decode input as base64: ');
   const hash = requireHashAlgorithm(request.urlalgorithm ?? request.algorithm, { sha1: false });
   const encoding = requireEncoding(request.format);
   return { reply: { data: { sum: hashOf(hash, input, encoding) } } };

@@ -44,7 +44,7 @@ export function requireKeyNotSoftDeleted(settings: KeySettings): void {
 
 export function requireUsableKey(call: Call, name: string, notFoundMessage = 'encryption key not found'): UsableKey {
   const key = findUsableKey(call, name);
-  if (key === undefined) throw new LockstepError('invalid-input', notFoundMessage);
+  if (key === undefined) throw new LockstepError('invalid-input', notFoundMessage, { field: 'name' });
   return key;
 }
 
@@ -56,14 +56,14 @@ export interface SelectedKeyVersion {
 /** Selects the key version for encrypting, signing or computing an HMAC. 0 selects the latest. */
 export function selectEncryptionVersion({ settings, version }: UsableKey, requested: number): SelectedKeyVersion {
   const refuse = (rule: string): never => {
-    throw new LockstepError('invalid-input', `requested version for encryption is ${rule}`);
+    throw new LockstepError('invalid-input', `requested version for encryption is ${rule}`, { field: 'key_version' });
   };
   if (requested < 0) return refuse('negative');
   const number = requested === 0 ? settings.latestVersion : requested;
   if (number > settings.latestVersion) return refuse('higher than the latest key version');
   if (number < settings.minEncryptionVersion) return refuse('less than the minimum encryption key version');
   const found = number < settings.minDecryptionVersion ? undefined : version(number);
-  if (found === undefined) throw new LockstepError('invalid-input', 'no such key version');
+  if (found === undefined) throw new LockstepError('invalid-input', 'no such key version', { field: 'key_version' });
   return { number, version: found };
 }
 
@@ -85,6 +85,7 @@ export function requireDerivationContext(settings: KeySettings, context: Buffer)
     throw new LockstepError(
       'invalid-input',
       "missing 'context' for key derivation; the key was created using a derived key, which means additional, per-request information must be included in order to perform operations with the key",
+      { field: 'context' },
     );
 }
 

@@ -1,6 +1,6 @@
 import { type KeyObject, timingSafeEqual } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { attributeToField, LockstepError } from '@lockstep/contract/errors';
 import type { FieldSpecs } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
@@ -88,12 +88,16 @@ function createSignatureVerifier(call: Call, key: UsableKey, request: SignatureS
     throw new LockstepError('invalid-input', `key type ${key.type.name} does not support verification`);
   const scheme = parseSignatureScheme(key.type, request);
   return async (item) => {
-    const input = requireBase64(item.input ?? '', 'unable to decode input as base64: ');
-    const context = requireBase64(item.context);
+    const input = requireBase64('input', item.input ?? '', 'unable to decode input as base64: ');
+    const context = requireBase64('context', item.context);
     requireDerivationContext(key.settings, context);
-    const parsed = parseVersionedText(item.signature ?? '', 'signature');
-    const { version } = selectDecryptionVersion(key, parsed.version, 'signature');
-    const signature = decodeSignature(key, parsed, scheme);
+    const { version, signature } = attributeToField('signature', () => {
+      const parsed = parseVersionedText(item.signature ?? '', 'signature');
+      return {
+        ...selectDecryptionVersion(key, parsed.version, 'signature'),
+        signature: decodeSignature(key, parsed, scheme),
+      };
+    });
     const work = { ...scheme, key: getVerificationKey(key, version, context), input, signature };
     // Estimate the cost: RSA verification is fast, but elliptic curve verification costs about as much as signing.
     return await runCryptoOperation(
@@ -122,12 +126,16 @@ function getVerificationKey({ settings }: UsableKey, version: KeyVersion, contex
 }
 
 function createHmacVerifier(key: UsableKey, request: SignatureSchemeRequest): Verifier {
-  const hash = requireHashAlgorithm(resolveHashName(request), { sha1: true });
+  const hash = attributeToField('hash_algorithm', () => requireHashAlgorithm(resolveHashName(request), { sha1: true }));
   return (item) => {
-    const input = requireBase64(item.input ?? '', 'unable to decode input as base64: ');
-    const parsed = parseVersionedText(item.hmac ?? '', 'HMAC to verify');
-    const { version } = selectDecryptionVersion(key, parsed.version, 'HMAC');
-    const given = decodeVersionedPayload(parsed, 'HMAC to verify');
+    const input = requireBase64('input', item.input ?? '', 'unable to decode input as base64: ');
+    const { version, given } = attributeToField('hmac', () => {
+      const parsed = parseVersionedText(item.hmac ?? '', 'HMAC to verify');
+      return {
+        ...selectDecryptionVersion(key, parsed.version, 'HMAC'),
+        given: decodeVersionedPayload(parsed, 'HMAC to verify'),
+      };
+    });
     const created = computeHmac(hash, version.hmacKey, input);
     return given.length === created.length && timingSafeEqual(given, created);
   };

@@ -1,6 +1,6 @@
 import { readCounter } from '@lockstep/contract/counter';
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { attributeToField, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { responseWrappingPolicyName, rootPolicyName } from './built-in.ts';
@@ -19,10 +19,11 @@ export function writePolicy(
 ): Decision<PolicyFact> {
   const name = parsePolicyName('name', request.name);
   if (name === rootPolicyName || name === responseWrappingPolicyName)
-    throw new LockstepError('invalid-input', `cannot update "${name}" policy`);
+    throw new LockstepError('invalid-input', `cannot update "${name}" policy`, { field: 'name' });
   const text = decodeIfBase64(request.text);
-  if (text.trim() === '') throw new LockstepError('invalid-input', "'policy' parameter not supplied or empty");
-  compilePolicy(text);
+  if (text.trim() === '')
+    throw new LockstepError('invalid-input', "'policy' parameter not supplied or empty", { field: 'policy' });
+  attributeToField('policy', () => compilePolicy(text));
   // Reject newer policy keywords until all nodes are upgraded. An older node could not compile the policy, and would
   // deny every token that has it.
   const [newKeyword] = /"scan"|"subscribe"|subscribe_event_types/.exec(text) ?? [];

@@ -270,6 +270,7 @@ describe('invalid input', { timeout: 60_000 }, () => {
   beforeAll(async () => {
     // These routes look up the role before they check their other fields.
     await node.call('POST', 'auth/approle/role/x', { body: {} });
+    await node.call('POST', 'pki/roles/x', { body: {} });
     await node.call('POST', 'ssh/roles/x', { body: { key_type: 'ca', allow_user_certificates: true } });
   });
 
@@ -310,6 +311,74 @@ describe('invalid input', { timeout: 60_000 }, () => {
     ['KvService.Put', { data_json: Buffer.from('[]') }, 'data_json'],
   ])('%s rejects %o', async (name, fields, field) => {
     expect(await findViolation(getRpc(name), fields)).toBe(`INVALID_ARGUMENT ${field}`);
+  });
+
+  describe('values that a role or key rejects', () => {
+    const pki = { role: 'web', common_name: 'a.example.com' };
+    const ssh = { role: 'ops', valid_principals: 'ops' };
+    const key = { name: 'k' };
+    const input = Buffer.from('a');
+    let csr: string;
+
+    beforeAll(async () => {
+      const write = async (path: string, body: Fields = {}): Promise<Fields> => {
+        const response = await node.call('POST', path, { body });
+        expect(response.status, path).toBeLessThan(300);
+        return response.body['data'] as Fields;
+      };
+      await write('pki/root/generate/internal', { common_name: 'root', key_type: 'ec', ttl: '10h' });
+      const names = { allowed_domains: 'example.com', allow_subdomains: true, allow_ip_sans: false };
+      await write('pki/roles/web', { ...names, key_type: 'ec' });
+      await write('pki/roles/rsa', names);
+      const request = await write('pki/intermediate/generate/internal', { common_name: 'b.test', key_type: 'ec' });
+      csr = String(request['csr']);
+      await write('ssh/config/ca', { key_type: 'ed25519' });
+      await write('ssh/roles/ops', { key_type: 'ca', allow_user_certificates: true, allowed_users: 'ops' });
+      await write('transit/keys/k');
+      await write('transit/keys/derived', { derived: true });
+      await write('transit/keys/ec', { type: 'ecdsa-p256' });
+    });
+
+    test.each<[string, Fields, string]>([
+      ['PkiService.IssueCertificate', { ...pki, role: 'none' }, 'role'],
+      ['PkiService.IssueCertificate', { role: 'web' }, 'common_name'],
+      ['PkiService.IssueCertificate', { ...pki, common_name: 'a.test' }, 'common_name'],
+      ['PkiService.IssueCertificate', { ...pki, alt_names: 'a.test' }, 'alt_names'],
+      ['PkiService.IssueCertificate', { ...pki, ip_sans: ['127.0.0.1'] }, 'ip_sans'],
+      ['PkiService.IssueCertificate', { ...pki, ip_sans: ['x'] }, 'ip_sans'],
+      ['PkiService.IssueCertificate', { ...pki, uri_sans: ['spiffe://a/b'] }, 'uri_sans'],
+      ['PkiService.IssueCertificate', { ...pki, ttl: '20h' }, 'ttl'],
+      ['PkiService.IssueCertificate', { ...pki, not_after: '2001-01-01T00:00:00Z' }, 'not_after'],
+      ['PkiService.IssueCertificate', { ...pki, not_after: '2999-01-01T00:00:00Z' }, 'not_after'],
+      ['PkiService.SignCertificate', { ...pki, csr: 'x' }, 'csr'],
+      ['PkiService.RevokeCertificate', { serial_number: '01' }, 'serial_number'],
+      ['SshService.IssueCertificate', { ...ssh, valid_principals: 'root' }, 'valid_principals'],
+      ['SshService.IssueCertificate', { ...ssh, extensions: { 'permit-pty': '' } }, 'extensions'],
+      ['SshService.SignKey', { ...ssh, public_key: 'ssh-ed25519 AAAA' }, 'public_key'],
+      ['TransitService.Encrypt', { name: 'derived', plaintext: input }, 'context'],
+      ['TransitService.Encrypt', { ...key, plaintext: input, key_version: 9 }, 'key_version'],
+      ['TransitService.Decrypt', { name: 'none', ciphertext: 'x' }, 'name'],
+      ['TransitService.Decrypt', { ...key, ciphertext: 'x' }, 'ciphertext'],
+      ['TransitService.Decrypt', { ...key, ciphertext: 'vault:v1:!' }, 'ciphertext'],
+      ['TransitService.Decrypt', { ...key, ciphertext: 'vault:v9:AAAA' }, 'ciphertext'],
+      ['TransitService.Decrypt', { ...key, ciphertext: `vault:v1:${'A'.repeat(64)}` }, 'ciphertext'],
+      ['TransitService.Sign', { name: 'ec', input, hash_algorithm: 'md5' }, 'hash_algorithm'],
+      ['TransitService.Verify', { name: 'ec', input, signature: 'vault:v1:!' }, 'signature'],
+      ['TransitService.Verify', { ...key, input, hmac: 'x' }, 'hmac'],
+      ['TransitService.GenerateHmac', { ...key, input, algorithm: 'md5' }, 'algorithm'],
+      ['TransitService.GenerateDataKey', { ...key, bits: 7 }, 'bits'],
+      ['TransitService.CreateKey', { name: 'new', type: 'des' }, 'type'],
+      ['PolicyService.PutPolicy', { policy: 'path {' }, 'policy'],
+      ['PolicyService.PutPolicy', { name: 'root', policy: '#' }, 'name'],
+      ['MountService.EnableEngine', { type: 'none' }, 'type'],
+    ])('%s rejects %o', async (name, fields, field) => {
+      expect(await findViolation(getRpc(name), fields)).toBe(`INVALID_ARGUMENT ${field}`);
+    });
+
+    test.each(['web', 'rsa'])('names csr if the role %s rejects its name or key', async (role) => {
+      const fields = { ...pki, role, csr };
+      expect(await findViolation(getRpc('PkiService.SignCertificate'), fields)).toBe('INVALID_ARGUMENT csr');
+    });
   });
 
   // A member refuses Join before it reads the fields.

@@ -216,11 +216,13 @@ function checkSubject(
   const { role } = profile;
   const serialNumber = request.serialNumber === '' ? undefined : request.serialNumber;
   if (serialNumber !== undefined && !role.allowed_serial_numbers.some((pattern) => matchesGlob(pattern, serialNumber)))
-    throw new LockstepError('invalid-input', `serial_number ${serialNumber} not allowed by this role`);
+    throw new LockstepError('invalid-input', `serial_number ${serialNumber} not allowed by this role`, {
+      field: 'serial_number',
+    });
   checkGlobCost('user_ids', { patterns: role.allowed_user_ids, texts: request.userIds });
   for (const id of request.userIds) {
     if (!role.allowed_user_ids.some((pattern) => matchesGlob(pattern, id)))
-      throw new LockstepError('invalid-input', `user_id ${id} is not allowed by this role`);
+      throw new LockstepError('invalid-input', `user_id ${id} is not allowed by this role`, { field: 'user_ids' });
   }
   return { names: checkNames(request.names, resolveNameRules(call, profile)), serialNumber, userIds: request.userIds };
 }

@@ -1,5 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { attributeToField, LockstepError } from '@lockstep/contract/errors';
 import { rsaBitsMin } from '@lockstep/x509/limits';
 import type { KeyType, PublicKey } from '@lockstep/x509/public-key';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
@@ -14,8 +14,8 @@ import { findAdditionalOtherNames, getIgnoredNameWarnings } from './csr-contents
 export function signCsr(call: Call, values: SignValues): Decision<PkiFact> {
   const found = requireRole(call.state, values.role);
   const { role } = found.profile;
-  const csr = verifyCsr(values.csr);
-  checkKeyAgainstRole(csr.publicKey, role);
+  const csr = attributeToField('csr', () => verifyCsr(values.csr));
+  attributeToField('csr', () => checkKeyAgainstRole(csr.publicKey, role));
   const requested = parseRequestedNames(values);
   const names = selectNames(csr, role, requested);
   return decideLeafIssuance(call, found, values, {
@@ -49,8 +49,10 @@ export function getMinimumKeyBits(role: Role, type: KeyType): number {
 
 function selectNames(csr: VerifiedCsr, role: Role, requested: RequestedNames): RequestedNames {
   const alternatives = role.use_csr_sans ? csr : requested;
+  const usesCsrCommonName = role.use_csr_common_name && (csr.commonName ?? '') !== '';
   return {
-    commonName: role.use_csr_common_name && (csr.commonName ?? '') !== '' ? csr.commonName : requested.commonName,
+    fromCsr: { commonName: usesCsrCommonName, alternatives: role.use_csr_sans },
+    commonName: usesCsrCommonName ? csr.commonName : requested.commonName,
     names: alternatives.names,
     ips: alternatives.ips,
     uris: alternatives.uris,

@@ -1,7 +1,7 @@
 // Computes certificate validity periods from the call's clock, in whole seconds.
 import { formatGoDuration } from '@lockstep/contract/duration';
 import type { Call } from '@lockstep/contract/engine';
-import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { attributeToField, fieldError, LockstepError } from '@lockstep/contract/errors';
 import { formatIsoTime } from '../iso-time.ts';
 import { certificateTimeMsMax } from '../limits.ts';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
@@ -52,10 +52,8 @@ export function computeLeafValidity(
   const isExplicit = fixed !== undefined || (requested.ttl ?? 0) !== 0 || role.ttl !== 0;
   // If neither the request nor the role sets a lifetime, shorten the certificate to the issuer's expiry instead of
   // rejecting the request.
-  const end = applyIssuerExpiry(
-    desired.notAfterMs,
-    issuer,
-    isExplicit ? issuer.record.leafNotAfterBehavior : 'truncate',
+  const end = attributeToField(fixed === undefined ? 'ttl' : 'not_after', () =>
+    applyIssuerExpiry(desired.notAfterMs, issuer, isExplicit ? issuer.record.leafNotAfterBehavior : 'truncate'),
   );
   return checkValidityOrder({
     notBeforeMs: computeNotBefore(call, role, requested),
@@ -74,18 +72,22 @@ function computeNotBefore(call: ValidityContext, role: Role, { notBefore }: Requ
     throw new LockstepError(
       'invalid-input',
       'not_before is not allowed by this role: its not_before_bound is "forbid"',
+      { field: 'not_before' },
     );
   if (role.not_before_bound === 'duration' && requested < defaultMs)
     throw new LockstepError(
       'invalid-input',
       `not_before is earlier than this role allows: its not_before_duration is ${role.not_before_duration}s, and its not_before_bound is "duration"`,
+      { field: 'not_before' },
     );
   return requested;
 }
 
 function checkValidityOrder(validity: Validity): Validity {
   if (validity.notBeforeMs < validity.notAfterMs) return validity;
-  throw new LockstepError('invalid-input', 'a certificate must begin (not_before) before it ends');
+  throw new LockstepError('invalid-input', 'a certificate must begin (not_before) before it ends', {
+    field: 'not_before',
+  });
 }
 
 interface TtlLimits {
@@ -142,9 +144,11 @@ function computeNotAfter(
       throw new LockstepError(
         'invalid-input',
         'Either ttl or not_after should be provided. Both should not be provided in the same request.',
+        { field: 'not_after' },
       );
     const notAfterMs = parseTime('not_after', notAfter);
-    if (notAfterMs <= call.now) throw new LockstepError('invalid-input', `not_after ${notAfter} is in the past`);
+    if (notAfterMs <= call.now)
+      throw new LockstepError('invalid-input', `not_after ${notAfter} is in the past`, { field: 'not_after' });
     return { notAfterMs, warnings: [] };
   }
   const seconds = hasTtl ? ttl : defaultSeconds;
@@ -167,7 +171,9 @@ function checkNotAfterBound(
   requested: TtlLimits & { readonly notAfterMs: number },
 ): void {
   const reject = (limit: string): never => {
-    throw new LockstepError('invalid-input', `not_after is later than this role allows: ${limit}`);
+    throw new LockstepError('invalid-input', `not_after is later than this role allows: ${limit}`, {
+      field: 'not_after',
+    });
   };
   switch (role.not_after_bound) {
     case 'permit':
@@ -176,6 +182,7 @@ function checkNotAfterBound(
       throw new LockstepError(
         'invalid-input',
         'not_after is not allowed by this role: its not_after_bound is "forbid"',
+        { field: 'not_after' },
       );
     case 'ttl-limited':
       if (requested.notAfterMs > floorToSecond(call.now) + requested.maxSeconds * 1000)

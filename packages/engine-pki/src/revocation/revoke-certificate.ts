@@ -75,11 +75,15 @@ export async function resolveRevocationRequest(call: Call, values: RevokeValues)
     throw new LockstepError('invalid-input', 'Must provide either the certificate or the serial to revoke; not both.');
   if (isProvided(certificate)) return await resolvePresentedCertificate(call, certificate);
   if (!isProvided(serial_number))
-    throw new LockstepError('invalid-input', 'The serial number or certificate to revoke must be provided.');
+    throw new LockstepError('invalid-input', 'The serial number or certificate to revoke must be provided.', {
+      field: 'serial_number',
+    });
   const serial = parseSerial('serial_number', serial_number);
   const fact = buildRevocationFact(call.state, serial);
   if (fact === undefined)
-    throw new LockstepError('invalid-input', `certificate with serial ${serial_number} not found.`);
+    throw new LockstepError('invalid-input', `certificate with serial ${serial_number} not found.`, {
+      field: 'serial_number',
+    });
   return fact;
 }
 
@@ -96,11 +100,14 @@ async function resolvePresentedCertificate(call: Call, text: string): Promise<Ce
     throw new LockstepError(
       'invalid-input',
       `certificate: a different certificate with serial ${formatSerial(certificate.serial)} is stored`,
+      { field: 'certificate' },
     );
   }
   const issuerId = await findSigningIssuerId(call.state, certificate);
   if (issuerId === undefined)
-    throw new LockstepError('invalid-input', 'certificate: no issuer of this mount has signed it');
+    throw new LockstepError('invalid-input', 'certificate: no issuer of this mount has signed it', {
+      field: 'certificate',
+    });
   return {
     type: 'certificateRevoked',
     serial: certificate.serial,

@@ -1,5 +1,5 @@
 // Validates canonicalized names against a role, applying Vault's rules in Vault's order.
-import { LockstepError } from '@lockstep/contract/errors';
+import { attributeToField, LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
 import { tryEncodeOid } from '@lockstep/x509/der';
 import {
@@ -44,6 +44,8 @@ export interface RequestedNames {
   readonly uris: readonly string[];
   readonly others: readonly OtherName[];
   readonly excludesCommonName: boolean;
+  /** The names that come from the CSR. Errors about them name the field `csr`. */
+  readonly fromCsr?: { readonly commonName: boolean; readonly alternatives: boolean };
 }
 
 /** Names that passed the role's checks and go into the certificate. */
@@ -75,7 +77,12 @@ function canonicalizeDomain(domain: string): string {
 
 /** Validates a certificate's names against a role. Throws `invalid-input` with the name and the violated rule. */
 export function checkNames(requested: RequestedNames, rules: NameRules): ValidatedNames {
-  const commonName = checkCommonName(requested.commonName, rules);
+  const { fromCsr } = requested;
+  const commonName = attributeToField(fromCsr?.commonName === true ? 'csr' : 'common_name', () =>
+    checkCommonName(requested.commonName, rules),
+  );
+  const checkField = <T>(field: string, check: () => T): T =>
+    attributeToField(fromCsr?.alternatives === true ? 'csr' : field, check);
   const dns: string[] = [];
   const emails: string[] = [];
   const add = (parsed: ParsedHostOrEmail): void => {
@@ -92,13 +99,13 @@ export function checkNames(requested: RequestedNames, rules: NameRules): Validat
   )
     rejectTooManyNames();
   checkGlobCost('alt_names', { patterns: rules.domains, texts: requested.names });
-  for (const name of requested.names) add(checkSan(name, rules));
+  for (const name of requested.names) add(checkField('alt_names', () => checkSan(name, rules)));
   const alternatives = {
     dns,
     emails,
-    ips: checkIps(requested.ips, rules),
-    uris: checkUris(requested.uris, rules),
-    others: checkOtherNames(requested.others, rules),
+    ips: checkField('ip_sans', () => checkIps(requested.ips, rules)),
+    uris: checkField('uri_sans', () => checkUris(requested.uris, rules)),
+    others: checkField('other_sans', () => checkOtherNames(requested.others, rules)),
   };
   if (countAlternativeNames(alternatives) > namesPerCertificateMax) rejectTooManyNames();
   return { commonName: commonName?.name, alternatives };
@@ -272,7 +279,7 @@ export function parseOtherName(field: string, text: string): OtherName {
   const [oid, value] = splitOtherName(text);
   const oidDer = tryEncodeOid(oid);
   if (oidDer === undefined || value === '' || value.length > otherNameLengthMax || hasControlCharacter(value))
-    throw new LockstepError('invalid-input', `${field} must hold elements of the form <oid>;UTF8:<text>`);
+    throw new LockstepError('invalid-input', `${field} must hold elements of the form <oid>;UTF8:<text>`, { field });
   return { oid, oidDer, value };
 }
 
@@ -280,7 +287,7 @@ export function parseIps(field: string, texts: readonly string[]): readonly Uint
   return texts.map((text) => {
     const ip = parseIpAddress(text);
     if (ip === undefined)
-      throw new LockstepError('invalid-input', `${field}: the value "${text}" is not a valid IP address`);
+      throw new LockstepError('invalid-input', `${field}: the value "${text}" is not a valid IP address`, { field });
     return ip;
   });
 }

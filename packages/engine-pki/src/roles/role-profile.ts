@@ -60,6 +60,6 @@ export interface ResolvedRole {
 /** Loads a role. Throws Vault's `unknown role` error if it does not exist. */
 export function requireRole(state: ReadableState, name: string): ResolvedRole {
   const bytes = state.get(roleKey(name));
-  if (bytes === undefined) throw new LockstepError('invalid-input', `unknown role: ${name}`);
+  if (bytes === undefined) throw new LockstepError('invalid-input', `unknown role: ${name}`, { field: 'role' });
   return { name, profile: decodeProfile(bytes), expect: expectUnchanged(state, roleKey(name)) };
 }
