@@ -124,7 +124,7 @@ function renderFacts(type: protobuf.Type, addImport: AddImport): string {
   });
   const name = type.name === 'Fact' ? camelCase(`_${packageName(type)}_fact`) : type.name;
   return `${docComment(type, '')}export type ${name} =${facts.map(({ variant }) => variant).join('')};
-export const ${lowerFirst(name)}s: wire.Codec<${name}> = wire.facts({
+export const ${lowerFirst(name)}s: wire.Codec<${name}> = wire.createFactCodec({
 ${facts.map(({ row }) => row).join('')}});
 `;
 }

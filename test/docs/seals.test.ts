@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { openAzureSealedNode, type AzureSealedNode } from '../support/azure-sealed-node.fixture.ts';
+import { openAzureAutoUnsealNode, type AzureAutoUnsealNode } from '../support/azure-sealed-node.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -12,10 +12,10 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 // Recovery shares are stored in the working directory.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-seal-pages-'));
 const timeoutMs = 180_000;
-let sealed: AzureSealedNode;
+let sealed: AzureAutoUnsealNode;
 
 beforeAll(async () => {
-  sealed = await openAzureSealedNode({ recovery_shares: 3, recovery_threshold: 2 });
+  sealed = await openAzureAutoUnsealNode({ recovery_shares: 3, recovery_threshold: 2 });
   writeFileSync(join(directory, 'ann.pub'), annsKey);
   sealed.recoveryKeys.forEach((share, at) => writeFileSync(join(directory, `share-${at + 1}`), `${share}\n`));
 }, timeoutMs);

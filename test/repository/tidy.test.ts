@@ -39,7 +39,7 @@ const calledByName: readonly string[] = [
   'busyWait',
   'generateRsaKey',
   'hashPassword',
-  'makeKey',
+  'generateSigningKeyPair',
   'runCelProgram',
   'searchAudit',
   'verifyPassword',

@@ -5,7 +5,7 @@ import { createEnvelopeSeal } from '@lockstep/seal/envelope-seal';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 import { openRealNode, type RealNode } from './real-node.fixture.ts';
 
-export interface AzureSealedNode {
+export interface AzureAutoUnsealNode {
   readonly node: RealNode;
   readonly azure: FakeAzure;
   /** Base64-encoded recovery keys. */
@@ -14,10 +14,10 @@ export interface AzureSealedNode {
 }
 
 /** Starts a node with three seals: a key file, an Azure Key Vault named `azure`, and recovery keys. */
-export async function openAzureSealedNode(init: {
+export async function openAzureAutoUnsealNode(init: {
   readonly recovery_shares: number;
   readonly recovery_threshold: number;
-}): Promise<AzureSealedNode> {
+}): Promise<AzureAutoUnsealNode> {
   const azure = await startFakeAzure();
   const { clientSecret: secret, ...settings } = azure.settings;
   const clientSecret = Secret.fromText(secret);

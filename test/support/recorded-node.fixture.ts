@@ -39,7 +39,7 @@ import { createLogger } from '@lockstep/server/telemetry/log';
 /** ID of the only voter in a recorded cluster. */
 export const recordedNodeId: NodeId = NodeId(1);
 /** Timeout for any operation while recording or replaying. */
-export const recordingOperationTimeoutMs = 90_000;
+export const scenarioStepTimeoutMs = 90_000;
 const pollMs = 5;
 
 export interface RecordedRequest {
@@ -269,7 +269,7 @@ function buildApiRequest(request: RecordedRequest): ApiRequest {
     namespace: undefined,
     idempotencyKey: request.idempotencyKey,
     wrapTtl: undefined,
-    deadlineMs: recordingOperationTimeoutMs,
+    deadlineMs: scenarioStepTimeoutMs,
     signal: new AbortController().signal,
   };
 }
@@ -278,10 +278,10 @@ function rethrow(error: unknown): never {
   throw error;
 }
 
-/** Waits for a condition; fails after `recordingOperationTimeoutMs`. */
+/** Waits for a condition; fails after `scenarioStepTimeoutMs`. */
 export function waitForCondition(description: string, predicate: () => boolean): Promise<void> {
   return new DeadlineTracker().until<void>(
-    performance.now() + recordingOperationTimeoutMs,
+    performance.now() + scenarioStepTimeoutMs,
     (resolve) => {
       const poll = (): void => {
         if (predicate()) resolve();
@@ -289,7 +289,7 @@ export function waitForCondition(description: string, predicate: () => boolean):
       };
       poll();
     },
-    (_, reject) => reject(new Error(`${description}: timed out after ${recordingOperationTimeoutMs} ms`)),
+    (_, reject) => reject(new Error(`${description}: timed out after ${scenarioStepTimeoutMs} ms`)),
   );
 }
 

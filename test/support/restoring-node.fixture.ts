@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Reply } from '@lockstep/contract/engine';
 import type { Membership } from '@lockstep/core/raft/types';
 import { playRecording } from './play-recording.fixture.ts';
-import { type RecordedRequest, recordingOperationTimeoutMs, type RecordedNode } from './recorded-node.fixture.ts';
+import { type RecordedRequest, scenarioStepTimeoutMs, type RecordedNode } from './recorded-node.fixture.ts';
 import { readRecording, recordingsFolder } from './recording.fixture.ts';
 import { saveSnapshotToBuffer } from './save-to-memory.fixture.ts';
 import { type RestoreResult, SnapshotRestorer } from '@lockstep/server/features/snapshots/restore/restore-snapshot';
@@ -46,7 +46,7 @@ export async function openRestoreTestNode(
     pull: () => ({ cancel: () => undefined }),
     setTimer: clock.setTimer,
     leaderAddress: () => undefined,
-    logTimeMs: () => host.confirmRead(performance.now() + recordingOperationTimeoutMs),
+    logTimeMs: () => host.confirmRead(performance.now() + scenarioStepTimeoutMs),
   });
   return {
     node,

@@ -3,7 +3,7 @@ import { type Json, type JsonObject, isRawNumber } from '@lockstep/contract/json
 import { isSecretField } from '@lockstep/contract/secret-fields';
 import { fingerprintTokens } from './fingerprint-tokens.ts';
 import type { AuditHasher } from './fingerprint.ts';
-import { auditDataDepthMax, hashedValuesPerLineMax, unauthenticatedTextLengthMax } from './limits.ts';
+import { auditDataDepthMax, hashedValuesPerLineMax, unauthenticatedAuditFieldLengthMax } from './limits.ts';
 
 /** The fields that a mount excludes from hashing, in its requests or in its responses. */
 export interface NonHmacKeys {
@@ -39,7 +39,7 @@ export function fingerprintWholeObject(fingerprints: AuditHasher, data: JsonObje
   const json = stringify(data);
   const plain = (nonHmac?.keys ?? []).flatMap((name) => {
     const value = data[name];
-    if (typeof value !== 'string' || value.length > unauthenticatedTextLengthMax) return [];
+    if (typeof value !== 'string' || value.length > unauthenticatedAuditFieldLengthMax) return [];
     return getExposure(nonHmac, name) === 'plain' ? [[name, redactText(fingerprints, value)]] : [];
   });
   return JSON.stringify({

@@ -8,8 +8,8 @@ import { AuditHasher } from './fingerprint.ts';
 import {
   auditDataDepthMax,
   fingerprintCacheSize,
-  cachedValueLengthMax,
-  unauthenticatedTextLengthMax,
+  fingerprintCacheValueLengthMax,
+  unauthenticatedAuditFieldLengthMax,
   hashedValuesPerLineMax,
 } from './limits.ts';
 
@@ -125,10 +125,12 @@ describe('audit entry for an unauthenticated client', () => {
   });
 
   it('truncates the path and the error', () => {
-    const atLimit = `a${'"'.repeat(unauthenticatedTextLengthMax - 1)}`;
+    const atLimit = `a${'"'.repeat(unauthenticatedAuditFieldLengthMax - 1)}`;
     expect(JSON.parse(formatUnauthenticated({ path: atLimit })).request.path).toBe(atLimit);
     const truncated = JSON.parse(formatUnauthenticated({ path: `${atLimit}b` })).request.path;
-    expect(truncated).toBe(`${atLimit}… (${unauthenticatedTextLengthMax + 1} characters, ${hmac(`${atLimit}b`)})`);
+    expect(truncated).toBe(
+      `${atLimit}… (${unauthenticatedAuditFieldLengthMax + 1} characters, ${hmac(`${atLimit}b`)})`,
+    );
     const refused = formatAuditResponse(
       fingerprints,
       { kind: 'refused', error: `${atLimit}b` },
@@ -236,7 +238,7 @@ describe('fingerprints', () => {
   it('stay correct after cache eviction and for values too long to cache', () => {
     const subject = new AuditHasher(key);
     const values = Array.from({ length: fingerprintCacheSize * 2 }, (_, i) => `value ${i}`);
-    const long = 'x'.repeat(cachedValueLengthMax + 1);
+    const long = 'x'.repeat(fingerprintCacheValueLengthMax + 1);
     for (let round = 0; round < 3; round++)
       for (const value of [...values, long]) expect(subject.hashText(value)).toBe(hmac(value));
   });

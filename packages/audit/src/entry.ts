@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { fingerprintWholeObject, fingerprintValues, type NonHmacKeys } from './audited-data.ts';
 import type { AuditHasher } from './fingerprint.ts';
 import { fingerprintTokens } from './fingerprint-tokens.ts';
-import { unauthenticatedTextLengthMax } from './limits.ts';
+import { unauthenticatedAuditFieldLengthMax } from './limits.ts';
 import { type AuditLineFormat, defaultLineFormat } from './line-format.ts';
 
 // Formats audit entries in Vault's layout.
@@ -143,9 +143,9 @@ export function formatAuditResponse(
 /** Replaces tokens in a path or error message with their HMACs. Truncates the text if the client is unauthenticated. */
 function sanitizeText(fingerprints: AuditHasher, text: string, isUnauthenticated: boolean): string {
   const sanitized = fingerprintTokens(fingerprints, text);
-  if (!isUnauthenticated || sanitized.length <= unauthenticatedTextLengthMax) return sanitized;
+  if (!isUnauthenticated || sanitized.length <= unauthenticatedAuditFieldLengthMax) return sanitized;
   const rest = `${text.length} characters, ${fingerprints.hashBytes(Buffer.from(text))}`;
-  return `${sanitized.slice(0, unauthenticatedTextLengthMax)}… (${rest})`;
+  return `${sanitized.slice(0, unauthenticatedAuditFieldLengthMax)}… (${rest})`;
 }
 
 function formatAccessor({ showsAccessors }: AuditLineFormat, fingerprints: AuditHasher, accessor: string): string {

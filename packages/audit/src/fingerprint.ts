@@ -1,5 +1,5 @@
 import { createHmac, type KeyObject } from 'node:crypto';
-import { fingerprintCacheSize, recentFingerprintsCacheSize, cachedValueLengthMax } from './limits.ts';
+import { fingerprintCacheSize, recentFingerprintsCacheSize, fingerprintCacheValueLengthMax } from './limits.ts';
 import { GenerationalCache } from './generational-cache.ts';
 
 /**
@@ -24,7 +24,7 @@ export class AuditHasher {
     const cached = this.#cache.get(value);
     if (cached !== undefined) return cached;
     const fingerprint = `hmac-sha256:${createHmac('sha256', this.#key).update(value, 'utf8').digest('hex')}`;
-    if (value.length <= cachedValueLengthMax) this.#cacheIfRepeated(value, fingerprint);
+    if (value.length <= fingerprintCacheValueLengthMax) this.#cacheIfRepeated(value, fingerprint);
     return fingerprint;
   }
 

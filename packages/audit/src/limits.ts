@@ -11,7 +11,7 @@ export const auditDataDepthMax = 72;
 export const hashedValuesPerLineMax = 2000;
 
 /** Maximum logged characters of an unauthenticated request's path or error. Longer than any real path. */
-export const unauthenticatedTextLengthMax = 256;
+export const unauthenticatedAuditFieldLengthMax = 256;
 
 /** Maximum characters per audit line. Large enough for a 1.5 MiB request after worst-case JSON escaping. */
 export const auditLineCharsMax: number = 12 * MiB;
@@ -23,7 +23,7 @@ export const auditLineCharsMax: number = 12 * MiB;
 export const fingerprintCacheSize = 512;
 
 /** Maximum length of a value whose HMAC is cached. Large enough for a chain of two certificates. */
-export const cachedValueLengthMax: number = 8 * KiB;
+export const fingerprintCacheValueLengthMax: number = 8 * KiB;
 
 /**
  * Size of the set of recently computed HMACs, which is used to detect repeated values. The set can grow to twice this
@@ -47,7 +47,7 @@ export const sinkWriteDeadlineMs = 5_000;
 export const fileWriteBatchCharsMax: number = 4 * MiB;
 
 /** Maximum problems listed in a verification report. The rest are only counted. */
-export const reportedProblemsMax = 100;
+export const auditVerifyProblemsMax = 100;
 
 /** Interval between checks for a deleted audit file. Lines written between deletion and detection are lost. */
 export const deletedFileCheckIntervalMs = 1_000;
@@ -61,13 +61,13 @@ export const unauthenticatedSummaryIntervalMs = 1_000;
 /**
  * Maximum client addresses listed in one summary of unauthenticated requests. Further addresses are counted together.
  */
-export const addressesPerSummaryLineMax = 20;
+export const addressesPerAuditSummaryMax = 20;
 
 /**
  * Maximum request lines that an audit log query keeps in memory while looking for their response lines. Equals a node's
  * limit on concurrent requests.
  */
-export const unmatchedRequestsPerQueryMax = 20_000;
+export const requestsAwaitingResponseLineMax = 20_000;
 
 /** Size of the blocks in which an audit file is searched, newest first. One block holds about 10,000 lines. */
 export const auditSearchBlockBytes: number = 8 * MiB;
@@ -77,7 +77,7 @@ export const searchBytesPerPageMax: number = 64 * MiB;
  * Maximum extra lines that an audit search reads to find the response to a request. Covers a few seconds of logging at
  * peak load.
  */
-export const responseLookaheadLines = 20_000;
+export const auditResponseSearchLinesMax = 20_000;
 
 /** Delay before a failed rotation is retried. */
 export const fileRotationRetryDelayMs = 10_000;

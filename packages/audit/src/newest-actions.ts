@@ -1,10 +1,10 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { listFilesNewestFirst } from './file/rotated-files.ts';
 import {
-  responseLookaheadLines,
+  auditResponseSearchLinesMax,
   auditSearchBlockBytes,
   searchBytesPerPageMax,
-  unmatchedRequestsPerQueryMax,
+  requestsAwaitingResponseLineMax,
 } from './limits.ts';
 import { resolveAuditFile, readLinesFrom } from './read-lines-from.ts';
 import { parseAuditedAction, type AuditedAction, createAuditedActionFilter, type AuditQuery } from './query-trail.ts';
@@ -125,7 +125,7 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
   for await (const { file, offset, text } of readLinesFrom(files, block.file, block.from)) {
     const isWithin = file === block.file && offset < block.end;
     // A request near the end of the block may have its response in the next block.
-    if (!isWithin && (unanswered.size === 0 || ++linesAfter > responseLookaheadLines)) break;
+    if (!isWithin && (unanswered.size === 0 || ++linesAfter > auditResponseSearchLinesMax)) break;
     signal.throwIfAborted();
     readBytes += text.length;
     const read = parseAuditedAction(stripLinePrefix(text));
@@ -139,7 +139,8 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
     else answered.push({ offset, action });
     // Discard older matches that cannot fit on the page.
     if (answered.length > 2 * limit) answered = answered.slice(-limit);
-    if (unanswered.size > limit + unmatchedRequestsPerQueryMax) unanswered.delete(unanswered.keys().next().value ?? '');
+    if (unanswered.size > limit + requestsAwaitingResponseLineMax)
+      unanswered.delete(unanswered.keys().next().value ?? '');
   }
   const found = [...answered, ...unanswered.values()].toSorted((a, b) => b.offset - a.offset);
   return { found, beganMs, readBytes };

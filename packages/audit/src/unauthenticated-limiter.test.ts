@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import {
-  addressesPerSummaryLineMax,
+  addressesPerAuditSummaryMax,
   unauthenticatedLineBurstMax,
   unauthenticatedLinesPerSecond,
   unauthenticatedSummaryIntervalMs,
@@ -58,10 +58,10 @@ describe('auditing of rejected unauthenticated requests', () => {
 
   it('groups addresses beyond the limit under "others"', async () => {
     countAllowed(unauthenticatedLineBurstMax);
-    for (let i = 0; i < addressesPerSummaryLineMax + 5; i++) countAllowed(1, `10.0.1.${i}`);
+    for (let i = 0; i < addressesPerAuditSummaryMax + 5; i++) countAllowed(1, `10.0.1.${i}`);
     await limiter.flush();
     expect(summaries[0]?.by_remote_address).toMatchObject({ '10.0.1.0': 1, others: 5 });
-    expect(Object.keys(summaries[0]?.by_remote_address ?? {})).toHaveLength(addressesPerSummaryLineMax + 1);
+    expect(Object.keys(summaries[0]?.by_remote_address ?? {})).toHaveLength(addressesPerAuditSummaryMax + 1);
   });
 
   it('flushes the summary on close', async () => {

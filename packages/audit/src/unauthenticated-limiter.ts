@@ -1,5 +1,5 @@
 import {
-  addressesPerSummaryLineMax,
+  addressesPerAuditSummaryMax,
   unauthenticatedLineBurstMax,
   unauthenticatedLinesPerSecond,
   unauthenticatedSummaryIntervalMs,
@@ -72,7 +72,7 @@ export class UnauthenticatedAuditLimiter {
 
   #count(address: string, increment: number): void {
     const isNew = !this.#counts.has(address);
-    const key = isNew && this.#counts.size >= addressesPerSummaryLineMax ? 'others' : address;
+    const key = isNew && this.#counts.size >= addressesPerAuditSummaryMax ? 'others' : address;
     this.#counts.set(key, (this.#counts.get(key) ?? 0) + increment);
     if (!this.#isClosed)
       this.#cancelTimer ??= this.#options.after(unauthenticatedSummaryIntervalMs, () => void this.flush());

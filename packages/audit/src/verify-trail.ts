@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { reportedProblemsMax } from './limits.ts';
+import { auditVerifyProblemsMax } from './limits.ts';
 import { type RawAuditLine, readAuditLines, parseHashChainLink } from './read-trail.ts';
 import { initialChainHash } from './trail.ts';
 
@@ -44,7 +44,7 @@ export interface AuditTrailReport {
    * explains their absence, so it is not a problem.
    */
   readonly startsAt?: string | undefined;
-  /** The problems found, limited to the first `reportedProblemsMax`. */
+  /** The problems found, limited to the first `auditVerifyProblemsMax`. */
   readonly problems: readonly AuditTrailProblem[];
   readonly problemCount: number;
 }
@@ -218,7 +218,7 @@ class Verifier {
 
   #addProblem(at: LineLocation, problem: string): void {
     this.#problemCount++;
-    if (this.#problems.length < reportedProblemsMax) this.#problems.push({ ...at, problem });
+    if (this.#problems.length < auditVerifyProblemsMax) this.#problems.push({ ...at, problem });
   }
 }
 

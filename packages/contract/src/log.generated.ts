@@ -278,7 +278,7 @@ export interface SavedSnapshot {
   /** Size of the enclosed snapshot before encryption. */
   readonly bytes: number;
   readonly records: number;
-  /** Newest log format version whose data the snapshot may contain. */
+  /** Newest fact version whose data the snapshot may contain. */
   readonly factVersion: number;
   /** Lockstep version that saved the snapshot. */
   readonly program: string;

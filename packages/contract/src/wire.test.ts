@@ -5,7 +5,7 @@ import {
   bool,
   bytes,
   embed,
-  facts,
+  createFactCodec,
   message,
   optionalBool,
   optionalBytes,
@@ -300,10 +300,10 @@ describe('field tables', () => {
   });
 });
 
-describe('facts', () => {
+describe('createFactCodec', () => {
   const secretWritten = message({ path: text(1), version: uint(2) });
   const secretDeleted = message({ path: text(1) });
-  const codec = facts({ secretWritten: [1, secretWritten], secretDeleted: [7, secretDeleted] });
+  const codec = createFactCodec({ secretWritten: [1, secretWritten], secretDeleted: [7, secretDeleted] });
   const written = { type: 'secretWritten', path: 'a/b', version: 3 } as const;
 
   it('round-trips facts with their type names', () => {
@@ -313,7 +313,7 @@ describe('facts', () => {
   });
 
   it('rejects an unknown fact number instead of skipping it', () => {
-    const newer = facts({ secretSplit: [9, secretDeleted] });
+    const newer = createFactCodec({ secretSplit: [9, secretDeleted] });
     expect(() => codec.decode(newer.encode({ type: 'secretSplit', path: 'a' }))).toThrow('unknown fact number 9');
   });
 

@@ -383,10 +383,10 @@ export type FactUnion<T extends FactTable> = {
  *
  * @param table - Maps each fact name to its field number and message codec.
  * @example
- * const codec = facts({ noteDeleted: [1, message({ name: text(1) })] });
+ * const codec = createFactCodec({ noteDeleted: [1, message({ name: text(1) })] });
  * const encoded = codec.encode({ type: 'noteDeleted', name: 'todo' });
  */
-export function facts<const T extends FactTable>(table: T): Codec<FactUnion<T>> {
+export function createFactCodec<const T extends FactTable>(table: T): Codec<FactUnion<T>> {
   const names = new Map<number, string>(Object.keys(table).map((name) => [table[name]?.[0] ?? 0, name]));
   return {
     encode: (fact) => {

@@ -69,7 +69,7 @@ export const entriesBetweenLogSizeSamples = 64;
  * Number of election timeouts that a node waits before campaigning if it is sealed or its disk is unhealthy. The delay
  * lets a healthier node win the election.
  */
-export const campaignDelayInElectionTimeouts = 3;
+export const electionTimeoutsBeforeDelayedCampaign = 3;
 
 /**
  * Maximum number of redundant heartbeats that the leader skips in a row. With default timings, a follower still

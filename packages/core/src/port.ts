@@ -236,7 +236,7 @@ export interface StateMachine {
    * replaces it.
    */
   readonly isCorrupt?: () => boolean;
-  /** Returns the log format version that every member must support, or 0 if it is unknown. */
+  /** Returns the fact version that every member must support, or 0 if it is unknown. */
   readonly neededVersion?: () => number;
   /** Returns the state digest at a recent index, for comparison between nodes. Called for each status report. */
   readonly checkpoint?: () => StateDigestAtIndex | undefined;

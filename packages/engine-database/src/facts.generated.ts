@@ -324,7 +324,7 @@ export type DatabaseFact =
   | ({ readonly type: 'sweepStarted' } & SweepStarted)
   | ({ readonly type: 'orphansFound' } & OrphansFound)
   | ({ readonly type: 'userRenamed' } & UserRenamed);
-export const databaseFacts: wire.Codec<DatabaseFact> = wire.facts({
+export const databaseFacts: wire.Codec<DatabaseFact> = wire.createFactCodec({
   connectionWritten: [1, connectionCodec],
   connectionDeleted: [2, connectionDeletedCodec],
   connectionReset: [3, connectionResetCodec],

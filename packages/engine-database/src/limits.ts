@@ -26,7 +26,7 @@ export const templateStepsMax = 500;
 /** Maximum length argument of the `random` template function. */
 export const templateRandomLengthMax = 256;
 /** Additional time that a database account stays valid after its lease ends, in case the database's clock runs fast. */
-export const accountExpiryLeewayMs = 60_000;
+export const accountExpiryAfterLeaseMs = 60_000;
 /** Server-side statement timeout, so that a statement cannot take effect long after its request has ended. */
 export const statementTimeoutMs = 30_000;
 /** Timeout for connecting to a database. A healthy server needs far less. */
@@ -79,7 +79,7 @@ export const accountCreationDurationMsMax: number = 30_000 + statementTimeoutMs;
  * Minimum interval between one-time scans for accounts that have no lease. Such a scan is scheduled when a lease is
  * revoked just after it was issued.
  */
-export const extraOrphanSweepIntervalMs = 10_000;
+export const unscheduledOrphanSweepIntervalMs = 10_000;
 /** Maximum number of accounts without a lease that one scan drops. The rest are left for the next scan. */
 export const orphanedAccountsPerSweepMax = 1_000;
 /**

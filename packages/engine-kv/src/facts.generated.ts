@@ -149,7 +149,7 @@ export type KvFact =
   | ({ readonly type: 'configWritten' } & KvConfig)
   | ({ readonly type: 'unversionedSecretWritten' } & UnversionedSecretWritten)
   | ({ readonly type: 'versionsImported' } & VersionsImported);
-export const kvFacts: wire.Codec<KvFact> = wire.facts({
+export const kvFacts: wire.Codec<KvFact> = wire.createFactCodec({
   secretWritten: [1, secretWrittenCodec],
   versionsDeleted: [2, versionsDeletedCodec],
   versionsUndeleted: [3, versionsUndeletedCodec],

@@ -41,6 +41,6 @@ export function isDeletedOrDestroyed(version: SecretVersion, nowMs: number): boo
  * If the secret does not exist, returns a precondition that it is still absent when the write is applied. This stops a
  * caller with only the `create` capability from overwriting a secret that was created concurrently.
  */
-export function guardAgainstConcurrentCreate(state: PointState, path: string): readonly Expectation[] {
+export function expectNoConcurrentCreate(state: PointState, path: string): readonly Expectation[] {
   return readMetadata(state, path) === undefined ? [{ kind: 'absent', key: metadataKey(path) }] : [];
 }

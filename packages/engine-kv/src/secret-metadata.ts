@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact, MetadataPair } from './facts.generated.ts';
 import { metadataKey, settingsKey } from './keys.ts';
 import { customMetadataKeyBytesMax, customMetadataKeysMax, customMetadataValueBytesMax } from './limits.ts';
-import { guardAgainstConcurrentCreate, readMetadata, readSecretSettings } from './records.ts';
+import { expectNoConcurrentCreate, readMetadata, readSecretSettings } from './records.ts';
 import { formatSecretMetadata, createNotFoundError } from './replies.ts';
 import { requireSecretPath } from './secret-path.ts';
 import type { SettingsRequest } from './settings.ts';
@@ -33,7 +33,7 @@ export function writeSecretMetadata(call: Call, request: MetadataRequest): Decis
   const customMetadata = given === undefined ? undefined : checkCountAndSort(parseCustomMetadata(given));
   return {
     facts: [buildMetadataFact(path, request, customMetadata)],
-    expects: guardAgainstConcurrentCreate(call.state, path),
+    expects: expectNoConcurrentCreate(call.state, path),
     reply: {},
   };
 }

@@ -10,7 +10,7 @@ import { applyKvFact } from './apply.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
 import { listSecretsFields, listSecrets, scanSecrets } from './list-secrets.ts';
 import { requireSecretVersion } from './read-secret.ts';
-import { guardAgainstConcurrentCreate, readMetadata } from './records.ts';
+import { expectNoConcurrentCreate, readMetadata } from './records.ts';
 import { buildScanReply } from './replies.ts';
 import { encodeSecret } from './secret-json.ts';
 import { removeSecret } from './secret-metadata.ts';
@@ -43,7 +43,7 @@ function writeSecret(call: Call, request: { readonly path: string; readonly secr
   if (Object.keys(request.secret).length === 0) throw new LockstepError('invalid-input', 'missing data fields');
   return {
     facts: [{ type: 'unversionedSecretWritten', path, data: encodeSecret(request.secret) }],
-    expects: guardAgainstConcurrentCreate(call.state, path),
+    expects: expectNoConcurrentCreate(call.state, path),
     reply: {},
   };
 }

@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact } from './facts.generated.ts';
 import { configKey, metadataKey, settingsKey } from './keys.ts';
 import { requireSecretVersion } from './read-secret.ts';
-import { guardAgainstConcurrentCreate, readKvConfig, readMetadata, readSecretSettings } from './records.ts';
+import { expectNoConcurrentCreate, readKvConfig, readMetadata, readSecretSettings } from './records.ts';
 import { encodeSecret, mergePatch } from './secret-json.ts';
 import { requireSecretPath } from './secret-path.ts';
 
@@ -76,6 +76,6 @@ function requireCas(call: Call, path: string, cas: number | undefined): readonly
   return [
     expectUnchanged(state, configKey),
     expectUnchanged(state, settingsKey(path)),
-    ...(cas === undefined ? guardAgainstConcurrentCreate(state, path) : [expectUnchanged(state, metadataKey(path))]),
+    ...(cas === undefined ? expectNoConcurrentCreate(state, path) : [expectUnchanged(state, metadataKey(path))]),
   ];
 }

@@ -6,7 +6,7 @@ import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { applyAcmeFact } from './acme/apply.ts';
 import { applyCertificateIssued, applyRevocation, putCertificate } from './apply-certificates.ts';
 import { applyTidy, scheduleTidy } from './apply-tidy.ts';
-import type { CaFact, RootGenerated, SettingFact } from './facts.ts';
+import type { CaFact, RootGenerated, PkiSettingsFact } from './facts.ts';
 import * as key from './keys.ts';
 import { crlExpirySecondsDefault } from './limits.ts';
 import {
@@ -166,11 +166,11 @@ function clearDefault(state: WritableState, defaultKey: string, id: string): voi
   if (chosen !== undefined && decodeStoredId(chosen) === id) state.delete(defaultKey);
 }
 
-function applySetting(state: WritableState, fact: SettingFact, at: FactApplyContext): undefined {
+function applySetting(state: WritableState, fact: PkiSettingsFact, at: FactApplyContext): undefined {
   switch (fact.type) {
     case 'issuersConfigured':
-      if (fact.followsLatest) state.put(key.followLatestIssuerStorageKey, emptyValue);
-      else state.delete(key.followLatestIssuerStorageKey);
+      if (fact.followsLatest) state.put(key.defaultFollowsLatestIssuerStorageKey, emptyValue);
+      else state.delete(key.defaultFollowsLatestIssuerStorageKey);
       return undefined;
     case 'urlsConfigured':
       assert(fact.urls !== undefined, 'the URLs must be present');

@@ -61,7 +61,7 @@ import { tidyFields } from './tidy/tidy-fields.ts';
 import { withRevocationEvents } from './events/certificate-events.ts';
 import { expiryEventConfigFields, readExpiryEventConfig, writeExpiryEventConfig } from './events/expiry-config.ts';
 import { scanExpiringCertificates } from './events/scan-expiry.ts';
-import { expectedIssuerFields, withExpectedIssuer } from './issuers/expected-issuer.ts';
+import { issuerPreconditionFields, withIssuerPrecondition } from './issuers/expected-issuer.ts';
 
 const route = createRouteFactory<PkiFact>();
 
@@ -78,12 +78,12 @@ const serial: FieldSpec<string> = textField({
 
 // biome-ignore format: a table, one row for each route
 const issuanceRoutes: readonly Route<PkiFact>[] = [
-  route({ operation: 'write', path: 'issue/:role', summary: 'Generate a key and certificate', fields: { ...issueFields, ...expectedIssuerFields }, onRepeat: 'supersede', handle: withExpectedIssuer(issueCertificate) }),
+  route({ operation: 'write', path: 'issue/:role', summary: 'Generate a key and certificate', fields: { ...issueFields, ...issuerPreconditionFields }, onRepeat: 'supersede', handle: withIssuerPrecondition(issueCertificate) }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/issue/:role', summary: 'Generate a key and certificate with a specific issuer', fields: { ...issueFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueCertificate }),
-  route({ operation: 'write', path: 'sign/:role', summary: 'Sign a CSR', fields: { ...signFields, ...expectedIssuerFields }, handle: withExpectedIssuer(signCsr) }),
+  route({ operation: 'write', path: 'sign/:role', summary: 'Sign a CSR', fields: { ...signFields, ...issuerPreconditionFields }, handle: withIssuerPrecondition(signCsr) }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign/:role', summary: 'Sign a CSR with a specific issuer', fields: { ...signFields, ...issuerPathFields }, handle: signCsr }),
-  route({ operation: 'write', path: 'sign-verbatim', summary: 'Sign a CSR verbatim', fields: { ...signVerbatimFields, ...expectedIssuerFields }, handle: withExpectedIssuer(signVerbatim) }),
-  route({ operation: 'write', path: 'sign-verbatim/:role', summary: 'Sign a CSR verbatim with a role\'s validity and issuer', fields: { ...signVerbatimFields, ...rolePathFields, ...expectedIssuerFields }, handle: withExpectedIssuer(signVerbatim) }),
+  route({ operation: 'write', path: 'sign-verbatim', summary: 'Sign a CSR verbatim', fields: { ...signVerbatimFields, ...issuerPreconditionFields }, handle: withIssuerPrecondition(signVerbatim) }),
+  route({ operation: 'write', path: 'sign-verbatim/:role', summary: 'Sign a CSR verbatim with a role\'s validity and issuer', fields: { ...signVerbatimFields, ...rolePathFields, ...issuerPreconditionFields }, handle: withIssuerPrecondition(signVerbatim) }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim', summary: 'Sign a CSR verbatim with a specific issuer', fields: { ...signVerbatimFields, ...issuerPathFields }, handle: signVerbatim }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim/:role', summary: 'Sign a CSR verbatim with a specific issuer and role', fields: { ...signVerbatimFields, ...rolePathFields, ...issuerPathFields }, handle: signVerbatim }),
   route({ operation: 'write', path: 'issue-many/:role', summary: 'Generate a batch of keys and certificates', fields: batchIssuanceFields, onRepeat: 'supersede', handle: issueMany }),
@@ -123,9 +123,9 @@ const caRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'write', path: 'issuers/import/cert', summary: 'Import CA certificates', fields: pemBundleFields, handle: importCertificates }),
   route({ operation: 'write', path: 'issuers/import/bundle', summary: 'Import CA certificates and keys', fields: pemBundleFields, handle: importBundle }),
   route({ operation: 'write', path: 'config/ca', summary: 'Import CA certificates and keys', fields: pemBundleFields, handle: importBundle }),
-  route({ operation: 'write', path: 'root/sign-intermediate', summary: 'Sign an intermediate CA\'s CSR', fields: { ...signIntermediateFields, ...expectedIssuerFields }, handle: withExpectedIssuer(signIntermediate) }),
+  route({ operation: 'write', path: 'root/sign-intermediate', summary: 'Sign an intermediate CA\'s CSR', fields: { ...signIntermediateFields, ...issuerPreconditionFields }, handle: withIssuerPrecondition(signIntermediate) }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign-intermediate', summary: 'Sign an intermediate CA\'s CSR with a specific issuer', fields: withIssuerRef(signIntermediateFields), handle: signIntermediate }),
-  route({ operation: 'write', path: 'root/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate', fields: { ...signSelfIssuedFields, ...expectedIssuerFields }, needsSudo: true, handle: withExpectedIssuer(signSelfIssued) }),
+  route({ operation: 'write', path: 'root/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate', fields: { ...signSelfIssuedFields, ...issuerPreconditionFields }, needsSudo: true, handle: withIssuerPrecondition(signSelfIssued) }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate with a specific issuer', fields: withIssuerRef(signSelfIssuedFields), needsSudo: true, handle: signSelfIssued }),
   route({ operation: 'read', path: 'ca', summary: 'Read the default issuer\'s certificate in DER', fields: {}, isPublic: true, handle: issuers.readCaDer }),
   route({ operation: 'read', path: 'ca/pem', summary: 'Read the default issuer\'s certificate in PEM', fields: {}, isPublic: true, handle: issuers.readCaPem }),

@@ -771,7 +771,7 @@ export type PkiFact =
   | ({ readonly type: 'celRoleDeleted' } & CelRoleDeleted)
   | ({ readonly type: 'acmeAccountsDeleted' } & AcmeAccountsDeleted)
   | ({ readonly type: 'expiryScanChanged' } & ExpiryScan);
-export const pkiFacts: wire.Codec<PkiFact> = wire.facts({
+export const pkiFacts: wire.Codec<PkiFact> = wire.createFactCodec({
   roleWritten: [1, roleWrittenCodec],
   roleDeleted: [2, roleDeletedCodec],
   rootGenerated: [3, rootGeneratedCodec],

@@ -18,7 +18,7 @@ export type CaFact = Extract<
   }
 >;
 
-export type SettingFact = Extract<
+export type PkiSettingsFact = Extract<
   PkiFact,
   { type: 'issuersConfigured' | 'urlsConfigured' | 'crlConfigured' | 'clusterConfigured' | 'autoTidyConfigured' }
 >;

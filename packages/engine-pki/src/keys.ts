@@ -23,7 +23,7 @@ export const defaultIssuerStorageKey = 'config/default-issuer';
 /** Storage key of the default CA key's ID. */
 export const defaultKeyIdStorageKey = 'config/default-key';
 /** Storage key that exists only while `default_follows_latest_issuer` is enabled. */
-export const followLatestIssuerStorageKey = 'config/follows-latest';
+export const defaultFollowsLatestIssuerStorageKey = 'config/follows-latest';
 export const clusterConfigKey = 'config/cluster';
 export const autoTidyKey = 'config/auto-tidy';
 /** Storage key of the latest tidy operation's status. It also identifies the scheduled tidy job. */

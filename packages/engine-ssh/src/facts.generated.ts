@@ -175,7 +175,7 @@ export type SshFact =
   | ({ readonly type: 'zeroAddressRolesSet' } & ZeroAddressRolesSet)
   | ({ readonly type: 'otpGenerated' } & OtpGenerated)
   | ({ readonly type: 'otpConsumed' } & OtpConsumed);
-export const sshFacts: wire.Codec<SshFact> = wire.facts({
+export const sshFacts: wire.Codec<SshFact> = wire.createFactCodec({
   issuerAdded: [1, issuerAddedCodec],
   issuerRenamed: [2, issuerRenamedCodec],
   issuersRemoved: [3, issuersRemovedCodec],

@@ -4,7 +4,7 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { readTokenMount, tokenMountRecord } from './built-in-mounts.ts';
-import { mountDefaults, type MountCompatibilitySettings } from './facts.ts';
+import { mountDefaults, type StoredOnlyMountSettings } from './facts.ts';
 import type { MountRecord, SystemFact } from './facts.generated.ts';
 import { mountsKey, tokenSettingsKey } from './keys.ts';
 import { buildMountOptions, updateMountOptions } from './kv-version.ts';
@@ -169,13 +169,13 @@ export function tuneMount(call: Call, values: TuneMountOptions): Decision<System
 }
 
 /**
- * Restricts mount settings to those that every node supports. Before log format version 3, header lists are rejected
+ * Restricts mount settings to those that every node supports. Before fact version 3, header lists are rejected
  * and `isHidden` is ignored. Older nodes would drop these settings, and their state would diverge.
  */
 function gateCompatibilitySettings(
   call: Call,
-  { isHidden, requestHeaders, responseHeaders }: MountCompatibilitySettings,
-): MountCompatibilitySettings {
+  { isHidden, requestHeaders, responseHeaders }: StoredOnlyMountSettings,
+): StoredOnlyMountSettings {
   if (requestHeaders.length + responseHeaders.length > 0) requireFactVersion(call, 3, "a mount's list of headers");
   return { isHidden: isHidden && call.factVersion >= 3, requestHeaders, responseHeaders };
 }

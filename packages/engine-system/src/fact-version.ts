@@ -3,7 +3,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { systemFacts } from './facts.generated.ts';
 import { factVersionStorageKey } from './keys.ts';
 
-/** Log format version to assume if the cluster has not stored one. */
+/** Fact version to assume if the cluster has not stored one. */
 const firstFactVersion = 1;
 
 /**

@@ -415,7 +415,7 @@ export type SystemFact =
   | ({ readonly type: 'quotasConfigured' } & QuotaSettings)
   | ({ readonly type: 'mountDetached' } & MountDetached)
   | ({ readonly type: 'leaderVersionRecorded' } & LeaderVersionRecorded);
-export const systemFacts: wire.Codec<SystemFact> = wire.facts({
+export const systemFacts: wire.Codec<SystemFact> = wire.createFactCodec({
   mountEnabled: [1, mountRecordCodec],
   mountDisabled: [2, mountDisabledCodec],
   mountTuned: [3, mountTunedCodec],

@@ -58,7 +58,7 @@ export type TotpFact =
   | ({ readonly type: 'keyDeleted' } & KeyDeleted)
   | ({ readonly type: 'codeUsed' } & CodeUsed)
   | ({ readonly type: 'codeRejected' } & CodeRejected);
-export const totpFacts: wire.Codec<TotpFact> = wire.facts({
+export const totpFacts: wire.Codec<TotpFact> = wire.createFactCodec({
   keyWritten: [1, keyWrittenCodec],
   keyDeleted: [2, keyDeletedCodec],
   codeUsed: [3, codeUsedCodec],

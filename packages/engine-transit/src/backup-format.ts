@@ -11,7 +11,7 @@ import type { KeySettings, KeyVersion, NumberedVersion } from './facts.generated
 import { type KeyMaterial, parsePrivateKeyMaterial, requireMatchingKeyType } from './import-key.ts';
 import { mapWithDeadline } from './map-with-deadline.ts';
 import { validateAutoRotatePeriod } from './key-rules.ts';
-import { findKeyType, isLockstepOnlyType, type KeyType, findKeyTypeByNumber } from './key-types.ts';
+import { findKeyType, isKeyTypeUnknownToVault, type KeyType, findKeyTypeByNumber } from './key-types.ts';
 import { keyVersionsMax, restoredKeyVersionNumberMax } from './limits.ts';
 import { buildMlDsaMaterial, mlDsaSeedBytes } from './ml-dsa.ts';
 import { formatPublicKey } from './read-key.ts';
@@ -89,7 +89,7 @@ const emptyVersion = {
 };
 
 function encodeVersion(type: KeyType, version: KeyVersion): object {
-  const hasNumbers = (type.family === 'ec' || type.family === 'rsa') && !isLockstepOnlyType(type);
+  const hasNumbers = (type.family === 'ec' || type.family === 'rsa') && !isKeyTypeUnknownToVault(type);
   const key = hasNumbers ? loadPrivateKey(type, version) : undefined;
   if (key === undefined && version.secret.length === 0) refuse('is not possible: a version has only a public key');
   return {
@@ -266,7 +266,7 @@ function parseKeyMaterial(type: KeyType, json: UnknownObject): KeyMaterial {
     case 'raw':
       return requireMatchingPublicKey(parsePrivateKeyMaterial(type, secret));
     case 'ec': {
-      if (isLockstepOnlyType(type)) return requireMatchingPublicKey(parsePrivateKeyMaterial(type, secret));
+      if (isKeyTypeUnknownToVault(type)) return requireMatchingPublicKey(parsePrivateKeyMaterial(type, secret));
       const size = curveBytes[type.label] ?? 0;
       const part = (name: string): string => encodeJwkInteger(json[name], size);
       return importJwk(type, { kty: 'EC', crv: type.label, x: part('ec_x'), y: part('ec_y'), d: part('ec_d') });

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { KeySettings, NumberedVersion, TransitFact } from './facts.generated.ts';
 import { keySettingsStorageKey } from './keys.ts';
 import { findKeyType, type KeyType } from './key-types.ts';
-import { refuseExternalKey, validateAutoRotatePeriod, requireKeyTypeEnabled } from './key-rules.ts';
+import { rejectExternalKey, validateAutoRotatePeriod, requireKeyTypeEnabled } from './key-rules.ts';
 import { formatKeyMetadata, readKeyMetadata } from './read-key.ts';
 import { hmacKeyBytesMax, hmacKeyBytesMin, keyNameLengthMax } from './limits.ts';
 import { generateKeyVersion } from './new-version.ts';
@@ -24,7 +24,7 @@ export interface CreateKeyRequest {
 
 /** Creates a key. As in Vault, an existing key is returned unchanged regardless of the requested settings. */
 export async function createKey(call: Call, request: CreateKeyRequest): Promise<Decision<TransitFact>> {
-  refuseExternalKey(request.external_key_ref);
+  rejectExternalKey(request.external_key_ref);
   const type = requireKeyType(request.type);
   const existing = await readKeyMetadata(call, request);
   if (existing !== undefined) return { reply: { data: existing } };

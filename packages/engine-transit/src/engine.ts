@@ -28,7 +28,7 @@ import {
   getOrCreateWrappingKey,
 } from './import-key.ts';
 import { derivationContextField, keyNameField } from './input-fields.ts';
-import { refuseExternalKey } from './key-rules.ts';
+import { rejectExternalKey } from './key-rules.ts';
 import { keySettingsPrefix } from './keys.ts';
 import { keysPerListResponseMax } from './limits.ts';
 import { dataKeyFields, generateDataKey } from './generate-data-key.ts';
@@ -118,7 +118,7 @@ const keys: readonly Route<TransitFact>[] = [
     summary: 'Rotate a key',
     fields: { name: keyNameField, external_key_ref: externalKeyField },
     handle: (call, request) => {
-      refuseExternalKey(request.external_key_ref);
+      rejectExternalKey(request.external_key_ref);
       return rotateKey(call, request);
     },
   }),

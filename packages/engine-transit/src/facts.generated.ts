@@ -190,7 +190,7 @@ export type TransitFact =
   | ({ readonly type: 'keyDeleted' } & KeyDeleted)
   | ({ readonly type: 'mountConfigured' } & MountSettings)
   | ({ readonly type: 'wrappingKeyGenerated' } & WrappingKeyGenerated);
-export const transitFacts: wire.Codec<TransitFact> = wire.facts({
+export const transitFacts: wire.Codec<TransitFact> = wire.createFactCodec({
   keyCreated: [1, keyCreatedCodec],
   versionWritten: [2, versionWrittenCodec],
   keyConfigured: [3, keyConfiguredCodec],

@@ -58,7 +58,7 @@ export function decryptRsa(work: {
 }
 
 /** Generates a DER-encoded key pair. `type` and `curve` are Node.js names. */
-export function generatePair(work: {
+export function generateAsymmetricKeyPair(work: {
   readonly type: string;
   readonly curve?: string;
 }): Pick<KeyVersion, 'secret' | 'publicKey'> {

@@ -14,7 +14,7 @@ export function requireKeyTypeEnabled(call: Call, type: KeyType): void {
   if (type.since !== undefined) requireFactVersion(call, type.since, `key type ${type.name}`);
 }
 
-export function refuseExternalKey(reference: string): void {
+export function rejectExternalKey(reference: string): void {
   if (reference !== '')
     throw new LockstepError('invalid-input', 'external_key_ref is not supported: keys are always stored in Lockstep');
 }

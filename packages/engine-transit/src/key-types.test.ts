@@ -171,7 +171,12 @@ test('SLH-DSA never runs on the event loop', async () => {
   const name = await create('slh-dsa-sha2-128f');
   await write(`keys/${name}/csr`);
   await write(`verify/${name}`, await write(`sign/${name}`));
-  expect(offloaded).toEqual(['generatePair (slow)', 'makeSignature (slow)', 'makeSignature (slow)', 'checkSignature']);
+  expect(offloaded).toEqual([
+    'generateAsymmetricKeyPair (slow)',
+    'makeSignature (slow)',
+    'makeSignature (slow)',
+    'checkSignature',
+  ]);
 });
 
 test('an SLH-DSA key whose halves do not match is refused', async () => {

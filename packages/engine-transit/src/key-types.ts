@@ -10,7 +10,7 @@ interface Traits {
   readonly number: number;
   /** Name reported for each version when the key is read. */
   readonly label: string;
-  /** Log format version that the cluster needs for this key type. Older nodes could store such a key but not use it. */
+  /** Fact version that the cluster needs for this key type. Older nodes could store such a key but not use it. */
   readonly since?: number;
 }
 
@@ -162,7 +162,7 @@ export function findKeyTypeByNumber(number: number): KeyType | undefined {
 }
 
 /** Reports whether the type is absent from the Vault and OpenBao backup format. Such keys are backed up as PKCS #8. */
-export function isLockstepOnlyType({ number }: KeyType): boolean {
+export function isKeyTypeUnknownToVault({ number }: KeyType): boolean {
   return number >= firstLockstepTypeNumber;
 }
 

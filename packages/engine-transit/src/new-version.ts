@@ -2,7 +2,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { generateKey } from '@lockstep/x509/generate-key';
 import type { KeySettings, KeyVersion } from './facts.generated.ts';
 import { convergentSchemeVersion } from './convergent.ts';
-import { isLockstepOnlyType, type KeyType } from './key-types.ts';
+import { isKeyTypeUnknownToVault, type KeyType } from './key-types.ts';
 import { buildMlDsaMaterial, mlDsaSeedBytes } from './ml-dsa.ts';
 import { runCryptoOperation } from './run-work.ts';
 
@@ -42,11 +42,16 @@ async function generateKeyMaterial(
     case 'mldsa':
       return buildMlDsaMaterial(type, call.random(mlDsaSeedBytes));
     case 'raw':
-      return await runCryptoOperation(call, 'generatePair', { type: type.name }, type.microseconds);
+      return await runCryptoOperation(call, 'generateAsymmetricKeyPair', { type: type.name }, type.microseconds);
     case 'ec':
     case 'rsa': {
-      if (type.family === 'ec' && isLockstepOnlyType(type))
-        return await runCryptoOperation(call, 'generatePair', { type: 'ec', curve: type.curve }, type.microseconds);
+      if (type.family === 'ec' && isKeyTypeUnknownToVault(type))
+        return await runCryptoOperation(
+          call,
+          'generateAsymmetricKeyPair',
+          { type: 'ec', curve: type.curve },
+          type.microseconds,
+        );
       const created = await generateKey(call, { type: type.family, bits: type.bits });
       return { secret: created.pkcs8, publicKey: created.publicKey.spki };
     }

@@ -1,5 +1,5 @@
 import type { Call } from '@lockstep/contract/engine';
-import { checkSignature, decryptRsa, generatePair, makeSignature } from './heavy-work.ts';
+import { checkSignature, decryptRsa, generateAsymmetricKeyPair, makeSignature } from './heavy-work.ts';
 import { isSlhDsa } from './key-types.ts';
 import { eventLoopBlockingMicrosecondsMax } from './limits.ts';
 
@@ -7,9 +7,9 @@ interface CryptoOperations {
   readonly makeSignature: typeof makeSignature;
   readonly checkSignature: typeof checkSignature;
   readonly decryptRsa: typeof decryptRsa;
-  readonly generatePair: typeof generatePair;
+  readonly generateAsymmetricKeyPair: typeof generateAsymmetricKeyPair;
 }
-const operations: CryptoOperations = { makeSignature, checkSignature, decryptRsa, generatePair };
+const operations: CryptoOperations = { makeSignature, checkSignature, decryptRsa, generateAsymmetricKeyPair };
 
 /**
  * Runs an operation inline, or in a worker thread if its estimated `microseconds` would block the event loop for too

@@ -41,7 +41,7 @@ export type PolicyFact =
   | ({ readonly type: 'policyDeleted' } & PolicyDeleted)
   | ({ readonly type: 'passwordPolicyWritten' } & PasswordPolicyWritten)
   | ({ readonly type: 'passwordPolicyDeleted' } & PasswordPolicyDeleted);
-export const policyFacts: wire.Codec<PolicyFact> = wire.facts({
+export const policyFacts: wire.Codec<PolicyFact> = wire.createFactCodec({
   policyWritten: [1, policyWrittenCodec],
   policyDeleted: [2, policyDeletedCodec],
   passwordPolicyWritten: [3, passwordPolicyWrittenCodec],

@@ -64,7 +64,7 @@ export const concurrentExternalJobsMax = 1_024;
  * Number of concurrent jobs that any external system may use. Beyond it, a job starts only if its system has no running
  * job. This stops an unresponsive system from starving the others.
  */
-export const sharedJobSlotsMax = 64;
+export const sharedScheduledJobSlotsMax = 64;
 /** Maximum concurrent scheduled jobs per external system, such as one database connection. */
 export const jobsPerExternalSystemMax = 16;
 /**
@@ -104,7 +104,7 @@ export const isolatedProcessTimeoutMs = 15_000;
  */
 export const listedTokensMax = 100_000;
 /** Maximum storage keys deleted per cleanup transaction. Small batches avoid stalling requests. */
-export const cleanupBatchKeysMax = 512;
+export const keysPerExpirySweepMax = 512;
 /** Maximum number of tokens that one cleanup round checks for a revoked or expired ancestor. */
 export const tokensScannedPerCleanupMax = 256;
 /**
@@ -118,13 +118,13 @@ export const mountsPurgedPerCleanupMax = 1;
  * Delay before a disabled mount is permanently removed. It gives in-flight calls to external systems time to finish and
  * clean up.
  */
-export const unmountGraceMs: number = requestDeadlineMsMax + requestDeadlineMs;
+export const disabledMountPurgeDelayMs: number = requestDeadlineMsMax + requestDeadlineMs;
 /**
  * Interval between the leader's cleanups of expired records. An expired token is rejected even before it is cleaned up.
  */
-export const cleanupIntervalMs = 1_000;
+export const expirySweepIntervalMs = 1_000;
 /** Deadline for one round of cleaning up expired records. Exceeding it indicates a lost quorum. */
-export const cleanupDeadlineMs = 10_000;
+export const expirySweepTimeoutMs = 10_000;
 /**
  * Maximum time an unmount request waits for lease revocation. Shorter than the request deadline and client timeouts.
  */
@@ -210,7 +210,7 @@ export const auditSpaceWarnBytesMax: number = 2 * 1024 ** 3;
  * Maximum number of log entries after a restore that may still be encrypted with the pre-restore keys. The leader can
  * append such entries while the restore is being committed.
  */
-export const undecryptableEntriesAfterRestoreMax = 10_000;
+export const skippedEntriesAfterRestoreMax = 10_000;
 /** Number of storage keys that `sys/internal/counters` reads before it yields to other requests. */
 export const usageCountBatchSize = 1_000;
 

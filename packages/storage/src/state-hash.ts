@@ -108,7 +108,7 @@ export class StateHash {
     const [from] = this.#checkpointed;
     this.#checkpointed = [this.#checkpointed[1], this.#applied];
     if (!this.#isKnown) return undefined;
-    const index = findIndexWithMostTrailingZeros(Math.max(from, this.#recentFrom - 1), this.#applied);
+    const index = chooseDigestCheckpointIndex(Math.max(from, this.#recentFrom - 1), this.#applied);
     const digest = this.digestAt(index);
     return digest === undefined ? undefined : { index, digest };
   }
@@ -128,7 +128,7 @@ export class StateHash {
  * Returns the index in (from, through] that is divisible by the largest power of two, or `through` if the range is
  * empty.
  */
-export function findIndexWithMostTrailingZeros(from: number, through: number): number {
+export function chooseDigestCheckpointIndex(from: number, through: number): number {
   if (from >= through) return through;
   let step = 1;
   while (Math.floor(through / (2 * step)) * (2 * step) > from) step *= 2;

@@ -13,7 +13,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { digestBytes, StateRecordHasher } from './state-record-hasher.ts';
 import { recentStateDigestsMax } from './limits.ts';
 import { type EntryWriter, openState, type StateDb } from './state-db.ts';
-import { findIndexWithMostTrailingZeros, StateHash } from './state-hash.ts';
+import { chooseDigestCheckpointIndex, StateHash } from './state-hash.ts';
 import type { StateOptions } from './state-options.ts';
 
 const random = createPooledRandom();
@@ -188,7 +188,7 @@ describe('the incremental digest', () => {
     [1000, 1100, 1024],
     [4095, 9000, 8192],
   ])('is checkpointed for the range (%d, %d] at index %d', (from, through, at) => {
-    expect(findIndexWithMostTrailingZeros(from, through)).toBe(at);
+    expect(chooseDigestCheckpointIndex(from, through)).toBe(at);
   });
 
   it('is recovered by a scan despite concurrent writes', async () => {

@@ -10,7 +10,7 @@ const longTtlSeconds = 90 * 60;
 export const isSuccess = ({ status }: AdminResponse): boolean => status >= 200 && status < 300;
 
 /** Lists the privileges in a response, in a form that is comparable between servers. An error grants nothing. */
-export function listGrantedPrivileges(response: AdminResponse): readonly string[] {
+export function listPrivilegesInResponse(response: AdminResponse): readonly string[] {
   if (!isSuccess(response)) return [];
   const policies = readResponseField(response, 'auth.policies');
   const grants = {

@@ -7,10 +7,10 @@ const policies = ['reader', 'admin'];
  * Names of the scenario variables that hold tokens. The test checks each token's access after every command.
  * Limited-use tokens do not belong here, because each check would consume a use.
  */
-export const probedTokenVariables: readonly string[] = ['token', 'otherToken'];
+export const tokenVariablesToProbe: readonly string[] = ['token', 'otherToken'];
 
 /** Read requests sent after every command, to compare each token's access on Lockstep and OpenBao. */
-export const accessProbes: readonly ApiRequest[] = probedTokenVariables.flatMap((variable) =>
+export const accessProbes: readonly ApiRequest[] = tokenVariablesToProbe.flatMap((variable) =>
   policies.map((name) => get(`probe/${name}`, { token: `$${variable}`, isIndependent: true })),
 );
 

@@ -108,7 +108,7 @@ export const revertedFixes: readonly RevertedFix[] = [
     patches: [
       patch(
         'server/src/request/request.ts',
-        'requireTokensValidAndUnused(host, previous?.results ?? [], call.now)',
+        'requireIssuedTokensValidAndUnused(host, previous?.results ?? [], call.now)',
         '[]',
       ),
     ],

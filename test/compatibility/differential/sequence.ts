@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { findAcceptedDifference } from './exceptions.ts';
-import { isSuccess, listGrantedPrivileges } from './grants.ts';
+import { isSuccess, listPrivilegesInResponse } from './grants.ts';
 import { accessProbes } from './probes.ts';
 import type { ApiRequest, Step } from './scenario.ts';
 import type { DifferentialTestServers } from './servers.ts';
@@ -107,8 +107,8 @@ export class CommandSequenceRunner {
     const isSame = isSuccess(lockstep) === isSuccess(openBao);
     if (!isSame && request.isIndependent !== true) this.#isComparable = false;
     if (!isSuccess(lockstep)) return isSame ? 'denied' : `denied only by Lockstep: ${formatResponse(lockstep)}`;
-    const expected = listGrantedPrivileges(openBao);
-    const excess = listGrantedPrivileges(lockstep).find((grant) => !expected.includes(grant));
+    const expected = listPrivilegesInResponse(openBao);
+    const excess = listPrivilegesInResponse(lockstep).find((grant) => !expected.includes(grant));
     if (excess === undefined) return 'allowed';
     const exception = findAcceptedDifference(request, openBao);
     if (exception !== undefined) return `exception: ${exception.reason}`;

@@ -6,7 +6,7 @@ export const proxyConnectTimeoutMs = 2_000;
  * Number of registers (KV secrets checked for linearizability) in use at a time. Kept small so that concurrent
  * operations hit the same secret.
  */
-export const concurrentlyTestedSecretCount = 4;
+export const workloadSecretCount = 4;
 /**
  * Maximum operations per register. Operations with unknown outcomes accumulate and enlarge the linearizability search.
  */

@@ -1,7 +1,7 @@
 import type { Client, Outcome } from '@lockstep/client/client';
 import { checkLinearizable, type HistoryOperation } from '../../simulator/linearizability.ts';
 import { type RegisterOperation, versionedRegisterModel } from '../../simulator/versioned-register.ts';
-import { linearizabilityCheckStepsMax, operationsPerSecretMax, concurrentlyTestedSecretCount } from './limits.ts';
+import { linearizabilityCheckStepsMax, operationsPerSecretMax, workloadSecretCount } from './limits.ts';
 import { pickRandom } from '../../support/wait.ts';
 
 export interface RegisterOperationCounts {
@@ -120,7 +120,7 @@ export class KvRegisterWorkload {
 
   #pickRegister(): Register {
     this.#live = this.#live.filter(({ started: begun }) => begun < operationsPerSecretMax);
-    while (this.#live.length < concurrentlyTestedSecretCount) {
+    while (this.#live.length < workloadSecretCount) {
       const register: Register = { path: `secret/data/register/${this.#all.length}`, history: [], started: 0 };
       this.#all.push(register);
       this.#live.push(register);

@@ -4,11 +4,7 @@ import { pollUntil } from '../../support/wait.ts';
 import { openNodeClient } from '../../support/pki-cluster.ts';
 import { type ExpectedLifetime, serverRequestTimeoutMs, type RequestTimeSpan } from './lifetime.ts';
 import type { TrackedLease, LoginLedger } from './login-ledger.ts';
-import {
-  type RequestWithLostResponse,
-  type CredentialHeldByNoClient,
-  findUnexplainedCredentials,
-} from './unclaimed.ts';
+import { type RequestWithLostResponse, type UnclaimedCredential, findCredentialsWithoutRequest } from './unclaimed.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
 
 /** Time allowed for expired tokens to be deleted and their leases revoked. */
@@ -155,16 +151,13 @@ async function findUnexplainedTokens(
   accessors: readonly string[],
   lost: readonly RequestWithLostResponse[],
 ): Promise<readonly string[]> {
-  const created = await collectConcurrently(
-    accessors,
-    async (accessor): Promise<CredentialHeldByNoClient | undefined> => {
-      const outcome = await client.request('write', 'auth/token/lookup-accessor', { accessor });
-      if (outcome.kind !== 'applied' || outcome.data['path'] === 'auth/token/root') return undefined;
-      const createdMs = Number(outcome.data['creation_time']) * 1_000;
-      return { name: accessor, path: requireStringField(outcome.data, 'path'), createdMs };
-    },
-  );
-  return findUnexplainedCredentials(created, lost).map(formatUnexplained);
+  const created = await collectConcurrently(accessors, async (accessor): Promise<UnclaimedCredential | undefined> => {
+    const outcome = await client.request('write', 'auth/token/lookup-accessor', { accessor });
+    if (outcome.kind !== 'applied' || outcome.data['path'] === 'auth/token/root') return undefined;
+    const createdMs = Number(outcome.data['creation_time']) * 1_000;
+    return { name: accessor, path: requireStringField(outcome.data, 'path'), createdMs };
+  });
+  return findCredentialsWithoutRequest(created, lost).map(formatUnexplained);
 }
 
 async function findUnexplainedLeases(
@@ -172,16 +165,16 @@ async function findUnexplainedLeases(
   ids: readonly string[],
   lost: readonly RequestWithLostResponse[],
 ): Promise<readonly string[]> {
-  const created = await collectConcurrently(ids, async (id): Promise<CredentialHeldByNoClient | undefined> => {
+  const created = await collectConcurrently(ids, async (id): Promise<UnclaimedCredential | undefined> => {
     const outcome = await client.request('write', 'sys/leases/lookup', { lease_id: id });
     if (outcome.kind !== 'applied') return undefined;
     const createdMs = Date.parse(requireStringField(outcome.data, 'issue_time'));
     return { name: id, path: id.slice(0, id.lastIndexOf('/')), createdMs };
   });
-  return findUnexplainedCredentials(created, lost).map(formatUnexplained);
+  return findCredentialsWithoutRequest(created, lost).map(formatUnexplained);
 }
 
-function formatUnexplained({ name, path, createdMs }: CredentialHeldByNoClient): string {
+function formatUnexplained({ name, path, createdMs }: UnclaimedCredential): string {
   return `${name}, created by ${path} at ${new Date(createdMs).toISOString()}, matches no request`;
 }
 

@@ -6,7 +6,7 @@ export const ttlSecondsByClass = { brief: 6, long: 3_600 } as const;
 export type TtlClass = keyof typeof ttlSecondsByClass;
 
 /** Number of roles that issue leases. A prefix revocation covers one role. */
-export const leaseIssuingRoleCount = 8;
+export const workloadRoleCount = 8;
 
 const policy = `
 path "auth/token/create" { capabilities = ["update"] }
@@ -38,7 +38,7 @@ export async function enableAppRoleAndJwtAuth(client: Client): Promise<ServiceJw
       claim_mappings: { '/kubernetes.io/serviceaccount/name': 'service' },
     });
     await post(`sys/mounts/${ttlClass}`, { type: 'ssh', config: { default_lease_ttl: `${seconds}s` } });
-    for (let role = 0; role < leaseIssuingRoleCount; role++)
+    for (let role = 0; role < workloadRoleCount; role++)
       await post(`${ttlClass}/roles/${role}`, { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' });
   }
   return (service) => pods.signToken(service);

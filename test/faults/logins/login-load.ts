@@ -2,7 +2,7 @@ import type { Client, JsonObject, Outcome } from '@lockstep/client/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { pause, pickRandom } from '../../support/wait.ts';
 import { openFailoverClient, transports } from '../../support/pki-cluster.ts';
-import { leaseIssuingRoleCount, type ServiceJwtSigner, type TtlClass, ttlSecondsByClass } from './enable-logins.ts';
+import { workloadRoleCount, type ServiceJwtSigner, type TtlClass, ttlSecondsByClass } from './enable-logins.ts';
 import { ExpectedLifetime, type RequestTimeSpan } from './lifetime.ts';
 import { type TrackedLease, type TrackedToken, LoginLedger } from './login-ledger.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
@@ -141,7 +141,7 @@ export class LoginWorkload {
 
   async #getLease(holder: TrackedToken): Promise<readonly TrackedLease[]> {
     const ttlClass: TtlClass = this.#chance(0.3) ? 'brief' : 'long';
-    const path = `${ttlClass}/creds/${Math.floor(this.#random() * leaseIssuingRoleCount)}`;
+    const path = `${ttlClass}/creds/${Math.floor(this.#random() * workloadRoleCount)}`;
     const [outcome, issued] = await this.#write(path, { ip: '127.0.0.1' }, holder.token);
     if (outcome.kind === 'unknown') this.ledger.lostLeases.push({ path, span: issued });
     this.#judgeUse(holder, [outcome, issued]);
@@ -192,7 +192,7 @@ export class LoginWorkload {
   /** Periodically revokes all leases under a random path. */
   async #revokePrefixes(): Promise<void> {
     while (!this.#isDone) {
-      const path = `long/creds/${Math.floor(this.#random() * leaseIssuingRoleCount)}`;
+      const path = `long/creds/${Math.floor(this.#random() * workloadRoleCount)}`;
       const [outcome, span] = await this.#write(`sys/leases/revoke-prefix/${path}`, {});
       if (outcome.kind !== 'refused')
         this.ledger.prefixRevocations.push({ path, span, isConfirmed: outcome.kind === 'applied' });

@@ -7,7 +7,7 @@ export interface RequestWithLostResponse {
 }
 
 /** A token or lease that exists in the cluster but that no client holds. */
-export interface CredentialHeldByNoClient {
+export interface UnclaimedCredential {
   readonly name: string;
   readonly path: string;
   readonly createdMs: number;
@@ -20,10 +20,10 @@ const clockToleranceMs = 2_000;
  * Matches credentials to requests whose responses were lost, by path and time. Returns the credentials without a match.
  * Each request matches at most one credential.
  */
-export function findUnexplainedCredentials(
-  credentials: readonly CredentialHeldByNoClient[],
+export function findCredentialsWithoutRequest(
+  credentials: readonly UnclaimedCredential[],
   lost: readonly RequestWithLostResponse[],
-): readonly CredentialHeldByNoClient[] {
+): readonly UnclaimedCredential[] {
   const left = [...lost].sort((a, b) => a.span.respondedMs - b.span.respondedMs);
   return [...credentials]
     .sort((a, b) => a.createdMs - b.createdMs)

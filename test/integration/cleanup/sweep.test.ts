@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { idempotencyTtlMs, cleanupBatchKeysMax } from '@lockstep/server/limits';
+import { idempotencyTtlMs, keysPerExpirySweepMax } from '@lockstep/server/limits';
 import { readPlaintextFromDisk } from '../../support/plaintext-on-disk.fixture.ts';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
@@ -79,8 +79,8 @@ describe('tokens', () => {
 test('purges a disabled mount from disk over several transactions', async () => {
   await node.call('POST', 'sys/mounts/brief', { body: { type: 'kv', options: { version: '2' } } });
   // Write more keys than one cleanup batch can delete. Each secret uses two storage keys: its data and its metadata.
-  await node.call('POST', 'brief/config', { body: { max_versions: cleanupBatchKeysMax } });
-  const writes = Array.from({ length: cleanupBatchKeysMax + 1 }, (_, n) => n);
+  await node.call('POST', 'brief/config', { body: { max_versions: keysPerExpirySweepMax } });
+  const writes = Array.from({ length: keysPerExpirySweepMax + 1 }, (_, n) => n);
   for (let at = 0; at < writes.length; at += 10)
     await Promise.all(
       writes
@@ -89,7 +89,7 @@ test('purges a disabled mount from disk over several transactions', async () => 
     );
   const before = await readSweptCount();
   expect((await node.call('DELETE', 'sys/mounts/brief')).status).toBe(204);
-  await waitUntil(async () => (await readSweptCount()) >= before + 2 * (cleanupBatchKeysMax + 1));
+  await waitUntil(async () => (await readSweptCount()) >= before + 2 * (keysPerExpirySweepMax + 1));
   await node.stop();
   const { state } = await readPlaintextFromDisk(node.config);
   expect([state.includes('secret/'), state.includes('CANARY'), state.includes('disabled/')]).toEqual([

@@ -216,7 +216,7 @@ const plugins: readonly SystemFact[] = [
  * Read requests for the backward compatibility test. After replaying an old Raft log, a node must return the recorded
  * responses.
  */
-export const accessReadsToVerifyAfterReplay: readonly RecordedRequest[] = [
+export const accessScenarioVerificationRequests: readonly RecordedRequest[] = [
   'sys/plugins/catalog/database/recorded',
   'auth/people/users/ada',
   'auth/cert/certs/web',

@@ -68,7 +68,7 @@ export async function runDatabaseScenario(
   );
 }
 
-export const databaseReadsToVerifyAfterReplay: readonly RecordedRequest[] = [
+export const databaseScenarioVerificationRequests: readonly RecordedRequest[] = [
   'database/config/shop',
   'database/roles/shop',
   'database/static-roles/billing',

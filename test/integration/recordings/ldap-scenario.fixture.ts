@@ -49,7 +49,7 @@ export async function runLdapScenario(
  * Read requests for the backward compatibility test. After replaying an old Raft log, a node must return the recorded
  * responses.
  */
-export const ldapReadsToVerifyAfterReplay: readonly RecordedRequest[] = [
+export const ldapScenarioVerificationRequests: readonly RecordedRequest[] = [
   'auth/ldap/config',
   'auth/ldap/users/ada',
   'auth/ldap/groups/ada',

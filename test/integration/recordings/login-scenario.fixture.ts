@@ -85,7 +85,7 @@ export async function runLoginScenario(
  * Read requests for the backward compatibility test. After replaying an old Raft log, a node must return the recorded
  * responses.
  */
-export const loginReadsToVerifyAfterReplay: readonly RecordedRequest[] = [
+export const loginScenarioVerificationRequests: readonly RecordedRequest[] = [
   'auth/approle/role/web',
   'auth/approle/role/web/role-id',
   'auth/kubernetes/config',

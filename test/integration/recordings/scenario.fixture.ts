@@ -12,15 +12,15 @@ import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '@lockstep/server/apply/transaction';
 import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
-import { ldapReadsToVerifyAfterReplay, runLdapScenario } from './ldap-scenario.fixture.ts';
-import { accessReadsToVerifyAfterReplay, runAccessScenario } from './access-scenario.fixture.ts';
-import { secretReadsToVerifyAfterReplay, runSecretsEnginesScenario } from './secrets-engines-scenario.fixture.ts';
+import { ldapScenarioVerificationRequests, runLdapScenario } from './ldap-scenario.fixture.ts';
+import { accessScenarioVerificationRequests, runAccessScenario } from './access-scenario.fixture.ts';
+import { secretsScenarioVerificationRequests, runSecretsEnginesScenario } from './secrets-engines-scenario.fixture.ts';
 import { acmeScenarioFacts } from './acme-scenario.fixture.ts';
-import { databaseReadsToVerifyAfterReplay, runDatabaseScenario } from './database-scenario.fixture.ts';
-import { testCaCertificatePem, loginReadsToVerifyAfterReplay, runLoginScenario } from './login-scenario.fixture.ts';
+import { databaseScenarioVerificationRequests, runDatabaseScenario } from './database-scenario.fixture.ts';
+import { testCaCertificatePem, loginScenarioVerificationRequests, runLoginScenario } from './login-scenario.fixture.ts';
 import {
   type RecordedRequest,
-  recordingOperationTimeoutMs,
+  scenarioStepTimeoutMs,
   type RecordedNode,
   waitForCondition,
 } from '../../support/recorded-node.fixture.ts';
@@ -83,8 +83,8 @@ export class RecordingScenario {
     await this.#send({ operation: 'delete', path: 'sys/mounts/old' });
     await this.#write('auth/token/create', { ttl: '5m', policies: ['reader'], display_name: 'over' });
     this.#node.clock.advance(idempotencyTtlMs + 60_000);
-    await sweepExpiredRecords(this.#node.host, performance.now() + recordingOperationTimeoutMs);
-    await sweepExpiredRecords(this.#node.host, performance.now() + recordingOperationTimeoutMs);
+    await sweepExpiredRecords(this.#node.host, performance.now() + scenarioStepTimeoutMs);
+    await sweepExpiredRecords(this.#node.host, performance.now() + scenarioStepTimeoutMs);
   }
 
   /** Returns the requests whose responses later versions must reproduce. */
@@ -118,11 +118,11 @@ export class RecordingScenario {
       ...getListedKeys(accessors).map((accessor): RecordedRequest => {
         return { operation: 'write', path: 'auth/token/lookup-accessor', data: { accessor } };
       }),
-      ...loginReadsToVerifyAfterReplay,
-      ...secretReadsToVerifyAfterReplay,
-      ...databaseReadsToVerifyAfterReplay,
-      ...accessReadsToVerifyAfterReplay,
-      ...ldapReadsToVerifyAfterReplay,
+      ...loginScenarioVerificationRequests,
+      ...secretsScenarioVerificationRequests,
+      ...databaseScenarioVerificationRequests,
+      ...accessScenarioVerificationRequests,
+      ...ldapScenarioVerificationRequests,
       read('sys/policies/acl/reader'),
       read('sys/mounts/secret/tune'),
       read('sys/mounts/pki'),
@@ -314,7 +314,7 @@ export class RecordingScenario {
       idempotency: undefined,
       restoredIndex: this.#node.host.restoredIndex,
     });
-    await this.#node.host.record(transaction, performance.now() + recordingOperationTimeoutMs, {
+    await this.#node.host.record(transaction, performance.now() + scenarioStepTimeoutMs, {
       allowedWhenDiskFull: false,
     });
   }

@@ -53,7 +53,7 @@ export async function runSecretsEnginesScenario(send: SendRequest): Promise<void
  * Read requests for the backward compatibility test. After replaying an old Raft log, a node must return the recorded
  * responses.
  */
-export const secretReadsToVerifyAfterReplay: readonly RecordedRequest[] = [
+export const secretsScenarioVerificationRequests: readonly RecordedRequest[] = [
   'plain/app/db',
   'transit/keys/app',
   'transit/keys/signer',

@@ -1,18 +1,18 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
-import { openAzureSealedNode, type AzureSealedNode } from '../../support/azure-sealed-node.fixture.ts';
+import { openAzureAutoUnsealNode, type AzureAutoUnsealNode } from '../../support/azure-sealed-node.fixture.ts';
 
 // Uses one node with three seals: a key file, Azure Key Vault and Shamir shares. The tests share state and run in
 // order.
-let sealed: AzureSealedNode;
-let azure: AzureSealedNode['azure'];
+let sealed: AzureAutoUnsealNode;
+let azure: AzureAutoUnsealNode['azure'];
 let node: RealNode;
 let keys: readonly string[];
 const startTimeoutMs = 60_000;
 
 beforeAll(async () => {
-  sealed = await openAzureSealedNode({ recovery_shares: 5, recovery_threshold: 3 });
+  sealed = await openAzureAutoUnsealNode({ recovery_shares: 5, recovery_threshold: 3 });
   ({ node, azure, recoveryKeys: keys } = sealed);
 }, startTimeoutMs);
 

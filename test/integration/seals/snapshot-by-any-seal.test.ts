@@ -1,16 +1,16 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
-import { openAzureSealedNode, type AzureSealedNode } from '../../support/azure-sealed-node.fixture.ts';
+import { openAzureAutoUnsealNode, type AzureAutoUnsealNode } from '../../support/azure-sealed-node.fixture.ts';
 
 // Tests restoring a snapshot into a cluster that lacks the original key file. The snapshot has two other seals: Azure
 // Key Vault and key shares.
 const timeoutMs = 120_000;
 const snapshot = 'sys/storage/raft/snapshot';
-let saved: AzureSealedNode;
+let saved: AzureAutoUnsealNode;
 let other: RealNode;
 
 beforeAll(async () => {
-  saved = await openAzureSealedNode({ recovery_shares: 3, recovery_threshold: 2 });
+  saved = await openAzureAutoUnsealNode({ recovery_shares: 3, recovery_threshold: 2 });
   const seals = saved.node.config.seals.filter(({ name }) => name === 'azure');
   other = await openRealNode({ change: (config) => ({ ...config, seals }) });
 }, timeoutMs);

@@ -1,11 +1,11 @@
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { textField } from '@lockstep/contract/fields';
-import { type Codec, facts, message, text } from '@lockstep/contract/wire';
+import { type Codec, createFactCodec, message, text } from '@lockstep/contract/wire';
 
 type NextReleaseFact = { readonly type: 'wordSaid'; readonly word: string };
 
-const nextReleaseFacts: Codec<NextReleaseFact> = facts({ wordSaid: [1, message({ word: text(1) })] });
+const nextReleaseFacts: Codec<NextReleaseFact> = createFactCodec({ wordSaid: [1, message({ word: text(1) })] });
 const route = createRouteFactory<NextReleaseFact>();
 
 /** An engine of the simulated next release. The current build cannot apply its facts. */

@@ -35,7 +35,7 @@ export interface EtcdTestNodeOptions {
 }
 
 /** A request that a follower forwards to the leader. Unlike etcd, our Raft core leaves forwarding to the caller. */
-export type RequestForwardedToLeader =
+export type ForwardedProposal =
   | { readonly kind: 'propose'; readonly data: Uint8Array }
   | { readonly kind: 'change'; readonly change: MembershipChange }
   | { readonly kind: 'transfer'; readonly transferee: number };
@@ -43,7 +43,7 @@ export type RequestForwardedToLeader =
 /** A message in transit between nodes, or a response from a node's asynchronous storage. */
 export type MessageEnvelope =
   | { readonly kind: 'raft'; readonly to: number; readonly message: Message }
-  | { readonly kind: 'request'; readonly to: number; readonly request: RequestForwardedToLeader }
+  | { readonly kind: 'request'; readonly to: number; readonly request: ForwardedProposal }
   | { readonly kind: 'persisted'; readonly to: number; readonly term: number; readonly sequence: number }
   | { readonly kind: 'applied'; readonly to: number; readonly index: LogIndex; readonly bytes: number };
 
@@ -173,7 +173,7 @@ export class EtcdTestNode {
    * Handles a request as etcd does: a leader accepts it, a follower forwards it, and a node without a leader drops it.
    * Returns the output line, if any.
    */
-  request(request: RequestForwardedToLeader): string | undefined {
+  request(request: ForwardedProposal): string | undefined {
     if (this.raft.role === 'leader') return this.#handleAsLeader(request);
     if (this.raft.role === 'follower' && this.raft.leader !== 0) {
       this.#pending.messages.push({ kind: 'request', to: this.raft.leader, request });
@@ -247,7 +247,7 @@ export class EtcdTestNode {
     return [`log is empty: first index=${this.#firstStored}, last index=${this.#firstStored - 1}`];
   }
 
-  #handleAsLeader(request: RequestForwardedToLeader): string | undefined {
+  #handleAsLeader(request: ForwardedProposal): string | undefined {
     switch (request.kind) {
       case 'propose':
         return formatProposalResult(this.raft.propose([request.data]));

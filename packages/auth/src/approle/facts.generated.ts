@@ -119,7 +119,7 @@ export type AppRoleFact =
   | ({ readonly type: 'secretIdIssued' } & IssuedSecretId)
   | ({ readonly type: 'secretIdUsed' } & SecretIdUsed)
   | ({ readonly type: 'secretIdsDeleted' } & SecretIdsDeleted);
-export const appRoleFacts: wire.Codec<AppRoleFact> = wire.facts({
+export const appRoleFacts: wire.Codec<AppRoleFact> = wire.createFactCodec({
   saltGenerated: [1, saltGeneratedCodec],
   roleWritten: [2, appRoleCodec],
   roleDeleted: [3, roleDeletedCodec],

@@ -6,7 +6,7 @@ import { type EngineHarness, type TryEngineOptions, tryEngine } from '@lockstep/
 import { buildNameConstraintsExtension } from '@lockstep/x509/extensions';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { cert } from './engine.ts';
-import { buildTextExtension, TestCertificate } from './test-certificate.fixture.ts';
+import { buildUtf8StringExtension, TestCertificate } from './test-certificate.fixture.ts';
 
 const nowMs = Date.UTC(2026, 0, 1);
 let root: TestCertificate;
@@ -16,7 +16,7 @@ beforeAll(async () => {
   web = await root.issue({
     commonName: 'web',
     ocspServer: 'http://ocsp.example/',
-    extensions: [buildTextExtension('1.2.3.4', 'blue'), buildTextExtension('1.2.3.5', 'green')],
+    extensions: [buildUtf8StringExtension('1.2.3.4', 'blue'), buildUtf8StringExtension('1.2.3.5', 'green')],
   });
 });
 
@@ -137,7 +137,7 @@ it('rejects a certificate that embeds a trusted one as PEM text', async () => {
   const attacker = await TestCertificate.root('attacker', nowMs);
   const wrapper = await attacker.issue({
     commonName: 'x',
-    extensions: [buildTextExtension('1.2.3', `\n${web.pem}\n`)],
+    extensions: [buildUtf8StringExtension('1.2.3', `\n${web.pem}\n`)],
   });
   await expect(logInAs(wrapper)).rejects.toMatchObject(invalidCertificate);
 });

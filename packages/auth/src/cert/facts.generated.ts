@@ -102,7 +102,7 @@ export type CertFact =
   | ({ readonly type: 'configWritten' } & CertConfig)
   | ({ readonly type: 'crlStored' } & StoredCrl)
   | ({ readonly type: 'crlDeleted' } & CrlDeleted);
-export const certFacts: wire.Codec<CertFact> = wire.facts({
+export const certFacts: wire.Codec<CertFact> = wire.createFactCodec({
   certificateTrusted: [1, trustedCertificateCodec],
   certificateDeleted: [2, certificateDeletedCodec],
   configWritten: [3, certConfigCodec],

@@ -127,6 +127,6 @@ async function createCertificate(
 }
 
 /** Builds an X.509 extension with a UTF8String value. */
-export function buildTextExtension(dotted: string, text: string): Der {
+export function buildUtf8StringExtension(dotted: string, text: string): Der {
   return sequence(oid(dotted), octetString(encode(utf8String(text))));
 }

@@ -224,7 +224,7 @@ export type IdentityFact =
   | ({ readonly type: 'oidcRoleStored' } & OidcRole)
   | ({ readonly type: 'oidcRoleDeleted' } & OidcRoleDeleted)
   | ({ readonly type: 'oidcConfigStored' } & OidcConfig);
-export const identityFacts: wire.Codec<IdentityFact> = wire.facts({
+export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
   entityStored: [1, entityCodec],
   entityRemoved: [2, removedCodec],
   aliasStored: [3, aliasCodec],

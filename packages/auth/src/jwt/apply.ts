@@ -1,7 +1,7 @@
 import type { WritableState } from '@lockstep/contract/state';
 import { roleStorageKey } from '../roles/role-name.ts';
 import { confirmedLoginCodec, jwtConfigCodec, type JwtFact, jwtRoleCodec } from './facts.generated.ts';
-import { confirmedLoginStorageKey, configStorageKey } from './keys.ts';
+import { confirmedOidcLoginStorageKey, configStorageKey } from './keys.ts';
 
 export function applyJwtFact(state: WritableState, fact: JwtFact): undefined {
   switch (fact.type) {
@@ -15,12 +15,12 @@ export function applyJwtFact(state: WritableState, fact: JwtFact): undefined {
       state.delete(roleStorageKey(fact.name));
       return undefined;
     case 'loginConfirmed':
-      state.put(confirmedLoginStorageKey(fact.id), confirmedLoginCodec.encode(fact));
-      state.wake(confirmedLoginStorageKey(fact.id), fact.expiresMs);
+      state.put(confirmedOidcLoginStorageKey(fact.id), confirmedLoginCodec.encode(fact));
+      state.wake(confirmedOidcLoginStorageKey(fact.id), fact.expiresMs);
       return undefined;
     case 'confirmedLoginDeleted':
-      state.delete(confirmedLoginStorageKey(fact.id));
-      state.wake(confirmedLoginStorageKey(fact.id), undefined);
+      state.delete(confirmedOidcLoginStorageKey(fact.id));
+      state.wake(confirmedOidcLoginStorageKey(fact.id), undefined);
       return undefined;
     default:
       return fact satisfies never;

@@ -25,7 +25,7 @@ interface FlowContext {
  * Returns the provider's authorization URL for the browser. The role's callback mode determines how the client receives
  * its token.
  */
-export async function makeAuthUrl(call: Call, fields: AuthUrlValues): Promise<Decision<JwtFact>> {
+export async function buildOidcAuthUrl(call: Call, fields: AuthUrlValues): Promise<Decision<JwtFact>> {
   const config = requireOidcConfig(call);
   const name = fields.role === '' ? config.defaultRole : fields.role;
   if (name === '') throw new LockstepError('invalid-input', 'missing role');

@@ -7,7 +7,7 @@ import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
 import { applyJwtFact } from './apply.ts';
-import { makeAuthUrl } from './auth-url.ts';
+import { buildOidcAuthUrl } from './auth-url.ts';
 import { handleCallback } from './callback.ts';
 import { configFields, readConfig, writeConfig } from './config.ts';
 import { type JwtFact, jwtFacts } from './facts.generated.ts';
@@ -56,7 +56,7 @@ const routes: readonly Route<JwtFact>[] = [
   route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(jwtRoles.require(call.state, name).role) } }) }),
   route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => ({ facts: jwtRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
   route({ operation: 'write', path: 'login', summary: 'Log in with a JWT', fields: { role, jwt: jwtField }, isPublic: true, handle: logIn }),
-  route({ operation: 'write', path: 'oidc/auth_url', summary: 'Start an OIDC login', fields: authUrlFields, isPublic: true, handle: makeAuthUrl }),
+  route({ operation: 'write', path: 'oidc/auth_url', summary: 'Start an OIDC login', fields: authUrlFields, isPublic: true, handle: buildOidcAuthUrl }),
   route({ operation: 'read', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: handleCallback }),
   route({ operation: 'write', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: handleCallback }),
   route({ operation: 'write', path: 'oidc/poll', summary: 'Poll for the result of a direct or device login', fields: { state: callbackFields.state, client_nonce: clientNonce }, isPublic: true, handle: pollOidcLogin }),

@@ -139,7 +139,7 @@ export type JwtFact =
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
   | ({ readonly type: 'loginConfirmed' } & ConfirmedLogin)
   | ({ readonly type: 'confirmedLoginDeleted' } & ConfirmedLoginDeleted);
-export const jwtFacts: wire.Codec<JwtFact> = wire.facts({
+export const jwtFacts: wire.Codec<JwtFact> = wire.createFactCodec({
   configWritten: [1, jwtConfigCodec],
   roleWritten: [2, jwtRoleCodec],
   roleDeleted: [3, roleDeletedCodec],

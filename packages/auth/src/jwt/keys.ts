@@ -7,6 +7,6 @@ export const configStorageKey = 'config';
  * Returns the storage key of an OIDC login that the user has confirmed. The login is stored until the client polls for
  * it.
  */
-export function confirmedLoginStorageKey(id: string): string {
+export function confirmedOidcLoginStorageKey(id: string): string {
   return `agreed/${id}`;
 }

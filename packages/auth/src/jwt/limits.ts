@@ -1,5 +1,5 @@
 /** Maximum audiences, scopes or redirect URIs per role. */
-export const entriesPerRoleFieldMax = 256;
+export const valuesPerRoleListMax = 256;
 /** Maximum length of a role's bound claims as JSON. They are compared at every login. */
 export const boundClaimsLengthMax: number = 16 * 1024;
 /** Maximum claim-to-metadata mappings per role. A token holds 64 metadata entries, and the role name uses one. */

@@ -4,7 +4,7 @@ import { fetchVerifiedClaims, requireOidcFlow, createInvalidOAuthStateError } fr
 import { createAuthorizationPendingError } from './exchange-code.ts';
 import { confirmedLoginCodec, type JwtFact, jwtLoginCodec } from './facts.generated.ts';
 import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
-import { confirmedLoginStorageKey } from './keys.ts';
+import { confirmedOidcLoginStorageKey } from './keys.ts';
 import { jwtRoles } from './write-role.ts';
 
 /** Polls a direct or device login. Throws `authorization_pending` until the user has approved it. */
@@ -18,9 +18,9 @@ export async function pollOidcLogin(
     const { role, claims, expects } = await fetchVerifiedClaims(call, config, { flow, code: '' });
     return { expects, reply: {}, login: buildLoginGrant(role, buildLoginFromClaims(role, claims)) };
   }
-  const { value, unchanged } = observe(call.state, confirmedLoginStorageKey(flow.id));
+  const { value, unchanged } = observe(call.state, confirmedOidcLoginStorageKey(flow.id));
   if (value === undefined) throw createAuthorizationPendingError();
-  if (wasWrittenBeforeRollback(call, confirmedLoginStorageKey(flow.id))) throw createInvalidOAuthStateError();
+  if (wasWrittenBeforeRollback(call, confirmedOidcLoginStorageKey(flow.id))) throw createInvalidOAuthStateError();
   const found = jwtRoles.find(call.state, flow.roleName);
   if (found === undefined) throw createInvalidOAuthStateError();
   return {
@@ -33,5 +33,8 @@ export async function pollOidcLogin(
 
 /** Deletes a confirmed login that its client did not collect in time. */
 export function expireUnclaimedOidcLogin(key: string): Decision<JwtFact> {
-  return { facts: [{ type: 'confirmedLoginDeleted', id: key.slice(confirmedLoginStorageKey('').length) }], reply: {} };
+  return {
+    facts: [{ type: 'confirmedLoginDeleted', id: key.slice(confirmedOidcLoginStorageKey('').length) }],
+    reply: {},
+  };
 }

@@ -66,7 +66,7 @@ export type KubernetesFact =
   | ({ readonly type: 'configWritten' } & KubernetesConfig)
   | ({ readonly type: 'roleWritten' } & KubernetesRole)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted);
-export const kubernetesFacts: wire.Codec<KubernetesFact> = wire.facts({
+export const kubernetesFacts: wire.Codec<KubernetesFact> = wire.createFactCodec({
   configWritten: [1, kubernetesConfigCodec],
   roleWritten: [2, kubernetesRoleCodec],
   roleDeleted: [3, roleDeletedCodec],

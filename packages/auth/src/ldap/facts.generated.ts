@@ -127,7 +127,7 @@ export type LdapFact =
   | ({ readonly type: 'groupDeleted' } & GroupDeleted)
   | ({ readonly type: 'loginFailed' } & FailedLogin)
   | ({ readonly type: 'failuresReset' } & FailuresReset);
-export const ldapFacts: wire.Codec<LdapFact> = wire.facts({
+export const ldapFacts: wire.Codec<LdapFact> = wire.createFactCodec({
   configWritten: [1, ldapConfigCodec],
   userWritten: [2, ldapUserCodec],
   userDeleted: [3, userDeletedCodec],

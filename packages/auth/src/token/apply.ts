@@ -7,7 +7,7 @@ import {
   childTokensPrefix,
   expiryIndexKey,
   tokenCleanupStorageKey,
-  dependentsFlagStorageKey,
+  tokenHasDependentsStorageKey,
   tokensByAuthMountPrefix,
   tokenRoleStorageKey,
   saltStorageKey,
@@ -35,7 +35,8 @@ export function applyTokenFact(state: WritableState, fact: TokenFact): JsonObjec
     case 'tokenUsed':
       return consumeUse(state, fact.id);
     case 'tokenDependentAdded':
-      if (readUnrevokedRecord(state, fact.id) !== undefined) state.put(dependentsFlagStorageKey(fact.id), emptyValue);
+      if (readUnrevokedRecord(state, fact.id) !== undefined)
+        state.put(tokenHasDependentsStorageKey(fact.id), emptyValue);
       return undefined;
     case 'dependentsCleanedUp':
       for (const id of fact.ids) state.delete(tokenCleanupStorageKey(id));
@@ -63,7 +64,7 @@ function index(state: WritableState, { id, parentId, loginMount }: TokenRecord):
   if (loginMount !== '') state.put(tokensByAuthMountPrefix(loginMount) + id, emptyValue);
   if (parentId === '') return;
   state.put(childTokensPrefix(parentId) + id, emptyValue);
-  state.put(dependentsFlagStorageKey(parentId), emptyValue);
+  state.put(tokenHasDependentsStorageKey(parentId), emptyValue);
 }
 
 function renew(
@@ -100,8 +101,8 @@ function unindex(
 ): void {
   if (loginMount !== '') state.delete(tokensByAuthMountPrefix(loginMount) + id);
   if (parentId !== '') state.delete(childTokensPrefix(parentId) + id);
-  if (state.get(dependentsFlagStorageKey(id)) === undefined) return;
-  state.delete(dependentsFlagStorageKey(id));
+  if (state.get(tokenHasDependentsStorageKey(id)) === undefined) return;
+  state.delete(tokenHasDependentsStorageKey(id));
   state.put(tokenCleanupStorageKey(id), releasesChildren ? Buffer.from('releasesChildren') : emptyValue);
 }
 

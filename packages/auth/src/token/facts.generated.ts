@@ -179,7 +179,7 @@ export type TokenFact =
   | ({ readonly type: 'dependentsCleanedUp' } & DependentsCleanedUp)
   | ({ readonly type: 'roleStored' } & TokenRole)
   | ({ readonly type: 'roleRemoved' } & RoleRemoved);
-export const tokenFacts: wire.Codec<TokenFact> = wire.facts({
+export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   tokenSaltGenerated: [1, tokenSaltGeneratedCodec],
   tokenIssued: [2, issuedTokenCodec],
   tokenRenewed: [3, tokenRenewedCodec],

@@ -33,7 +33,7 @@ export function tokensByAuthMountPrefix(mount: string): string {
 }
 
 /** Returns the storage key whose presence indicates that a token has child tokens, leases or cubbyhole data. */
-export function dependentsFlagStorageKey(id: string): string {
+export function tokenHasDependentsStorageKey(id: string): string {
   return `held/${id}`;
 }
 

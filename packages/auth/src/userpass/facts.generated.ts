@@ -41,7 +41,7 @@ export type UserpassFact =
   | ({ readonly type: 'userRemoved' } & UserRemoved)
   | ({ readonly type: 'loginFailed' } & FailedLogin)
   | ({ readonly type: 'failuresReset' } & FailuresReset);
-export const userpassFacts: wire.Codec<UserpassFact> = wire.facts({
+export const userpassFacts: wire.Codec<UserpassFact> = wire.createFactCodec({
   userStored: [1, userCodec],
   userRemoved: [2, userRemovedCodec],
   loginFailed: [3, failedLoginCodec],

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { secretImportBatchBytesMax } from './limits.ts';
-import { type ListedSecret, walkVersionedSecrets } from './listed-secrets.ts';
+import { type ListedKvSecret, walkVersionedSecrets } from './listed-secrets.ts';
 import {
   forEachConcurrently,
   type MigrationContext,
@@ -16,7 +16,7 @@ import { ResponseError, type MigrationClient, getStringField } from './migration
 export async function importKvSecrets(migration: MigrationContext, mount: string, isVersioned: boolean): Promise<void> {
   if (isVersioned) await importKvSettings(migration, mount);
   const secrets = isVersioned ? walkVersionedSecrets(migration, mount) : walkSecrets(migration.from, mount, '');
-  await forEachConcurrently<ListedSecret>(migration, secrets, {
+  await forEachConcurrently<ListedKvSecret>(migration, secrets, {
     pathOf: ({ path }) => `${mount}${path}`,
     move: async (secret) =>
       isVersioned
@@ -43,7 +43,7 @@ export async function* walkSecrets(
   server: MigrationClient,
   root: string,
   folder: string,
-): AsyncGenerator<ListedSecret> {
+): AsyncGenerator<ListedKvSecret> {
   for (const name of await listNames(server, `${root}${folder}`.replace(/\/$/, ''))) {
     if (name.endsWith('/')) yield* walkSecrets(server, root, `${folder}${name}`);
     else yield { path: `${folder}${name}` };
@@ -82,7 +82,7 @@ interface Version {
 export async function importKvV2Secret(
   migration: MigrationContext,
   mount: string,
-  listed: ListedSecret,
+  listed: ListedKvSecret,
 ): Promise<void> {
   const { from, to, report } = migration;
   const { path } = listed;

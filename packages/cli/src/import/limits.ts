@@ -29,7 +29,7 @@ export const writeJournalPollIntervalMs = 200;
  * Maximum number of changed paths to leave for the importer's final copy. Once this few remain, the importer pauses
  * client writes and copies them.
  */
-export const finalCopyPathsMax = 64;
+export const pathsCopiedDuringSwitchMax = 64;
 /**
  * Maximum number of times the importer recopies paths that clients changed during the import. Applies separately before
  * and after client writes are paused.

@@ -4,7 +4,7 @@ import { type MigrationContext, listNames } from './migration.ts';
 import { ResponseError, type MigrationClient } from './migration-client.ts';
 
 /** A secret listed on the source Vault, with its metadata from each server if the list response included it. */
-export interface ListedSecret {
+export interface ListedKvSecret {
   readonly path: string;
   readonly source?: JsonObject | undefined;
   /** The target's metadata, or `absent` if the target does not have the secret. */
@@ -16,7 +16,7 @@ export async function* walkVersionedSecrets(
   migration: MigrationContext,
   mount: string,
   folder = '',
-): AsyncGenerator<ListedSecret> {
+): AsyncGenerator<ListedKvSecret> {
   const at = `${mount}detailed-metadata/${folder}`.replace(/\/$/, '');
   for (let after = ''; ; ) {
     const source = await fetchPage(migration.from, at, after);
@@ -70,7 +70,7 @@ async function* walkWithoutMetadata(
   migration: MigrationContext,
   mount: string,
   folder: string,
-): AsyncGenerator<ListedSecret> {
+): AsyncGenerator<ListedKvSecret> {
   for (const name of await listNames(migration.from, `${mount}metadata/${folder}`.replace(/\/$/, ''))) {
     if (name.endsWith('/')) yield* walkVersionedSecrets(migration, mount, `${folder}${name}`);
     else yield { path: `${folder}${name}` };

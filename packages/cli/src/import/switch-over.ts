@@ -6,7 +6,7 @@ import { findChangedResource, listResourcePaths } from './changed-resources.ts';
 import { ForwardedWriteJournalReader } from './journal-reader.ts';
 import {
   importCatchUpRoundsMax,
-  finalCopyPathsMax,
+  pathsCopiedDuringSwitchMax,
   switchoverWritePauseSeconds,
   waitForInFlightWritesMs,
 } from './limits.ts';
@@ -57,7 +57,7 @@ export async function switchOverMount(
     for (let round = 1; round <= importCatchUpRoundsMax; round++) {
       const paths = await journal.take();
       await journal.pollDuring(copyChanges(context, paths));
-      if (paths.length <= finalCopyPathsMax) break;
+      if (paths.length <= pathsCopiedDuringSwitchMax) break;
     }
     await pauseWritesAndSwitch(context);
   } catch (error) {

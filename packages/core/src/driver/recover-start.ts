@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { raftTermMax } from '../limits.ts';
 import type { StoredLog } from '../log/log-store.ts';
-import { backfillMemberDetails } from '../members/bootstrap.ts';
+import { fillMissingMemberDetails } from '../members/bootstrap.ts';
 import type { StateMachine } from '../port.ts';
 import type { HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
 
@@ -52,7 +52,7 @@ export function recoverStartupState(stored: StoredLog, machine: StateMachine, bo
   const isNew = log.membership.voters.length === 0 && log.appliedMembershipIndex === 0;
   const membership = isNew
     ? { ...bootstrap, ...pickRoster(log.membership) }
-    : backfillMemberDetails(log.membership, log.appliedMembershipIndex, bootstrap);
+    : fillMissingMemberDetails(log.membership, log.appliedMembershipIndex, bootstrap);
   return {
     stateApplied: LogIndex(applied),
     stored: { ...log, membership },

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { type BootstrapMember, buildBootstrapMembership, backfillMemberDetails } from '../members/bootstrap.ts';
+import { type BootstrapMember, buildBootstrapMembership, fillMissingMemberDetails } from '../members/bootstrap.ts';
 import { type ForcedMembership, planForcedMembership } from '../members/force-membership.ts';
 import { decodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Entry } from '../raft/types.ts';
@@ -99,7 +99,7 @@ async function buildPlan(
   },
 ): Promise<ForceMembershipPlan> {
   const { membership: saved, appliedMembershipIndex: at, snapshot, ...rest } = options.recovered.stored;
-  const membership = backfillMemberDetails(saved, at, buildBootstrapMembership({ members: options.initialMembers }));
+  const membership = fillMissingMemberDetails(saved, at, buildBootstrapMembership({ members: options.initialMembers }));
   const stored = { ...rest, snapshot, appliedMembershipIndex: at, membership };
   const controls: Entry[] = [];
   const changes: Entry[] = [];

@@ -33,7 +33,7 @@ export function buildBootstrapMembership(options: {
  * Adds the members' names and addresses from the configuration to a membership that an older version stored without
  * them.
  */
-export function backfillMemberDetails(membership: Membership, at: LogIndex, bootstrap: Membership): Membership {
+export function fillMissingMemberDetails(membership: Membership, at: LogIndex, bootstrap: Membership): Membership {
   if (membership.roster !== undefined || bootstrap.roster === undefined) return membership;
   const nodes = listMemberIds(membership);
   const members = bootstrap.roster.members.filter(({ node }) => nodes.includes(node));

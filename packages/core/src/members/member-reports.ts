@@ -40,7 +40,7 @@ export interface StatusReportExchangeOptions {
   /** Random id of this process, generated at startup. */
   readonly run: number;
   readonly memory: PeerHighWaterMarkStore | undefined;
-  /** Returns the log format version that every member must support, or 0 if it is unknown. */
+  /** Returns the fact version that every member must support, or 0 if it is unknown. */
   readonly needed: () => number;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
   /** Called when peer `by` reports that the local disk was rolled back. */
@@ -113,7 +113,7 @@ export class StatusReportExchange {
     this.#options.memory?.save(from, newest);
   }
 
-  /** Notifies the peer if its software is too old for the cluster's log format version. */
+  /** Notifies the peer if its software is too old for the cluster's fact version. */
   #checkBuild(from: NodeId, build: BuildInfo): void {
     const { id, send, log, needed } = this.#options;
     if (build.supportedVersion >= needed()) {

@@ -15,7 +15,7 @@ export interface StateDigestAtIndex {
 }
 
 /**
- * A node's software version. `supportedVersion` is the newest log format version that it supports. It must be at least
+ * A node's software version. `supportedVersion` is the newest fact version that it supports. It must be at least
  * the version that the cluster uses.
  */
 export interface BuildInfo {

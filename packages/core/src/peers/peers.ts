@@ -40,7 +40,7 @@ export type PeerMessage =
   | { readonly kind: 'report'; readonly from: NodeId; readonly report: NodeStatusReport }
   /** Notifies the receiver that its disk was rolled back below the term and commit index that it reported earlier. */
   | { readonly kind: 'rolled-back'; readonly from: NodeId; readonly term: number; readonly floor: number }
-  /** Notifies the receiver that it is ignored because its software is too old for the cluster's log format version. */
+  /** Notifies the receiver that it is ignored because its software is too old for the cluster's fact version. */
   | { readonly kind: 'outdated'; readonly from: NodeId; readonly needed: number }
   /** Announces the current members to a node whose log is behind. */
   | { readonly kind: 'roster'; readonly from: NodeId; readonly roster: MemberList }

@@ -3,7 +3,7 @@ import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { DatabaseFact } from '../facts.generated.ts';
 import { leasedUserStorageKey } from '../keys.ts';
-import { accountExpiryLeewayMs } from '../limits.ts';
+import { accountExpiryAfterLeaseMs } from '../limits.ts';
 import { findRole, requireKnownRole } from '../roles/find-role.ts';
 import { generateUser } from './generate-user.ts';
 
@@ -21,7 +21,7 @@ export async function issueCredential(
     lease: { ttlSeconds: role.defaultTtlSeconds, maxTtlSeconds: role.maxTtlSeconds, isRenewable: true, payload },
     reply: {},
     effect: async (during) => {
-      const expiresMs = requireLease(during).expiresMs + accountExpiryLeewayMs;
+      const expiresMs = requireLease(during).expiresMs + accountExpiryAfterLeaseMs;
       const { credential } = generated;
       const { creationStatements: statements, rollbackStatements } = role;
       const assignedName = await withDatabase(during, connection, (database) =>

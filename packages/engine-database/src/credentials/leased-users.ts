@@ -9,7 +9,11 @@ import {
 } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import { type DatabaseFact, leasedUserCodec } from '../facts.generated.ts';
-import { accountExpiryLeewayMs, extraOrphanSweepIntervalMs, accountCreationDurationMsMax } from '../limits.ts';
+import {
+  accountExpiryAfterLeaseMs,
+  unscheduledOrphanSweepIntervalMs,
+  accountCreationDurationMsMax,
+} from '../limits.ts';
 import { findRole } from '../roles/find-role.ts';
 import { resolveUsername } from './resolve-username.ts';
 
@@ -35,7 +39,7 @@ export async function renewLeasedUser(
   });
   if (seconds === 0) throw new LockstepError('invalid-input', 'past the max TTL, cannot renew');
   const username = resolveUsername(call.state, leasedUsername);
-  const expiresMs = Math.max(lease.expiresMs, call.now + seconds * 1_000) + accountExpiryLeewayMs;
+  const expiresMs = Math.max(lease.expiresMs, call.now + seconds * 1_000) + accountExpiryAfterLeaseMs;
   await withDatabase(call, connection, (database) =>
     database.extendUser({ username, expiresMs, statements: role.renewStatements }, call.signal),
   );
@@ -70,5 +74,7 @@ export async function dropLeasedUser(call: Call, lease: IssuedCredential): Promi
  */
 function getExtraSweepMs({ now }: Call, { issuedMs }: IssuedCredential): number {
   const settledMs = issuedMs + accountCreationDurationMsMax;
-  return settledMs <= now ? 0 : Math.ceil(settledMs / extraOrphanSweepIntervalMs) * extraOrphanSweepIntervalMs;
+  return settledMs <= now
+    ? 0
+    : Math.ceil(settledMs / unscheduledOrphanSweepIntervalMs) * unscheduledOrphanSweepIntervalMs;
 }

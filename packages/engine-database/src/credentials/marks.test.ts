@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { expect, test } from 'vitest';
-import { generateHmacTaggedName, usernameHasValidHmacTag, ownershipMarkLength } from './marks.ts';
+import { generateHmacTaggedName, usernameHasValidHmacTag, usernameHmacTagLength } from './marks.ts';
 
 const key = randomBytes(32);
 
@@ -10,7 +10,7 @@ test.each([
   ['uppercased', (generated: string) => `V_TOKEN_${generated.toUpperCase()}_1797523900`],
   ['without separators', (generated: string) => `app${generated}1797523900`],
 ])('recognizes a marked username: %s', (_, name) => {
-  const generated = generateHmacTaggedName(key, randomBytes, ownershipMarkLength);
+  const generated = generateHmacTaggedName(key, randomBytes, usernameHmacTagLength);
   expect(generated).toMatch(/^[A-Za-z0-9]{20}$/);
   expect(usernameHasValidHmacTag(key, name(generated))).toBe(true);
   expect(usernameHasValidHmacTag(randomBytes(32), name(generated))).toBe(false);

@@ -6,7 +6,7 @@ import { scannedUsernameLengthMax } from '../limits.ts';
  * Length of the tag in a generated username: random characters followed by their truncated HMAC. The tag identifies the
  * accounts that this mount created.
  */
-export const ownershipMarkLength = 20;
+export const usernameHmacTagLength = 20;
 const tagLength = 8;
 const alphanumeric = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
@@ -15,9 +15,9 @@ const alphanumeric = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
  * account as created by this mount.
  */
 export function generateHmacTaggedName(key: Uint8Array, random: (size: number) => Buffer, length: number): string {
-  if (length < ownershipMarkLength) return generateAlphanumeric(random, length);
-  const block = generateAlphanumeric(random, ownershipMarkLength - tagLength);
-  return generateAlphanumeric(random, length - ownershipMarkLength) + block + computeTag(key, block);
+  if (length < usernameHmacTagLength) return generateAlphanumeric(random, length);
+  const block = generateAlphanumeric(random, usernameHmacTagLength - tagLength);
+  return generateAlphanumeric(random, length - usernameHmacTagLength) + block + computeTag(key, block);
 }
 
 /**
@@ -28,8 +28,8 @@ export function usernameHasValidHmacTag(key: Uint8Array, username: string): bool
   if (username.length > scannedUsernameLengthMax) return false;
   const runs = username.match(/[A-Za-z0-9]{20,}/g) ?? [];
   return runs.some((run) =>
-    Array.from({ length: run.length - ownershipMarkLength + 1 }, (_, offset) =>
-      run.slice(offset, offset + ownershipMarkLength),
+    Array.from({ length: run.length - usernameHmacTagLength + 1 }, (_, offset) =>
+      run.slice(offset, offset + usernameHmacTagLength),
     ).some((block) => {
       const [randomPart, tag] = [block.slice(0, -tagLength), block.slice(-tagLength)];
       return computeTag(key, randomPart).toLowerCase() === tag.toLowerCase();

@@ -6,7 +6,7 @@ import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { openDatabase } from '../connections/open-databases.ts';
 import { type DatabaseFact, leasedUserCodec, type Role } from '../facts.generated.ts';
 import { leasedUserStorageKey } from '../keys.ts';
-import { accountExpiryLeewayMs, roleTestTtlSeconds } from '../limits.ts';
+import { accountExpiryAfterLeaseMs, roleTestTtlSeconds } from '../limits.ts';
 import { findRole, requireKnownRole } from '../roles/find-role.ts';
 import { generateUser } from './generate-user.ts';
 import type { GeneratedCredential } from './generate-credential.ts';
@@ -42,7 +42,7 @@ export async function testDatabaseRole(
       const statements: string[] = [];
       const database = openDatabase(during, connection, (statement) => void statements.push(statement));
       try {
-        const expiresMs = during.now + roleTestTtlSeconds * 1_000 + accountExpiryLeewayMs;
+        const expiresMs = during.now + roleTestTtlSeconds * 1_000 + accountExpiryAfterLeaseMs;
         const account = { username };
         const steps = await runSteps(during, {
           database,

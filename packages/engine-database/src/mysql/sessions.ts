@@ -5,7 +5,7 @@ import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout } from '../connections/connect-timeout.ts';
 import { HostList } from '../connections/host-list.ts';
-import { hideSecrets } from '../statements/hide-secrets.ts';
+import { redactStatementSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { type MysqlSession, openSession, requireWritable } from './open-session.ts';
 import type { ServerAddress, ServerHost } from './server-address.ts';
@@ -40,7 +40,7 @@ export class MysqlSessionPool {
     secrets: readonly string[] = [],
   ): Promise<T> {
     const query: (session: MysqlSession) => SqlSession['query'] = (session) => async (text, values) => {
-      this.#logStatement?.(hideSecrets(text, secrets));
+      this.#logStatement?.(redactStatementSecrets(text, secrets));
       return await session.query(text, values);
     };
     try {
@@ -90,7 +90,7 @@ export class MysqlSessionPool {
       return new LockstepError('unavailable', `${name} did not answer in time`);
     const number = getErrorNumber(error);
     const rawMessage = error instanceof Error ? error.message : String(error);
-    const message = hideSecrets(rawMessage.slice(0, errorMessageLengthMax), context.secrets);
+    const message = redactStatementSecrets(rawMessage.slice(0, errorMessageLengthMax), context.secrets);
     if (number === undefined) return new LockstepError('unavailable', `${name} can't be reached: ${message}`);
     const description = `${name} returned an error: ${message} (error ${number})`;
     if (number === accessDenied) return new LoginRefused(description);

@@ -30,7 +30,7 @@ export function parseAuthenticationPolicy(parameters: ReadonlyMap<string, string
  * Observes the authentication messages of a `pg` connection. Call `checkRequest` before sending the password, and
  * `checkCompletion` after the login. Both throw if the server violates the policy.
  */
-export function watchAuthentication(
+export function enforceAuthenticationPolicy(
   connection: EventEmitter,
   policy: AuthenticationPolicy,
   isEncrypted: boolean,

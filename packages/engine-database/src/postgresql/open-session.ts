@@ -4,7 +4,7 @@ import { Client, type QueryResult } from 'pg';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { type PooledConnection } from '../connections/connection-pool.ts';
 import { openSocket, upgradeToTls } from '../connections/open-socket.ts';
-import { watchAuthentication } from './authentication.ts';
+import { enforceAuthenticationPolicy } from './authentication.ts';
 import { patchPgBufferReader } from './patch-reader.ts';
 import { enableStandardStringsSql } from './run-transaction.ts';
 import type { ServerAddress, ServerHost } from './server-address.ts';
@@ -32,7 +32,7 @@ export async function openSession(
   const socket = await openStream(host, address.tls, signal);
   try {
     const session = await logIn(socket, address, signal);
-    await requireTarget(session, address.target, signal);
+    await requireTargetSessionAttrs(session, address.target, signal);
     return session;
   } catch (error) {
     socket.destroy();
@@ -41,7 +41,7 @@ export async function openSession(
 }
 
 /** Throws if the session is on a standby, or is read-only, and `target` excludes such sessions. */
-export async function requireTarget(
+export async function requireTargetSessionAttrs(
   session: PostgresqlSession,
   target: ServerAddress['target'],
   signal: AbortSignal,
@@ -82,7 +82,7 @@ async function logIn(socket: Socket, address: ServerAddress, signal: AbortSignal
   });
   // Replace the startup parameters. `pg` supports only a few, and takes defaults from PGOPTIONS and similar variables.
   Object.assign(client, { getStartupConf: () => ({ ...settings, user, database }) });
-  const authentication = watchAuthentication(client.connection, address.authentication, isEncrypted);
+  const authentication = enforceAuthenticationPolicy(client.connection, address.authentication, isEncrypted);
   let isReusable = true;
   const markBroken = (): void => {
     isReusable = false;

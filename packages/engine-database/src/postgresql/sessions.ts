@@ -6,9 +6,9 @@ import { DatabaseError } from 'pg';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout } from '../connections/connect-timeout.ts';
 import { HostList } from '../connections/host-list.ts';
-import { hideSecrets } from '../statements/hide-secrets.ts';
+import { redactStatementSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
-import { openSession, type PostgresqlSession, requireTarget } from './open-session.ts';
+import { openSession, type PostgresqlSession, requireTargetSessionAttrs } from './open-session.ts';
 import type { ServerAddress, ServerHost } from './server-address.ts';
 
 /** A pool of sessions for one PostgreSQL server and login. A slow server blocks only its own callers. */
@@ -25,7 +25,7 @@ export class PostgresqlSessionPool {
     this.#pool = new ConnectionPool<PostgresqlSession>(
       (signal) => this.#connect(address, signal),
       size,
-      (session, signal) => requireTarget(session, address.target, this.#hosts.withTimeout(signal)),
+      (session, signal) => requireTargetSessionAttrs(session, address.target, this.#hosts.withTimeout(signal)),
     );
   }
 
@@ -41,7 +41,7 @@ export class PostgresqlSessionPool {
     const query: (session: PostgresqlSession) => SqlSession['query'] =
       (session) =>
       async (text, values = []) => {
-        this.#logStatement?.(hideSecrets(text, secrets));
+        this.#logStatement?.(redactStatementSecrets(text, secrets));
         return (await session.query(text, values)).rows ?? [];
       };
     try {
@@ -95,7 +95,7 @@ export class PostgresqlSessionPool {
     if (context.signal.aborted || isTimeout(error))
       return new LockstepError('unavailable', `${name} did not answer in time`);
     const state = getSqlState(error);
-    const message = hideSecrets(getErrorMessage(error).slice(0, errorMessageLengthMax), context.secrets);
+    const message = redactStatementSecrets(getErrorMessage(error).slice(0, errorMessageLengthMax), context.secrets);
     if (state === undefined)
       return new LockstepError('unavailable', `${name} can't be reached: ${message || getErrorCode(error)}`);
     const description = `${name} returned an error: ${message} (SQLSTATE ${state})`;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { bindStatement } from './bind-statement.ts';
-import { hideSecrets } from './hide-secrets.ts';
+import { redactStatementSecrets } from './hide-secrets.ts';
 import type { SqlDialect } from './sql-segments.ts';
 
 const password = `a'b\\c"d\`e$f;''\\\\g`;
@@ -14,14 +14,14 @@ test.each<[string, SqlDialect]>([
   ['x "{{password}}"', 'postgresql'],
 ])('masks a password with quotes in %s (%s)', (statement, dialect) => {
   const bound = bindStatement(statement, { password }, dialect);
-  expect(hideSecrets(bound, [password])).toBe(
+  expect(redactStatementSecrets(bound, [password])).toBe(
     statement.replace(/(?<=BY ){{password}}/, "'{{password}}'").replace('{{password}}', '[secret]'),
   );
   // A truncated password must be masked too, because database errors may quote only part of a statement.
-  expect(hideSecrets(bound.slice(0, -4), [password])).toMatch(/\[secret\]$/);
+  expect(redactStatementSecrets(bound.slice(0, -4), [password])).toMatch(/\[secret\]$/);
 });
 
 test('fully masks a secret whose escaped forms share a prefix', () => {
   const verifier = 'SCRAM-SHA-256$4096:salt==$stored=:server=';
-  expect(hideSecrets(`PASSWORD '${verifier}'`, [verifier])).toBe("PASSWORD '[secret]'");
+  expect(redactStatementSecrets(`PASSWORD '${verifier}'`, [verifier])).toBe("PASSWORD '[secret]'");
 });

@@ -4,7 +4,7 @@ import { listEscapedForms } from '@lockstep/contract/redact';
  * Masks generated passwords in a message. Also masks truncated passwords, because database errors may quote only part
  * of a statement. For stored secrets, use `redact`.
  */
-export function hideSecrets(message: string, secrets: readonly string[]): string {
+export function redactStatementSecrets(message: string, secrets: readonly string[]): string {
   const prefixes = new Set(secrets.flatMap(listEscapedForms).flatMap(listPrefixes));
   // Replace longer prefixes first. A shorter match would leave the rest of the secret visible.
   return [...prefixes]

@@ -4,8 +4,8 @@ import { isObject } from '@lockstep/contract/fields';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { decodeStoredId } from '../apply.ts';
-import { type AcmeResponse, type AcmeRequest, type AccountWithId, requireUsableAccount } from './acme-request.ts';
-import { generateAnonymousAccountId, noEviction, reserveAccountCapacity } from './capacity.ts';
+import { type AcmeResponse, type AcmeRequest, type StoredAcmeAccount, requireUsableAccount } from './acme-request.ts';
+import { generateAnonymousAccountId, emptyAcmeEviction, reserveAccountCapacity } from './capacity.ts';
 import type { AcmeDirectory } from './directory.ts';
 import {
   type AcmeKey,
@@ -42,7 +42,7 @@ export async function createAccount(request: AcmeRequest): Promise<AcmeResponse>
   };
   const isAnonymous = account.binding === '';
   const id = isAnonymous ? generateAnonymousAccountId(call, directory.config) : generateUuid(call.random);
-  const eviction = isAnonymous ? await reserveAccountCapacity(call, id) : noEviction;
+  const eviction = isAnonymous ? await reserveAccountCapacity(call, id) : emptyAcmeEviction;
   return {
     status: 201,
     headers: { Location: accountUrl(directory, id) },
@@ -67,7 +67,7 @@ function getExistingAccount({ call, directory }: AcmeRequest, id: string): AcmeR
   return { headers: { Location: accountUrl(directory, id) }, body: formatAccount(directory, { id, account }) };
 }
 
-function formatAccount(directory: AcmeDirectory, { id, account }: AccountWithId): object {
+function formatAccount(directory: AcmeDirectory, { id, account }: StoredAcmeAccount): object {
   return {
     status: account.status,
     contact: account.contacts,
@@ -127,7 +127,10 @@ async function verifyExternalAccountBinding(
 }
 
 /** Reads an account, updates its contacts, or deactivates it permanently. */
-export function updateAccount({ call, directory, payload }: AcmeRequest, { id, account }: AccountWithId): AcmeResponse {
+export function updateAccount(
+  { call, directory, payload }: AcmeRequest,
+  { id, account }: StoredAcmeAccount,
+): AcmeResponse {
   const contacts = parseContacts(payload?.['contact']);
   const deactivates = payload?.['status'] === 'deactivated';
   if (contacts === undefined && !deactivates) return { body: formatAccount(directory, { id, account }) };
@@ -143,7 +146,7 @@ export function updateAccount({ call, directory, payload }: AcmeRequest, { id, a
   };
 }
 
-export async function listOrders({ call, directory }: AcmeRequest, { id }: AccountWithId): Promise<AcmeResponse> {
+export async function listOrders({ call, directory }: AcmeRequest, { id }: StoredAcmeAccount): Promise<AcmeResponse> {
   const prefix = ordersByAccountPrefix(id);
   const keys = await call.state.keys({ prefix, limit: listedOrdersMax });
   const path = orderPrefix.replace(/^acme\//, '');
@@ -155,7 +158,7 @@ export async function listOrders({ call, directory }: AcmeRequest, { id }: Accou
  */
 export async function changeAccountKey(
   { call, directory, header, payload = {} }: AcmeRequest,
-  { id, account }: AccountWithId,
+  { id, account }: StoredAcmeAccount,
 ): Promise<AcmeResponse> {
   const malformed = (detail: string): never => {
     throw new AcmeProblem('malformed', `the key change request ${detail}`);

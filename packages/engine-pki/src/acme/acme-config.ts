@@ -15,7 +15,7 @@ import { acmeConfigKey, eabStorageKey, eabStoragePrefix } from './keys.ts';
 import { externalAccountBindingsMax } from './limits.ts';
 import { acmeBindingCodec, type AcmeConfig, acmeConfigCodec, type PkiFact } from '../facts.generated.ts';
 
-export interface AcmeConfigValues {
+export interface AcmeConfigParams {
   readonly enabled: boolean | undefined;
   readonly allowed_issuers: readonly string[] | undefined;
   readonly allowed_roles: readonly string[] | undefined;
@@ -25,7 +25,7 @@ export interface AcmeConfigValues {
   readonly eab_policy: string | undefined;
   readonly challenge_networks: readonly string[] | undefined;
 }
-export const acmeConfigFields: { readonly [K in keyof AcmeConfigValues]: FieldSpec<AcmeConfigValues[K]> } = {
+export const acmeConfigFields: { readonly [K in keyof AcmeConfigParams]: FieldSpec<AcmeConfigParams[K]> } = {
   enabled: booleanField({ description: 'enable ACME; requires path in config/cluster' }),
   allowed_issuers: listField({ description: 'issuers allowed for ACME; * for all' }),
   allowed_roles: listField({ description: 'roles allowed for ACME; * for all' }),
@@ -61,9 +61,9 @@ export function getAcmeConfig(state: Pick<ReadableState, 'get'>): AcmeConfig {
   return stored === undefined ? defaultConfig : acmeConfigCodec.decode(stored);
 }
 
-export const includesWildcard = (allowed: readonly string[]): boolean => allowed.includes('*');
+export const allowListHasWildcard = (allowed: readonly string[]): boolean => allowed.includes('*');
 export const allowsRole = ({ allowedRoles }: AcmeConfig, role: string): boolean =>
-  includesWildcard(allowedRoles) || allowedRoles.includes(role);
+  allowListHasWildcard(allowedRoles) || allowedRoles.includes(role);
 
 export function readAcmeConfig(call: Call): Decision<PkiFact> {
   return { reply: { data: formatConfig(getAcmeConfig(call.state)) } };
@@ -82,7 +82,7 @@ function formatConfig(config: AcmeConfig): JsonObject {
   };
 }
 
-export function writeAcmeConfig(call: Call, values: AcmeConfigValues): Decision<PkiFact> {
+export function writeAcmeConfig(call: Call, values: AcmeConfigParams): Decision<PkiFact> {
   const before = getAcmeConfig(call.state);
   const config: AcmeConfig = {
     isEnabled: values.enabled ?? before.isEnabled,
@@ -115,7 +115,7 @@ function checkConfig(call: Call, config: AcmeConfig): void {
     ['allowed_issuers', config.allowedIssuers],
   ] as const) {
     if (allowed.length === 0) throw fieldError(field, 'must take a non-zero length value: "*" allows all of them');
-    if (allowed.length > 1 && includesWildcard(allowed)) throw fieldError(field, 'must not combine "*" with names');
+    if (allowed.length > 1 && allowListHasWildcard(allowed)) throw fieldError(field, 'must not combine "*" with names');
   }
   for (const role of config.allowedRoles) if (role !== '*') requireRoleNamed(call, 'allowed_roles', role);
   for (const issuer of config.allowedIssuers) {

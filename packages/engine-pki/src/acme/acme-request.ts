@@ -11,7 +11,7 @@ import {
   verifyJwsSignature,
   parseJwsHeader,
   type JwsHeader,
-  type JwsValues,
+  type JwsRequestBody,
   parseJwsPayload,
   parseStoredJwk,
 } from './jws.ts';
@@ -23,7 +23,7 @@ import { type AcmeAccount, acmeAccountCodec, type PkiFact } from '../facts.gener
 
 const jwsField = (description: string): FieldSpec<string> =>
   textField({ default: '', max: jwsPartLengthMax, description });
-export const jwsFields: { readonly [K in keyof JwsValues]: FieldSpec<JwsValues[K]> } = {
+export const jwsFields: { readonly [K in keyof JwsRequestBody]: FieldSpec<JwsRequestBody[K]> } = {
   protected: jwsField('JWS protected header'),
   payload: jwsField('JWS payload; empty for POST-as-GET'),
   signature: jwsField('JWS signature'),
@@ -43,18 +43,18 @@ export interface AcmeResponse {
 export interface AcmeRequest {
   readonly call: Call;
   readonly directory: AcmeDirectory;
-  readonly jws: JwsValues;
+  readonly jws: JwsRequestBody;
   readonly header: JwsHeader;
   /** Decoded JWS payload; undefined for a POST-as-GET request. */
   readonly payload: { readonly [name: string]: unknown } | undefined;
 }
 
-export interface AccountWithId {
+export interface StoredAcmeAccount {
   readonly id: string;
   readonly account: AcmeAccount;
 }
 
-type Values = JwsValues & DirectoryPathParams;
+type Values = JwsRequestBody & DirectoryPathParams;
 type AcmeHandler<V> = (call: Call, values: V) => Promise<Decision<PkiFact>>;
 
 /** Creates a handler that verifies the request with the key returned by `resolveKey`. */
@@ -85,9 +85,9 @@ function requireJwk({ header: { jwk } }: AcmeRequest): AcmeKey {
 }
 
 /** Creates a handler that verifies the request with the key of the account named by `kid`. */
-export function createAccountSignedRequestHandler<V extends JwsValues>(
+export function createAccountSignedRequestHandler<V extends JwsRequestBody>(
   path: string | ((values: V) => string),
-  handle: (request: AcmeRequest, account: AccountWithId, values: V) => AcmeResponse | Promise<AcmeResponse>,
+  handle: (request: AcmeRequest, account: StoredAcmeAccount, values: V) => AcmeResponse | Promise<AcmeResponse>,
 ): AcmeHandler<V & DirectoryPathParams> {
   return async (call, values) =>
     await handleAcmeRequest(call, values, async (directory) => {
@@ -102,7 +102,7 @@ export function createAccountSignedRequestHandler<V extends JwsValues>(
 }
 
 /** Creates a handler for an endpoint that needs no signature: directory, nonces and renewal information. */
-export function createUnsignedRequestHandler<V extends object>(
+export function createUnsignedAcmeHandler<V extends object>(
   handle: (call: Call, directory: AcmeDirectory, values: V) => AcmeResponse,
 ): AcmeHandler<V & DirectoryPathParams> {
   return async (call, values) =>
@@ -112,7 +112,7 @@ export function createUnsignedRequestHandler<V extends object>(
 export function parseAcmeRequest(
   call: Call,
   directory: AcmeDirectory,
-  { values, path }: { readonly values: JwsValues; readonly path: string },
+  { values, path }: { readonly values: JwsRequestBody; readonly path: string },
 ): AcmeRequest {
   const header = parseJwsHeader(values);
   const url = `${directory.url}/${path}`;
@@ -122,7 +122,7 @@ export function parseAcmeRequest(
 }
 
 /** Returns the account named by `kid`. Throws if it is missing, unusable or belongs to another directory. */
-export function requireAccount({ call, directory, header }: AcmeRequest): AccountWithId {
+export function requireAccount({ call, directory, header }: AcmeRequest): StoredAcmeAccount {
   const prefix = `${directory.url}/account/`;
   const id = header.kid?.startsWith(prefix) === true ? header.kid.slice(prefix.length) : undefined;
   const stored = id === undefined ? undefined : call.state.get(accountStorageKey(id));
@@ -147,7 +147,7 @@ export function requireUsableAccount(directory: AcmeDirectory, account: AcmeAcco
 
 async function handleAcmeRequest(
   call: Call,
-  values: DirectoryPathParams & Partial<JwsValues>,
+  values: DirectoryPathParams & Partial<JwsRequestBody>,
   handle: (directory: AcmeDirectory) => Promise<AcmeResponse>,
 ): Promise<Decision<PkiFact>> {
   const config = getAcmeConfig(call.state);

@@ -17,7 +17,7 @@ export interface AcmeRecordEviction {
   readonly facts: readonly AcmeFact[];
   readonly expects: readonly Expectation[];
 }
-export const noEviction: AcmeRecordEviction = { facts: [], expects: [] };
+export const emptyAcmeEviction: AcmeRecordEviction = { facts: [], expects: [] };
 
 const networkTagLength = 8;
 const networkTag = (id: string): string => id.slice(0, networkTagLength);
@@ -42,7 +42,7 @@ export async function reserveOrderCapacity(call: Call, accountId: string): Promi
   const getOwner = (entry: string): string => entry.slice(0, entry.indexOf('/'));
   if (entries.filter((entry) => entry.startsWith(`${accountId}/`)).length >= ordersPerAccountMax)
     throw new AcmeProblem('rateLimited', `there are ${ordersPerAccountMax} orders of this account already`);
-  if (entries.length < ordersPerMountMax) return noEviction;
+  if (entries.length < ordersPerMountMax) return emptyAcmeEviction;
   const network = findLargestGroup(rotateRandomly(call, entries), networkTag, networkTag(accountId));
   const [evicted] = rotateRandomly(call, findLargestGroup(network, getOwner, accountId));
   if (evicted === undefined || getOwner(evicted) === accountId)
@@ -58,7 +58,7 @@ export async function reserveOrderCapacity(call: Call, accountId: string): Promi
 export async function reserveAccountCapacity(call: Call, accountId: string): Promise<AcmeRecordEviction> {
   const { state } = call;
   const ids = await listIds(call, accountPrefix, accountsPerMountMax);
-  if (ids.length < accountsPerMountMax) return noEviction;
+  if (ids.length < accountsPerMountMax) return emptyAcmeEviction;
   const candidates = rotateRandomly(call, findLargestGroup(ids, networkTag, networkTag(accountId)));
   const evicted = candidates.slice(0, accountEvictionCandidatesMax).find((id) => {
     const stored = state.get(accountStorageKey(id));

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { getAcmeConfig } from './acme-config.ts';
-import type { AcmeResponse, AcmeRequest, AccountWithId } from './acme-request.ts';
+import type { AcmeResponse, AcmeRequest, StoredAcmeAccount } from './acme-request.ts';
 import { accountStorageKey, authorizationStorageKey, authorizationPrefix } from './keys.ts';
 import { challengeAttemptTimeoutMs, challengeRetryDelayMs, challengeAttemptsMax } from './limits.ts';
 import { requireAuthorization, findAuthorization, listChallengeTypes, formatChallenge } from './orders.ts';
@@ -20,7 +20,7 @@ export interface ChallengePathParams {
 /** Schedules validation of a challenge. A POST-as-GET request only returns its status. */
 export function acceptChallenge(
   request: AcmeRequest,
-  account: AccountWithId,
+  account: StoredAcmeAccount,
   values: ChallengePathParams,
 ): AcmeResponse {
   const { call, directory, payload } = request;

@@ -6,7 +6,7 @@ import { findIssuer } from '../issuers/load-issuer.ts';
 import { notBeforeBackdateSecondsDefault } from '../limits.ts';
 import { type ResolvedRole, requireRole, buildRoleProfile } from '../roles/role-profile.ts';
 import { getClusterAddress } from '../settings/configure.ts';
-import { getAcmeConfig, includesWildcard, allowsRole } from './acme-config.ts';
+import { getAcmeConfig, allowListHasWildcard, allowsRole } from './acme-config.ts';
 import { type DirectoryPathParams, buildDirectoryPath } from './directory-path.ts';
 import { acmeConfigKey } from './keys.ts';
 import { acmeTtlSecondsMax } from './limits.ts';
@@ -32,7 +32,7 @@ export function resolveAcmeDirectory(call: Call, values: DirectoryPathParams): A
   const path = buildDirectoryPath(values);
   const { issuer_ref: issuerRef, role: roleName } = values;
   const role = resolveRole(call, config, roleName);
-  if (issuerRef !== undefined || !includesWildcard(config.allowedIssuers))
+  if (issuerRef !== undefined || !allowListHasWildcard(config.allowedIssuers))
     checkIssuer(call, config, issuerRef ?? role.profile.role.issuer_ref);
   return {
     config,
@@ -52,7 +52,8 @@ function checkIssuer(call: Call, { allowedIssuers }: AcmeConfig, ref: string): v
   const found = findIssuer(call.state, ref);
   if (found === undefined) return malformed('issuer does not exist');
   const isAllowed =
-    includesWildcard(allowedIssuers) || allowedIssuers.some((each) => findIssuer(call.state, each)?.id === found.id);
+    allowListHasWildcard(allowedIssuers) ||
+    allowedIssuers.some((each) => findIssuer(call.state, each)?.id === found.id);
   if (!isAllowed) malformed('issuer is not allowed for ACME');
 }
 

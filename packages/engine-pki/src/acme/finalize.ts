@@ -11,7 +11,7 @@ import { decideLeafIssuance } from '../certificates/issue-certificate.ts';
 import { certificateStorageKey } from '../keys.ts';
 import { commonNameLengthMax } from '../limits.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
-import type { AcmeResponse, AcmeRequest, AccountWithId } from './acme-request.ts';
+import type { AcmeResponse, AcmeRequest, StoredAcmeAccount } from './acme-request.ts';
 import { decodeBase64Url } from './jws.ts';
 import { authorizationStorageKey, orderKey } from './keys.ts';
 import { finalizedOrderRetentionMs } from './limits.ts';
@@ -25,7 +25,7 @@ export interface OrderPathParams {
 
 export function finalizeOrder(
   request: AcmeRequest,
-  account: AccountWithId,
+  account: StoredAcmeAccount,
   { order_id: id }: OrderPathParams,
 ): AcmeResponse {
   const { call, directory, payload = {} } = request;
@@ -130,7 +130,7 @@ const defaultValues = {
  */
 export function readOrderCertificate(
   request: AcmeRequest,
-  account: AccountWithId,
+  account: StoredAcmeAccount,
   { order_id }: OrderPathParams,
 ): AcmeResponse {
   const { order } = requireOrder(request, account, order_id);

@@ -7,7 +7,7 @@ import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { errors, flattenedVerify } from 'jose';
 import { AcmeProblem } from './problem.ts';
 
-export interface JwsValues {
+export interface JwsRequestBody {
   readonly protected: string;
   readonly payload: string;
   readonly signature: string;
@@ -37,7 +37,7 @@ const malformed = (detail: string): never => {
   throw new AcmeProblem('malformed', `the request message was malformed: ${detail}`);
 };
 
-export function parseJwsHeader({ protected: encoded }: Pick<JwsValues, 'protected'>): JwsHeader {
+export function parseJwsHeader({ protected: encoded }: Pick<JwsRequestBody, 'protected'>): JwsHeader {
   const header = decodeJsonPart('protected', encoded);
   const { alg, url, nonce = '', kid, jwk } = header;
   if (typeof alg !== 'string' || typeof url !== 'string' || typeof nonce !== 'string')
@@ -50,7 +50,7 @@ export function parseJwsHeader({ protected: encoded }: Pick<JwsValues, 'protecte
 
 /** Throws an `AcmeProblem` if the algorithm does not suit the key or the signature is invalid. */
 export async function verifyJwsSignature(
-  values: JwsValues,
+  values: JwsRequestBody,
   { alg }: Pick<JwsHeader, 'alg'>,
   { key, algorithms }: AcmeKey,
 ): Promise<void> {
@@ -60,7 +60,7 @@ export async function verifyJwsSignature(
   if (!isRight) malformed('the JWS signature is invalid');
 }
 
-async function verifyJws(values: JwsValues, key: KeyObject | Uint8Array, algorithm: string): Promise<boolean> {
+async function verifyJws(values: JwsRequestBody, key: KeyObject | Uint8Array, algorithm: string): Promise<boolean> {
   // Reject base64 padding and omit any unprotected header. The `jose` library accepts both, but RFC 8555 (§6.1, §6.2)
   // forbids them.
   decodeBase64Url('signature', values.signature);
@@ -75,7 +75,7 @@ async function verifyJws(values: JwsValues, key: KeyObject | Uint8Array, algorit
 }
 
 /** Decodes the payload. Returns undefined for POST-as-GET, whose payload is empty (RFC 8555 §6.3). */
-export function parseJwsPayload({ payload }: Pick<JwsValues, 'payload'>): Json | undefined {
+export function parseJwsPayload({ payload }: Pick<JwsRequestBody, 'payload'>): Json | undefined {
   return payload === '' ? undefined : decodeJsonPart('payload', payload);
 }
 
@@ -134,6 +134,6 @@ export const parseStoredJwk = (json: string): AcmeKey => parseJwk(JSON.parse(jso
 export const computeJwkThumbprint = (json: string): string => createHash('sha256').update(json).digest('base64url');
 
 /** Checks the HMAC of an external account binding (RFC 8555 §7.3.4) in constant time. */
-export async function hasValidEabMac(values: JwsValues, key: Uint8Array): Promise<boolean> {
+export async function hasValidEabMac(values: JwsRequestBody, key: Uint8Array): Promise<boolean> {
   return await verifyJws(values, key, 'HS256');
 }

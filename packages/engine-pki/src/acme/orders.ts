@@ -9,7 +9,7 @@ import { generateUuid } from '@lockstep/contract/uuid';
 import { formatIsoTime } from '../iso-time.ts';
 import { type RequestedNames, checkNames } from '../roles/name-rules.ts';
 import type { ResolvedRole } from '../roles/role-profile.ts';
-import type { AcmeResponse, AcmeRequest, AccountWithId } from './acme-request.ts';
+import type { AcmeResponse, AcmeRequest, StoredAcmeAccount } from './acme-request.ts';
 import { reserveOrderCapacity } from './capacity.ts';
 import type { AcmeDirectory } from './directory.ts';
 import type { AcmeFact } from './facts.ts';
@@ -18,7 +18,7 @@ import { identifiersPerOrderMax, orderLifetimeMs } from './limits.ts';
 import { AcmeProblem, formatProblemType } from './problem.ts';
 import { type AcmeAuthorization, acmeAuthorizationCodec, type AcmeOrder, acmeOrderCodec } from '../facts.generated.ts';
 
-export async function createOrder(request: AcmeRequest, { id: accountId }: AccountWithId): Promise<AcmeResponse> {
+export async function createOrder(request: AcmeRequest, { id: accountId }: StoredAcmeAccount): Promise<AcmeResponse> {
   const { call, directory, payload = {} } = request;
   if (payload['notBefore'] !== undefined || payload['notAfter'] !== undefined)
     throw new AcmeProblem(
@@ -126,7 +126,7 @@ export interface OrderWithStatus {
 }
 
 /** Loads an order of the account. Another account's order is reported as missing. */
-export function requireOrder({ call }: AcmeRequest, account: AccountWithId, id: string): OrderWithStatus {
+export function requireOrder({ call }: AcmeRequest, account: StoredAcmeAccount, id: string): OrderWithStatus {
   const stored = call.state.get(orderKey(id));
   const order = stored === undefined ? undefined : acmeOrderCodec.decode(stored);
   if (order?.accountId !== account.id) throw new AcmeProblem('malformed', 'there is no such order');
@@ -165,7 +165,7 @@ export function formatOrder({ url }: AcmeDirectory, { id, order, status }: Order
 
 export function readOrder(
   request: AcmeRequest,
-  account: AccountWithId,
+  account: StoredAcmeAccount,
   { order_id }: { readonly order_id: string },
 ): AcmeResponse {
   return { body: formatOrder(request.directory, requireOrder(request, account, order_id)) };
@@ -175,7 +175,7 @@ export interface AuthorizationPathParams {
   readonly auth_id: string;
 }
 
-export function requireAuthorization({ call }: AcmeRequest, account: AccountWithId, id: string): AcmeAuthorization {
+export function requireAuthorization({ call }: AcmeRequest, account: StoredAcmeAccount, id: string): AcmeAuthorization {
   const authorization = findAuthorization(call.state, id);
   if (authorization?.accountId !== account.id) throw new AcmeProblem('malformed', 'there is no such authorization');
   return authorization;
@@ -184,7 +184,7 @@ export function requireAuthorization({ call }: AcmeRequest, account: AccountWith
 /** Reads or deactivates an authorization. */
 export function updateAuthorization(
   request: AcmeRequest,
-  account: AccountWithId,
+  account: StoredAcmeAccount,
   { auth_id: id }: AuthorizationPathParams,
 ): AcmeResponse {
   const { call, directory, payload } = request;

@@ -7,11 +7,11 @@ import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { decideRevocation, buildRevocationFact } from '../revocation/revoke-certificate.ts';
 import { requireAccount, type AcmeResponse, type AcmeRequest, createSignedRequestHandler } from './acme-request.ts';
 import type { DirectoryPathParams } from './directory-path.ts';
-import { type AcmeKey, decodeBase64Url, type JwsValues, parseStoredJwk } from './jws.ts';
+import { type AcmeKey, decodeBase64Url, type JwsRequestBody, parseStoredJwk } from './jws.ts';
 import { certificateOwnerStorageKey } from './keys.ts';
 import { AcmeProblem } from './problem.ts';
 
-type Values = JwsValues & DirectoryPathParams;
+type Values = JwsRequestBody & DirectoryPathParams;
 
 /**
  * Revokes a certificate (RFC 8555 §7.6). The request must be signed by the ordering account or with the certificate's

@@ -7,14 +7,14 @@ import { updateAccount, changeAccountKey, listOrders, createAccount } from './ac
 import * as config from './acme-config.ts';
 import {
   createAccountSignedRequestHandler,
-  createUnsignedRequestHandler,
+  createUnsignedAcmeHandler,
   createJwkSignedRequestHandler,
   jwsFields,
 } from './acme-request.ts';
 import { type ChallengePathParams, acceptChallenge } from './challenges.ts';
 import { formatAcmeDirectory } from './directory.ts';
 import { finalizeOrder, type OrderPathParams, readOrderCertificate } from './finalize.ts';
-import type { JwsValues } from './jws.ts';
+import type { JwsRequestBody } from './jws.ts';
 import { type AuthorizationPathParams, updateAuthorization, createOrder, readOrder } from './orders.ts';
 import { readRenewalInfo, type RenewalPathParams } from './renewal-info.ts';
 import { revokeAcmeCertificate } from './revoke.ts';
@@ -22,7 +22,7 @@ import { revokeAcmeCertificate } from './revoke.ts';
 const route = createRouteFactory<PkiFact>();
 const id = (description: string): FieldSpec<string> => textField({ required: true, max: 256, description });
 
-type Signed<P> = P & JwsValues;
+type Signed<P> = P & JwsRequestBody;
 const order = { ...jwsFields, order_id: id('order ID') };
 const authorization = { ...jwsFields, auth_id: id('authorization ID') };
 const challenge = { ...authorization, challenge_type: id('http-01, dns-01 or tls-alpn-01') };
@@ -32,9 +32,9 @@ const orderPath = (rest: string) => {
 
 // biome-ignore format: a table, one row for each route
 const createDirectoryRoutes = (prefix: string, pathFields: Fields): readonly Route<PkiFact>[] => [
-  route({ operation: 'read', path: `${prefix}acme/directory`, summary: 'Read the ACME directory', fields: { ...pathFields }, isPublic: true, handle: createUnsignedRequestHandler((_, directory) => ({ body: formatAcmeDirectory(directory) })) }),
-  route({ operation: 'read', path: `${prefix}acme/new-nonce`, summary: 'Get a new nonce in the Replay-Nonce header', fields: { ...pathFields }, isPublic: true, handle: createUnsignedRequestHandler(() => ({})) }),
-  route({ operation: 'read', path: `${prefix}acme/renewal-info/:certificate_id`, summary: 'Read a certificate\'s suggested renewal window', fields: { ...pathFields, certificate_id: id('certificate identifier (RFC 9773)') }, isPublic: true, handle: createUnsignedRequestHandler<RenewalPathParams>(readRenewalInfo) }),
+  route({ operation: 'read', path: `${prefix}acme/directory`, summary: 'Read the ACME directory', fields: { ...pathFields }, isPublic: true, handle: createUnsignedAcmeHandler((_, directory) => ({ body: formatAcmeDirectory(directory) })) }),
+  route({ operation: 'read', path: `${prefix}acme/new-nonce`, summary: 'Get a new nonce in the Replay-Nonce header', fields: { ...pathFields }, isPublic: true, handle: createUnsignedAcmeHandler(() => ({})) }),
+  route({ operation: 'read', path: `${prefix}acme/renewal-info/:certificate_id`, summary: 'Read a certificate\'s suggested renewal window', fields: { ...pathFields, certificate_id: id('certificate identifier (RFC 9773)') }, isPublic: true, handle: createUnsignedAcmeHandler<RenewalPathParams>(readRenewalInfo) }),
   route({ operation: 'write', path: `${prefix}acme/new-account`, summary: 'Create an ACME account', fields: { ...pathFields, ...jwsFields }, isPublic: true, handle: createJwkSignedRequestHandler('new-account', createAccount) }),
   route({ operation: 'write', path: `${prefix}acme/account/:kid`, summary: 'Read, update or deactivate an ACME account', fields: { ...pathFields, ...jwsFields, kid: id('account ID') }, isPublic: true, handle: createAccountSignedRequestHandler(({ kid }: Signed<{ readonly kid: string }>) => `account/${kid}`, updateAccount) }),
   route({ operation: 'write', path: `${prefix}acme/account/:kid/orders`, summary: 'List an account\'s orders', fields: { ...pathFields, ...jwsFields, kid: id('account ID') }, isPublic: true, handle: createAccountSignedRequestHandler(({ kid }: Signed<{ readonly kid: string }>) => `account/${kid}/orders`, listOrders) }),

@@ -16,7 +16,7 @@ import {
   parseKeyType,
 } from '../certificates/issue-certificate.ts';
 import {
-  type OutputFormatValues,
+  type OutputFormatParams,
   outputFormatFields,
   rolePathFields,
   type RolePathParams,
@@ -28,7 +28,7 @@ import { buildRoleProfile } from '../roles/role-profile.ts';
 import { evaluateCelProgram } from './offload-program.ts';
 import { toLeafRequest, type ValidationOutput } from './validation-output.ts';
 
-interface CelIssueValues extends RolePathParams, OutputFormatValues {
+interface CelIssueValues extends RolePathParams, OutputFormatParams {
   readonly request: JsonObject;
 }
 export const celIssueFields: { readonly [K in keyof CelIssueValues]: FieldSpec<CelIssueValues[K]> } = {

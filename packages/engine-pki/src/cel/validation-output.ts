@@ -1,7 +1,7 @@
 // Converts a CEL program's output to a role and a certificate request.
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LeafRequest } from '../certificates/issue-certificate.ts';
-import type { ValidityValues } from '../certificates/issue-fields.ts';
+import type { ValidityParams } from '../certificates/issue-fields.ts';
 import { notBeforeBackdateSecondsDefault } from '../limits.ts';
 import { type Role, roleCodec } from '../facts.generated.ts';
 import { extKeyUsagesByNumber, keyUsagesByBit } from './messages.ts';
@@ -48,7 +48,7 @@ type UrlPart = 'Scheme' | 'Opaque' | 'Host' | 'Path' | 'RawQuery' | 'Fragment';
 
 export type CelLeafRequest = Omit<LeafRequest, 'publicKey' | 'key'> & {
   readonly role: Role;
-  readonly times: ValidityValues;
+  readonly times: ValidityParams;
 };
 
 /** Converts program output to a leaf certificate request. Throws if the template is missing or invalid. */

@@ -35,7 +35,7 @@ export function copyCsrExtensions(csr: VerifiedCsr, excluded: readonly Buffer[])
  *
  * @param replaced - OIDs of the extensions that the endpoint is documented to replace. They cause no warning.
  */
-export function getOmissionWarnings(
+export function getOmittedCsrFieldWarnings(
   csr: VerifiedCsr,
   certificate: Uint8Array,
   replaced: readonly Buffer[],
@@ -86,6 +86,6 @@ const listAlternativeNames = ({ names, ips, uris, others }: Names): readonly str
 ];
 
 /** Returns the otherNames of `requested` that the CSR lacks. */
-export function findAdditionalOtherNames(requested: RequestedNames, csr: VerifiedCsr): RequestedNames['others'] {
+export function findOtherNamesMissingFromCsr(requested: RequestedNames, csr: VerifiedCsr): RequestedNames['others'] {
   return requested.others.filter(({ oid, value }) => !csr.others.some((one) => one.oid === oid && one.value === value));
 }

@@ -9,10 +9,10 @@ import type { VerifiedCsr } from '@lockstep/x509/verify-csr';
 import { generateSerial } from '@lockstep/x509/serials';
 import {
   parseRequestedNames,
-  type OutputFormatValues,
+  type OutputFormatParams,
   type IssuerPathParams,
-  type IssueValues,
-  type ValidityValues,
+  type IssueParams,
+  type ValidityParams,
 } from './issue-fields.ts';
 import { certificateStorageKey } from '../keys.ts';
 import { signLeafCertificate } from './leaf.ts';
@@ -29,14 +29,14 @@ import { buildRevocationFact } from '../revocation/revoke-certificate.ts';
 import { type ResolvedRole, requireRole } from '../roles/role-profile.ts';
 import { resolveNameRules } from '../roles/templates.ts';
 import { computeLeafValidity, type Validity } from './validity.ts';
-import { getOmissionWarnings } from './csr-contents.ts';
+import { getOmittedCsrFieldWarnings } from './csr-contents.ts';
 
 /**
  * Generates a key and issues a certificate for it. The private key appears only in the reply. A retry with the same
  * idempotency key revokes the previous certificate in the same transaction, so one request never leaves two valid
  * certificates.
  */
-export async function issueCertificate(call: Call, values: IssueValues): Promise<Decision<PkiFact>> {
+export async function issueCertificate(call: Call, values: IssueParams): Promise<Decision<PkiFact>> {
   const role = requireRole(call.state, values.role);
   const { spec, warnings } = selectKeySpec(role.profile.role, values);
   const key = await generateKey(call, spec);
@@ -54,7 +54,7 @@ export async function issueCertificate(call: Call, values: IssueValues): Promise
 }
 
 /** Returns the role's key type and size. If the role allows any type, uses the request's, which defaults to P-256. */
-function selectKeySpec(role: Role, values: IssueValues): { spec: KeySpec; warnings: readonly string[] } {
+function selectKeySpec(role: Role, values: IssueParams): { spec: KeySpec; warnings: readonly string[] } {
   if (role.key_type === 'any')
     return { spec: resolveKeySpec(parseKeyType(values.key_type), values.key_bits), warnings: [] };
   const isIgnored =
@@ -94,7 +94,7 @@ export interface LeafRequest {
 const roleControlledExtensions = [oids.subjectAltName, oids.keyUsage, oids.extendedKeyUsage, oids.basicConstraints];
 
 /** Requested validity, output format and issuer. */
-type LeafOptions = ValidityValues & OutputFormatValues & IssuerPathParams;
+type LeafOptions = ValidityParams & OutputFormatParams & IssuerPathParams;
 
 /**
  * Validates a request against its role and signs the certificate. Returns the facts to record and the reply. Shared by
@@ -133,7 +133,7 @@ export function decideLeafIssuance(
     serial: serialBytes,
   });
   const omissions =
-    request.csr === undefined ? [] : getOmissionWarnings(request.csr, certificate, roleControlledExtensions);
+    request.csr === undefined ? [] : getOmittedCsrFieldWarnings(request.csr, certificate, roleControlledExtensions);
   return buildIssuanceDecision(
     {
       certificate,
@@ -169,7 +169,7 @@ export interface SignedLeaf {
   readonly expects: readonly Expectation[];
 }
 
-export function buildIssuanceDecision(leaf: SignedLeaf, request: OutputFormatValues): Decision<PkiFact> {
+export function buildIssuanceDecision(leaf: SignedLeaf, request: OutputFormatParams): Decision<PkiFact> {
   const { certificate, serial, signer, validity, role, names } = leaf;
   const { warnings, notAfterMs } = validity;
   const data = formatIssuance(

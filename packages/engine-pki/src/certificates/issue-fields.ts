@@ -17,7 +17,7 @@ import { canonicalizeIp, canonicalizeName } from '../canonical-forms.ts';
 const list = (description: string): FieldSpec<readonly string[]> => listField({ default: [], description });
 const text = (max: number, description: string): FieldSpec<string | undefined> => textField({ max, description });
 
-export interface CertificateNameValues {
+export interface CertificateNameParams {
   readonly common_name: string | undefined;
   readonly alt_names: readonly string[];
   readonly ip_sans: readonly string[];
@@ -26,7 +26,7 @@ export interface CertificateNameValues {
   readonly exclude_cn_from_sans: boolean;
 }
 export const certificateNameFields: {
-  readonly [K in keyof CertificateNameValues]: FieldSpec<CertificateNameValues[K]>;
+  readonly [K in keyof CertificateNameParams]: FieldSpec<CertificateNameParams[K]>;
 } = {
   common_name: withCanonicalForm(text(512, "the subject's common name"), canonicalizeName),
   alt_names: withCanonicalForm(list('hostnames, wildcards and email addresses'), canonicalizeName),
@@ -39,23 +39,23 @@ export const certificateNameFields: {
   }),
 };
 
-export interface ValidityValues {
+export interface ValidityParams {
   readonly ttl: number | undefined;
   readonly not_after: string | undefined;
   readonly not_before: string | undefined;
 }
-export const validityFields: { readonly [K in keyof ValidityValues]: FieldSpec<ValidityValues[K]> } = {
+export const validityFields: { readonly [K in keyof ValidityParams]: FieldSpec<ValidityParams[K]> } = {
   ttl: durationField({ description: 'validity period, starting now' }),
   not_after: text(64, 'expiry time (RFC 3339), as an alternative to ttl'),
   not_before: text(64, 'start of the validity period (RFC 3339), if the role allows it'),
 };
 
-export interface OutputFormatValues {
+export interface OutputFormatParams {
   readonly format: string;
   readonly private_key_format: string;
   readonly remove_roots_from_chain: boolean;
 }
-export const outputFormatFields: { readonly [K in keyof OutputFormatValues]: FieldSpec<OutputFormatValues[K]> } = {
+export const outputFormatFields: { readonly [K in keyof OutputFormatParams]: FieldSpec<OutputFormatParams[K]> } = {
   format: textField({
     default: 'pem',
     oneOf: ['pem', 'der', 'pem_bundle'],
@@ -91,17 +91,17 @@ export const issuerPathFields: { readonly issuer_ref: FieldSpec<string> } = {
   }),
 };
 
-export interface SubjectValues {
+export interface SubjectParams {
   readonly serial_number: string | undefined;
   readonly user_ids: readonly string[];
 }
-export const subjectFields: { readonly [K in keyof SubjectValues]: FieldSpec<SubjectValues[K]> } = {
+export const subjectFields: { readonly [K in keyof SubjectParams]: FieldSpec<SubjectParams[K]> } = {
   serial_number: text(64, "the subject's serialNumber attribute, not the certificate's serial"),
   user_ids: list("the subject's userId attributes"),
 };
 
 /** Fields of a leaf certificate request, excluding the key. */
-type LeafFieldValues = CertificateNameValues & ValidityValues & OutputFormatValues & RolePathParams & SubjectValues;
+type LeafFieldValues = CertificateNameParams & ValidityParams & OutputFormatParams & RolePathParams & SubjectParams;
 const leafFields: { readonly [K in keyof LeafFieldValues]: FieldSpec<LeafFieldValues[K]> } = {
   ...certificateNameFields,
   ...validityFields,
@@ -116,7 +116,7 @@ interface IssueKeyValues {
   readonly pkcs12_password: string;
 }
 type IssueFieldValues = LeafFieldValues & IssueKeyValues;
-export type IssueValues = IssueFieldValues & IssuerPathParams;
+export type IssueParams = IssueFieldValues & IssuerPathParams;
 export const issueFields: { readonly [K in keyof IssueFieldValues]: FieldSpec<IssueFieldValues[K]> } = {
   ...leafFields,
   key_type: textField({
@@ -137,13 +137,13 @@ export const issueFields: { readonly [K in keyof IssueFieldValues]: FieldSpec<Is
 };
 
 type SignFieldValues = LeafFieldValues & { readonly csr: string };
-export type SignValues = SignFieldValues & IssuerPathParams;
+export type SignParams = SignFieldValues & IssuerPathParams;
 export const signFields: { readonly [K in keyof SignFieldValues]: FieldSpec<SignFieldValues[K]> } = {
   ...leafFields,
   csr: textField({ default: '', max: csrPemLengthMax, description: 'PEM-encoded CSR (PKCS #10)' }),
 };
 
-export function parseRequestedNames(values: CertificateNameValues): RequestedNames {
+export function parseRequestedNames(values: CertificateNameParams): RequestedNames {
   return {
     commonName: values.common_name,
     names: values.alt_names,

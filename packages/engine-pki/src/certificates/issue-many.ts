@@ -12,10 +12,10 @@ import { signCsr } from './sign-csr.ts';
 
 type BatchItem = { readonly [name: string]: unknown };
 
-export interface BatchIssuanceValues extends RolePathParams {
+export interface BatchIssuanceParams extends RolePathParams {
   readonly requests: readonly BatchItem[];
 }
-export const batchIssuanceFields: { readonly [K in keyof BatchIssuanceValues]: FieldSpec<BatchIssuanceValues[K]> } = {
+export const batchIssuanceFields: { readonly [K in keyof BatchIssuanceParams]: FieldSpec<BatchIssuanceParams[K]> } = {
   ...rolePathFields,
   requests: {
     type: 'list',
@@ -35,7 +35,7 @@ export const batchIssuanceFields: { readonly [K in keyof BatchIssuanceValues]: F
 /** Issues a certificate for each item. A rejected item gets an error in its result and does not affect the others. */
 export async function issueMany(
   call: Call,
-  values: BatchIssuanceValues & IssuerPathParams,
+  values: BatchIssuanceParams & IssuerPathParams,
 ): Promise<Decision<PkiFact>> {
   // On a retry, the previous attempt's certificates are revoked once for the whole batch, below. Clear `supersedes` so
   // that each item does not revoke them again.
@@ -46,7 +46,7 @@ export async function issueMany(
   return { ...decision, facts: [...revokeSupersededCertificates(call), ...(decision.facts ?? [])] };
 }
 
-export async function signMany(call: Call, values: BatchIssuanceValues & IssuerPathParams): Promise<Decision<PkiFact>> {
+export async function signMany(call: Call, values: BatchIssuanceParams & IssuerPathParams): Promise<Decision<PkiFact>> {
   return await runBatch(values, signFields, (fields) => signCsr(call, { ...fields, ...pickIssuerRef(values) }));
 }
 
@@ -54,7 +54,7 @@ const pickIssuerRef = ({ issuer_ref }: IssuerPathParams): IssuerPathParams =>
   issuer_ref === undefined ? {} : { issuer_ref };
 
 async function runBatch<S extends Fields>(
-  { requests, role }: BatchIssuanceValues,
+  { requests, role }: BatchIssuanceParams,
   specs: S,
   decide: (fields: FieldValues<S>) => Decision<PkiFact> | Promise<Decision<PkiFact>>,
 ): Promise<Decision<PkiFact>> {

@@ -4,7 +4,7 @@ import type { KeyPair } from '@lockstep/x509/generate-key';
 import { encodePkcs12KeyStore } from '@lockstep/x509/pkcs12';
 import { encodePem } from '@lockstep/x509/pem';
 import { formatSerial } from '@lockstep/x509/serials';
-import type { OutputFormatValues } from './issue-fields.ts';
+import type { OutputFormatParams } from './issue-fields.ts';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 
 export interface IssuanceResult {
@@ -25,7 +25,7 @@ export interface Pkcs12Options {
   readonly salt: Uint8Array;
 }
 
-export function formatIssuance(issuance: IssuanceResult, options: OutputFormatValues): JsonObject {
+export function formatIssuance(issuance: IssuanceResult, options: OutputFormatParams): JsonObject {
   const { issuer, certificate } = issuance;
   const links = options.remove_roots_from_chain ? issuer.chain.filter((link) => !link.isRoot) : issuer.chain;
   const key = issuance.key === undefined ? undefined : selectKeyEncoding(issuance.key, options);
@@ -64,7 +64,7 @@ function buildPkcs12Field({ certificate, issuer, key, keyStore }: IssuanceResult
 
 function selectKeyEncoding(
   key: KeyPair,
-  options: OutputFormatValues,
+  options: OutputFormatParams,
 ): { readonly label: string; readonly der: Buffer } {
   return options.private_key_format === 'pkcs8' ? { label: 'PRIVATE KEY', der: key.pkcs8 } : key.traditional;
 }

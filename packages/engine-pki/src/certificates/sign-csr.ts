@@ -4,14 +4,14 @@ import { rsaBitsMin } from '@lockstep/x509/limits';
 import type { KeyType, PublicKey } from '@lockstep/x509/public-key';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { decideLeafIssuance } from './issue-certificate.ts';
-import { parseRequestedNames, type SignValues } from './issue-fields.ts';
+import { parseRequestedNames, type SignParams } from './issue-fields.ts';
 import type { RequestedNames } from '../roles/name-rules.ts';
 import type { PkiFact, Role } from '../facts.generated.ts';
 import { requireRole } from '../roles/role-profile.ts';
-import { findAdditionalOtherNames, getIgnoredNameWarnings } from './csr-contents.ts';
+import { findOtherNamesMissingFromCsr, getIgnoredNameWarnings } from './csr-contents.ts';
 
 /** Signs a CSR. The role determines whether names come from the CSR or from the request fields. */
-export function signCsr(call: Call, values: SignValues): Decision<PkiFact> {
+export function signCsr(call: Call, values: SignParams): Decision<PkiFact> {
   const found = requireRole(call.state, values.role);
   const { role } = found.profile;
   const csr = attributeToField('csr', () => verifyCsr(values.csr));
@@ -56,7 +56,7 @@ function selectNames(csr: VerifiedCsr, role: Role, requested: RequestedNames): R
     names: alternatives.names,
     ips: alternatives.ips,
     uris: alternatives.uris,
-    others: role.use_csr_sans ? [...csr.others, ...findAdditionalOtherNames(requested, csr)] : requested.others,
+    others: role.use_csr_sans ? [...csr.others, ...findOtherNamesMissingFromCsr(requested, csr)] : requested.others,
     excludesCommonName: requested.excludesCommonName,
   };
 }

@@ -19,28 +19,28 @@ import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
 import { requireRole, buildRoleProfile } from '../roles/role-profile.ts';
 import { buildIssuanceDecision } from './issue-certificate.ts';
 import {
-  type CertificateNameValues,
+  type CertificateNameParams,
   certificateNameFields,
   parseRequestedNames,
-  type SubjectValues,
+  type SubjectParams,
   subjectFields,
-  type OutputFormatValues,
+  type OutputFormatParams,
   outputFormatFields,
   type IssuerPathParams,
   type RolePathParams,
-  type ValidityValues,
+  type ValidityParams,
   validityFields,
 } from './issue-fields.ts';
 import { computeLeafValidity } from './validity.ts';
 import { canonicalizeKeyUsage } from '../canonical-forms.ts';
 import {
   copyCsrExtensions,
-  findAdditionalOtherNames,
+  findOtherNamesMissingFromCsr,
   getIgnoredNameWarnings,
-  getOmissionWarnings,
+  getOmittedCsrFieldWarnings,
 } from './csr-contents.ts';
 
-export interface SignVerbatimValues extends CertificateNameValues, SubjectValues, ValidityValues, OutputFormatValues {
+export interface SignVerbatimParams extends CertificateNameParams, SubjectParams, ValidityParams, OutputFormatParams {
   readonly csr: string;
   readonly key_usage: readonly string[];
   readonly ext_key_usage: readonly string[];
@@ -49,7 +49,7 @@ export interface SignVerbatimValues extends CertificateNameValues, SubjectValues
   readonly use_pss: boolean;
   readonly basic_constraints_valid_for_non_ca: boolean;
 }
-export const signVerbatimFields: { readonly [K in keyof SignVerbatimValues]: FieldSpec<SignVerbatimValues[K]> } = {
+export const signVerbatimFields: { readonly [K in keyof SignVerbatimParams]: FieldSpec<SignVerbatimParams[K]> } = {
   // Accept the name fields, because clients such as cert-manager repeat the CSR's names in them.
   ...certificateNameFields,
   ...subjectFields,
@@ -82,7 +82,7 @@ export const signVerbatimFields: { readonly [K in keyof SignVerbatimValues]: Fie
  */
 export function signVerbatim(
   call: Call,
-  values: SignVerbatimValues & Partial<RolePathParams> & IssuerPathParams,
+  values: SignVerbatimParams & Partial<RolePathParams> & IssuerPathParams,
 ): Decision<PkiFact> {
   checkSignatureBits(values);
   const found = values.role === undefined ? undefined : requireRole(call.state, values.role);
@@ -133,23 +133,23 @@ export function signVerbatim(
 
 const constraintsIgnored = 'specified CSR contained a Basic Constraints extension that was ignored during issuance';
 
-function getWarnings(csr: VerifiedCsr, values: SignVerbatimValues, certificate: Buffer): readonly string[] {
+function getWarnings(csr: VerifiedCsr, values: SignVerbatimParams, certificate: Buffer): readonly string[] {
   return [
     ...(csr.extensions.some(({ id }) => oids.basicConstraints.equals(id)) ? [constraintsIgnored] : []),
-    ...getOmissionWarnings(csr, certificate, [oids.basicConstraints]),
+    ...getOmittedCsrFieldWarnings(csr, certificate, [oids.basicConstraints]),
     ...getIgnoredNameWarnings(parseRequestedNames(values), csr, 'sign-verbatim takes names from the CSR'),
   ];
 }
 
 /** Rejects request fields that would add subject attributes or otherName SANs that the CSR does not have. */
-function rejectAdditions(csr: VerifiedCsr, values: SignVerbatimValues): void {
+function rejectAdditions(csr: VerifiedCsr, values: SignVerbatimParams): void {
   const rule = 'must match the CSR, which sign-verbatim does not change; add the value to the CSR';
-  if (findAdditionalOtherNames(parseRequestedNames(values), csr).length > 0) throw fieldError('other_sans', rule);
+  if (findOtherNamesMissingFromCsr(parseRequestedNames(values), csr).length > 0) throw fieldError('other_sans', rule);
   if (values.user_ids.some((id) => !csr.userIds.includes(id))) throw fieldError('user_ids', rule);
   if (![undefined, '', csr.serialNumber].includes(values.serial_number)) throw fieldError('serial_number', rule);
 }
 
-function buildVerbatimRole(role: Role | undefined, values: SignVerbatimValues): Role {
+function buildVerbatimRole(role: Role | undefined, values: SignVerbatimParams): Role {
   const from = role ?? {
     ...roleCodec.initial,
     issuer_ref: 'default',

@@ -6,7 +6,7 @@ import { formatIsoTime } from '../iso-time.ts';
 import { certificateTimeMsMax } from '../limits.ts';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 import type { Role } from '../facts.generated.ts';
-import type { ValidityValues } from './issue-fields.ts';
+import type { ValidityParams } from './issue-fields.ts';
 
 export interface Validity {
   readonly notBeforeMs: number;
@@ -100,7 +100,7 @@ interface TtlLimits {
 /** Computes a root CA's validity. Only the mount limits its TTL. */
 export function computeRootValidity(
   call: ValidityContext,
-  values: ValidityValues & { readonly not_before_duration: number },
+  values: ValidityParams & { readonly not_before_duration: number },
 ): Validity {
   const limits = { ...getMountDefault(call), maxSeconds: call.mount.maxLeaseTtlSeconds };
   const { not_before: notBefore, not_after: notAfter, ttl } = values;
@@ -113,7 +113,7 @@ export function computeRootValidity(
 export function computeIntermediateValidity(
   call: ValidityContext,
   issuer: ParsedIssuer,
-  values: ValidityValues & { readonly not_before_duration: number },
+  values: ValidityParams & { readonly not_before_duration: number },
 ): Validity {
   const validity = computeRootValidity(call, values);
   const issuerEndMs = issuer.certificate.notAfterMs;

@@ -18,7 +18,7 @@ import { issuerNameIndexKey, urlsConfigKey } from '../keys.ts';
 import { roleCodec } from '../facts.generated.ts';
 import { type ValidatedNames, checkNames, parseNameRules } from '../roles/name-rules.ts';
 import { checkResourceName } from '../roles/resource-name.ts';
-import type { CaSubjectValues, CaConstraintValues } from './ca-fields.ts';
+import type { CaSubjectParams, CaConstraintParams } from './ca-fields.ts';
 import { buildNameConstraints } from './ca-fields.ts';
 
 /** Rules that allow any name. CA creation is restricted by ACL policies instead. */
@@ -37,7 +37,7 @@ export interface CaNames {
   readonly names: ValidatedNames;
 }
 
-export function buildCaSubjectAndSans(values: CaSubjectValues): CaNames {
+export function buildCaSubjectAndSans(values: CaSubjectParams): CaNames {
   const names = checkNames(parseRequestedNames(values), anyNameRules);
   const subject = buildSubjectName(encodeOrganisationAttributes(values), {
     commonName: names.commonName,
@@ -49,7 +49,7 @@ export function buildCaSubjectAndSans(values: CaSubjectValues): CaNames {
 
 /** Builds a CA certificate's extensions, except those that refer to its issuer. */
 export function buildCaExtensions(
-  values: CaConstraintValues,
+  values: CaConstraintParams,
   keyId: Uint8Array,
   { subject, names: { alternatives } }: CaNames,
 ): readonly Der[] {

@@ -16,11 +16,11 @@ import { signatureBitsAllowed } from '@lockstep/x509/sign-der';
 import type { SubjectOrganisation } from '@lockstep/x509/subject';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import {
-  type OutputFormatValues,
+  type OutputFormatParams,
   outputFormatFields,
-  type CertificateNameValues,
+  type CertificateNameParams,
   certificateNameFields,
-  type ValidityValues,
+  type ValidityParams,
   validityFields,
 } from '../certificates/issue-fields.ts';
 import { resourceNameLengthMax, notBeforeBackdateSecondsDefault } from '../limits.ts';
@@ -31,12 +31,12 @@ const name = (description: string): FieldSpec<string> =>
   textField({ default: '', max: resourceNameLengthMax, description });
 
 /** Subject and signature parameters common to all CA requests. */
-export interface CaSubjectValues extends CertificateNameValues, OutputFormatValues, SubjectOrganisation {
+export interface CaSubjectParams extends CertificateNameParams, OutputFormatParams, SubjectOrganisation {
   readonly serial_number: string;
   readonly signature_bits: number;
   readonly use_pss: boolean;
 }
-const subjectFields: { readonly [K in keyof CaSubjectValues]: FieldSpec<CaSubjectValues[K]> } = {
+const subjectFields: { readonly [K in keyof CaSubjectParams]: FieldSpec<CaSubjectParams[K]> } = {
   ...certificateNameFields,
   ...outputFormatFields,
   signature_bits: integerField({ default: 0, max: 512, description: 'SHA-2 variant for RSA: 256, 384 or 512' }),
@@ -51,14 +51,14 @@ const subjectFields: { readonly [K in keyof CaSubjectValues]: FieldSpec<CaSubjec
   postal_code: list('postal codes of the subject'),
 };
 
-export interface CaKeyValues {
+export interface CaKeyParams {
   readonly exported: string;
   readonly key_name: string;
   readonly key_ref: string;
   readonly key_type: string;
   readonly key_bits: number;
 }
-export const caKeyFields: { readonly [K in keyof CaKeyValues]: FieldSpec<CaKeyValues[K]> } = {
+export const caKeyFields: { readonly [K in keyof CaKeyParams]: FieldSpec<CaKeyParams[K]> } = {
   exported: textField({
     required: true,
     oneOf: ['internal', 'exported', 'existing', 'kms'],
@@ -79,7 +79,7 @@ export const caKeyFields: { readonly [K in keyof CaKeyValues]: FieldSpec<CaKeyVa
 };
 
 /** Validity, usage and constraint parameters for root and intermediate CA certificates. */
-export interface CaConstraintValues extends ValidityValues {
+export interface CaConstraintParams extends ValidityParams {
   readonly issuer_name: string;
   readonly max_path_length: number;
   readonly permitted_dns_domains: readonly string[];
@@ -95,7 +95,7 @@ export interface CaConstraintValues extends ValidityValues {
   readonly ext_key_usage: readonly string[];
   readonly ext_key_usage_oids: readonly string[];
 }
-const constraintFields: { readonly [K in keyof CaConstraintValues]: FieldSpec<CaConstraintValues[K]> } = {
+const constraintFields: { readonly [K in keyof CaConstraintParams]: FieldSpec<CaConstraintParams[K]> } = {
   ...validityFields,
   issuer_name: name('a name for the issuer'),
   max_path_length: integerField({
@@ -121,21 +121,21 @@ const constraintFields: { readonly [K in keyof CaConstraintValues]: FieldSpec<Ca
   ext_key_usage_oids: list('extended key usages by object identifier'),
 };
 
-export type GenerateRootValues = CaSubjectValues & CaKeyValues & CaConstraintValues;
-export const generateRootFields: { readonly [K in keyof GenerateRootValues]: FieldSpec<GenerateRootValues[K]> } = {
+export type GenerateRootParams = CaSubjectParams & CaKeyParams & CaConstraintParams;
+export const generateRootFields: { readonly [K in keyof GenerateRootParams]: FieldSpec<GenerateRootParams[K]> } = {
   ...subjectFields,
   ...caKeyFields,
   ...constraintFields,
 };
 
-export interface GenerateIntermediateValues extends CaSubjectValues, CaKeyValues, ValidityValues {
+export interface GenerateIntermediateParams extends CaSubjectParams, CaKeyParams, ValidityParams {
   readonly add_basic_constraints: boolean;
   readonly key_usage: readonly string[];
   readonly not_before_duration: number | undefined;
 }
 const setBySigner = 'has no effect, as in Vault: the CA that signs the CSR sets the validity period';
 export const generateIntermediateFields: {
-  readonly [K in keyof GenerateIntermediateValues]: FieldSpec<GenerateIntermediateValues[K]>;
+  readonly [K in keyof GenerateIntermediateParams]: FieldSpec<GenerateIntermediateParams[K]>;
 } = {
   ...subjectFields,
   ...caKeyFields,
@@ -150,12 +150,12 @@ export const generateIntermediateFields: {
   }),
 };
 
-export type CaCertificateValues = CaSubjectValues & CaConstraintValues;
+export type CaCertificateParams = CaSubjectParams & CaConstraintParams;
 export const caCertificateFields: {
-  readonly [K in keyof CaCertificateValues]: FieldSpec<CaCertificateValues[K]>;
+  readonly [K in keyof CaCertificateParams]: FieldSpec<CaCertificateParams[K]>;
 } = { ...subjectFields, ...constraintFields };
 
-export function checkSignatureBits(values: Pick<CaSubjectValues, 'signature_bits'>): void {
+export function checkSignatureBits(values: Pick<CaSubjectParams, 'signature_bits'>): void {
   if (!signatureBitsAllowed.includes(values.signature_bits))
     throw new LockstepError('invalid-input', 'signature_bits must be 0, 256, 384 or 512');
 }
@@ -164,7 +164,7 @@ export function checkSignatureBits(values: Pick<CaSubjectValues, 'signature_bits
  * Builds the name constraints extension, or returns undefined if none is requested. Throws on an invalid domain,
  * mailbox or network.
  */
-export function buildNameConstraints(values: CaConstraintValues): Der | undefined {
+export function buildNameConstraints(values: CaConstraintParams): Der | undefined {
   const part = (kind: 'permitted' | 'excluded'): NameConstraints => ({
     dns: parseDomains(`${kind}_dns_domains`, values[`${kind}_dns_domains`]),
     emails: values[`${kind}_email_addresses`].map((text) => parseMailbox(`${kind}_email_addresses`, text)),

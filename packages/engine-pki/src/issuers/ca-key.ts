@@ -10,12 +10,12 @@ import { type SigningKey, loadSigningKey } from '@lockstep/x509/sign-der';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { decodeStoredId } from '../apply.ts';
 import { parseKeyType } from '../certificates/issue-certificate.ts';
-import type { OutputFormatValues } from '../certificates/issue-fields.ts';
+import type { OutputFormatParams } from '../certificates/issue-fields.ts';
 import { caKeyStorageKey, caKeyPrefix, defaultKeyIdStorageKey } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
 import { type CaKey, caKeyCodec, type PkiFact } from '../facts.generated.ts';
 import { checkResourceName } from '../roles/resource-name.ts';
-import type { CaKeyValues } from './ca-fields.ts';
+import type { CaKeyParams } from './ca-fields.ts';
 import { findIssuer } from './load-issuer.ts';
 
 export interface ResolvedCaKey {
@@ -30,14 +30,14 @@ export interface ResolvedCaKey {
   readonly expects: readonly Expectation[];
 }
 
-export async function resolveCaKey(call: Call, values: CaKeyValues): Promise<ResolvedCaKey> {
+export async function resolveCaKey(call: Call, values: CaKeyParams): Promise<ResolvedCaKey> {
   if (values.exported === 'kms')
     throw new LockstepError('invalid-input', 'keys in a KMS are not supported: use internal, exported or existing');
   if (values.exported === 'existing') return useExistingKey(call.state, await requireCaKey(call.state, values.key_ref));
   return await createCaKey(call, values);
 }
 
-export async function createCaKey(call: Call, values: Omit<CaKeyValues, 'key_ref'>): Promise<ResolvedCaKey> {
+export async function createCaKey(call: Call, values: Omit<CaKeyParams, 'key_ref'>): Promise<ResolvedCaKey> {
   const { key_name: name } = values;
   await checkKeyName(call.state, name);
   const spec = resolveKeySpec(parseKeyType(values.key_type), values.key_bits);
@@ -112,7 +112,7 @@ export async function checkKeyName(state: ReadableState, name: string): Promise<
 /** Encodes a private key in the requested response format. */
 export function formatPrivateKey(
   key: KeyPair,
-  options: Pick<OutputFormatValues, 'format' | 'private_key_format'>,
+  options: Pick<OutputFormatParams, 'format' | 'private_key_format'>,
 ): string {
   const form = options.private_key_format === 'pkcs8' ? { label: 'PRIVATE KEY', der: key.pkcs8 } : key.traditional;
   return options.format === 'der' ? form.der.toString('base64') : encodePem(form.label, form.der);

@@ -8,7 +8,7 @@ import { resourceNameLengthMax } from '../limits.ts';
 import { requireRole } from '../roles/role-profile.ts';
 import { findIssuer } from './load-issuer.ts';
 
-export const expectedIssuerFields: { readonly issuer_ref: FieldSpec<string> } = {
+export const issuerPreconditionFields: { readonly issuer_ref: FieldSpec<string> } = {
   issuer_ref: textField({
     default: 'default',
     max: resourceNameLengthMax,
@@ -20,7 +20,7 @@ export const expectedIssuerFields: { readonly issuer_ref: FieldSpec<string> } = 
  * Wraps a handler so that it rejects an `issuer_ref` in the body that differs from the role's issuer or the default
  * issuer.
  */
-export function withExpectedIssuer<V extends IssuerPathParams & Partial<RolePathParams>, R>(
+export function withIssuerPrecondition<V extends IssuerPathParams & Partial<RolePathParams>, R>(
   handle: (call: Call, values: V) => R,
 ): (call: Call, values: V) => R {
   return (call, values) => {

@@ -10,14 +10,14 @@ import type { PkiFact } from '../facts.generated.ts';
 import { issuersPerMountMax } from '../limits.ts';
 import { loadIssuersAndKeys, checkIssuerAndKeyLimit } from './issuer-chains.ts';
 import { buildCaSubjectAndSans, getAiaWarnings, buildReplyWithWarnings } from './ca-certificate.ts';
-import { type GenerateIntermediateValues, generateIntermediateFields, checkSignatureBits } from './ca-fields.ts';
+import { type GenerateIntermediateParams, generateIntermediateFields, checkSignatureBits } from './ca-fields.ts';
 import { resolveCaKey, formatPrivateKey } from './ca-key.ts';
 
 /**
  * Generates a CSR (PKCS #10) for an intermediate CA and stores its key. After the parent CA signs the CSR,
  * `intermediate/set-signed` imports the certificate.
  */
-export async function generateIntermediate(call: Call, values: GenerateIntermediateValues): Promise<Decision<PkiFact>> {
+export async function generateIntermediate(call: Call, values: GenerateIntermediateParams): Promise<Decision<PkiFact>> {
   checkSignatureBits(values);
   const { subject, names } = buildCaSubjectAndSans(values);
   const existing = await loadIssuersAndKeys(call.state);
@@ -58,12 +58,12 @@ function getValidityWarnings({
   not_after,
   not_before,
   not_before_duration,
-}: GenerateIntermediateValues): readonly string[] {
+}: GenerateIntermediateParams): readonly string[] {
   if (![ttl, not_after, not_before, not_before_duration].some(Boolean)) return [];
   return ['a CSR has no validity period: set it when the parent CA signs the CSR'];
 }
 
-type CrossSignValues = Omit<GenerateIntermediateValues, 'exported'>;
+type CrossSignValues = Omit<GenerateIntermediateParams, 'exported'>;
 const { exported: _, ...withoutKind } = generateIntermediateFields;
 export const crossSignFields: { readonly [K in keyof CrossSignValues]: FieldSpec<CrossSignValues[K]> } = withoutKind;
 

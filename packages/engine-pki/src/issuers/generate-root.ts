@@ -9,7 +9,7 @@ import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { computeRootValidity } from '../certificates/validity.ts';
-import { defaultIssuerStorageKey, followLatestIssuerStorageKey } from '../keys.ts';
+import { defaultIssuerStorageKey, defaultFollowsLatestIssuerStorageKey } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
 import { type Issuer, issuerCodec, type PkiFact } from '../facts.generated.ts';
 import { loadIssuersAndKeys, buildIssuerChangeFacts, checkIssuerAndKeyLimit } from './issuer-chains.ts';
@@ -21,14 +21,14 @@ import {
   buildReplyWithWarnings,
   getAiaWarnings,
 } from './ca-certificate.ts';
-import { checkSignatureBits, type GenerateRootValues } from './ca-fields.ts';
+import { checkSignatureBits, type GenerateRootParams } from './ca-fields.ts';
 import { type ResolvedCaKey, resolveCaKey, formatPrivateKey } from './ca-key.ts';
 
 /**
  * Generates a self-signed root CA. A mount's first root becomes its default issuer. The private key is stored
  * encrypted, and is returned only for `exported`.
  */
-export async function generateRoot(call: Call, values: GenerateRootValues): Promise<Decision<PkiFact>> {
+export async function generateRoot(call: Call, values: GenerateRootParams): Promise<Decision<PkiFact>> {
   checkSignatureBits(values);
   const nameExpects = reserveIssuerName(call.state, values.issuer_name);
   const caNames = buildCaSubjectAndSans(values);
@@ -74,7 +74,7 @@ export async function generateRoot(call: Call, values: GenerateRootValues): Prom
 }
 
 /** Generates a successor root, named `next` unless the request gives a name. */
-export async function rotateRoot(call: Call, values: GenerateRootValues): Promise<Decision<PkiFact>> {
+export async function rotateRoot(call: Call, values: GenerateRootParams): Promise<Decision<PkiFact>> {
   return await generateRoot(call, { ...values, issuer_name: values.issuer_name === '' ? 'next' : values.issuer_name });
 }
 
@@ -84,7 +84,8 @@ export async function rotateRoot(call: Call, values: GenerateRootValues): Promis
  */
 export function buildSetDefaultIssuerFacts(call: Pick<Call, 'state'>, issuerId: string): readonly PkiFact[] {
   const keepsDefault =
-    call.state.get(defaultIssuerStorageKey) !== undefined && call.state.get(followLatestIssuerStorageKey) === undefined;
+    call.state.get(defaultIssuerStorageKey) !== undefined &&
+    call.state.get(defaultFollowsLatestIssuerStorageKey) === undefined;
   return keepsDefault ? [] : [{ type: 'defaultIssuerSet', issuerId }];
 }
 
@@ -101,7 +102,7 @@ interface RootParams {
 }
 
 function signRootCertificate(
-  values: GenerateRootValues,
+  values: GenerateRootParams,
   { caNames, key, serialBytes, notBeforeMs, notAfterMs }: RootParams,
 ): Buffer {
   const { subject } = caNames;
@@ -124,7 +125,7 @@ function signRootCertificate(
 function formatCertificate(
   certificate: Buffer,
   key: ResolvedCaKey,
-  values: GenerateRootValues,
+  values: GenerateRootParams,
 ): { readonly [name: string]: string } {
   const text = values.format === 'der' ? certificate.toString('base64') : encodePem('CERTIFICATE', certificate);
   if (key.exportedKey === undefined) return { certificate: text, issuing_ca: text };

@@ -23,11 +23,11 @@ import { getAiaWarnings, buildReplyWithWarnings } from './ca-certificate.ts';
 import { checkKeyName } from './ca-key.ts';
 import { buildSetDefaultIssuerFacts, createIssuerRecord } from './generate-root.ts';
 
-export interface PemBundleValues {
+export interface PemBundleParams {
   readonly pem_bundle: string;
   readonly certificate: string;
 }
-export const pemBundleFields: { readonly [K in keyof PemBundleValues]: FieldSpec<PemBundleValues[K]> } = {
+export const pemBundleFields: { readonly [K in keyof PemBundleParams]: FieldSpec<PemBundleParams[K]> } = {
   pem_bundle: textField({ default: '', max: pemBundleLengthMax, description: 'certificates and private keys in PEM' }),
   certificate: aliasField(
     'pem_bundle',
@@ -36,7 +36,7 @@ export const pemBundleFields: { readonly [K in keyof PemBundleValues]: FieldSpec
 };
 
 /** Imports certificates and rejects private keys. Handles `set-signed` and `issuers/import/cert`. */
-export async function importCertificates(call: Call, values: PemBundleValues): Promise<Decision<PkiFact>> {
+export async function importCertificates(call: Call, values: PemBundleParams): Promise<Decision<PkiFact>> {
   const blocks = parseBundle(values);
   if (blocks.some(isPrivateKey))
     throw new LockstepError(
@@ -46,11 +46,11 @@ export async function importCertificates(call: Call, values: PemBundleValues): P
   return await importBlocks(call, blocks);
 }
 
-export async function importBundle(call: Call, values: PemBundleValues): Promise<Decision<PkiFact>> {
+export async function importBundle(call: Call, values: PemBundleParams): Promise<Decision<PkiFact>> {
   return await importBlocks(call, parseBundle(values));
 }
 
-function parseBundle({ pem_bundle, certificate }: PemBundleValues): readonly PemBlock[] {
+function parseBundle({ pem_bundle, certificate }: PemBundleParams): readonly PemBlock[] {
   const text = pem_bundle === '' ? certificate : pem_bundle;
   const field = pem_bundle === '' ? 'certificate' : 'pem_bundle';
   if (text === '') throw new LockstepError('invalid-input', "'pem_bundle' and 'certificate' parameters were empty");
@@ -200,16 +200,16 @@ function resolveImportedIssuer(
   return { id: existing.id, keyId, added: undefined };
 }
 
-export interface KeyImportValues {
+export interface KeyImportParams {
   readonly pem_bundle: string;
   readonly key_name: string;
 }
-export const keyImportFields: { readonly [K in keyof KeyImportValues]: FieldSpec<KeyImportValues[K]> } = {
+export const keyImportFields: { readonly [K in keyof KeyImportParams]: FieldSpec<KeyImportParams[K]> } = {
   pem_bundle: textField({ required: true, max: pemBundleLengthMax, description: 'one private key in PEM' }),
   key_name: textField({ default: '', max: 128, description: 'name of the key' }),
 };
 
-export async function importKey(call: Call, values: KeyImportValues): Promise<Decision<PkiFact>> {
+export async function importKey(call: Call, values: KeyImportParams): Promise<Decision<PkiFact>> {
   const blocks = parsePemBlocks(values.pem_bundle, 'pem_bundle');
   const [block] = blocks.filter(isPrivateKey);
   if (block === undefined || blocks.length > 1)

@@ -10,7 +10,7 @@ import type { PkiFact } from '../facts.generated.ts';
 import { caKeyStorageKey } from '../keys.ts';
 import { issuersPerMountMax, resourceNameLengthMax } from '../limits.ts';
 import { loadIssuersAndKeys, checkIssuerAndKeyLimit } from './issuer-chains.ts';
-import { type CaKeyValues, caKeyFields } from './ca-fields.ts';
+import { type CaKeyParams, caKeyFields } from './ca-fields.ts';
 import { loadCaKeys, checkKeyName, getDefaultKeyId, requireCaKey, createCaKey, formatPrivateKey } from './ca-key.ts';
 
 export interface KeyPathParams {
@@ -74,7 +74,7 @@ export async function deleteKey(call: Call, { key_ref }: KeyPathParams): Promise
   return { facts: [{ type: 'keyDeleted', keyId: id }], expects: [before.unchanged], reply: {} };
 }
 
-type GenerateKeyValues = Omit<CaKeyValues, 'key_ref'>;
+type GenerateKeyValues = Omit<CaKeyParams, 'key_ref'>;
 const { key_ref: _, ...generateFields } = caKeyFields;
 export const generateKeyFields: { readonly [K in keyof GenerateKeyValues]: FieldSpec<GenerateKeyValues[K]> } =
   generateFields;

@@ -14,8 +14,8 @@ import { formatSerial, generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
-import { copyCsrExtensions, getIgnoredNameWarnings, getOmissionWarnings } from '../certificates/csr-contents.ts';
-import { type OutputFormatValues, type IssuerPathParams, parseRequestedNames } from '../certificates/issue-fields.ts';
+import { copyCsrExtensions, getIgnoredNameWarnings, getOmittedCsrFieldWarnings } from '../certificates/csr-contents.ts';
+import { type OutputFormatParams, type IssuerPathParams, parseRequestedNames } from '../certificates/issue-fields.ts';
 import { computeIntermediateValidity } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { certificateStorageKey } from '../keys.ts';
@@ -29,7 +29,7 @@ import {
 import {
   buildNameConstraints,
   checkSignatureBits,
-  type CaCertificateValues,
+  type CaCertificateParams,
   caCertificateFields,
 } from './ca-fields.ts';
 import {
@@ -40,13 +40,13 @@ import {
   getIssuerSigningKey,
 } from './load-issuer.ts';
 
-export interface SignIntermediateValues extends CaCertificateValues {
+export interface SignIntermediateParams extends CaCertificateParams {
   readonly csr: string;
   readonly use_csr_values: boolean;
   readonly skid: string;
 }
 export const signIntermediateFields: {
-  readonly [K in keyof SignIntermediateValues]: FieldSpec<SignIntermediateValues[K]>;
+  readonly [K in keyof SignIntermediateParams]: FieldSpec<SignIntermediateParams[K]>;
 } = {
   ...caCertificateFields,
   csr: textField({ default: '', max: csrPemLengthMax, description: 'PEM-encoded CSR (PKCS #10)' }),
@@ -63,7 +63,7 @@ export const signIntermediateFields: {
 };
 
 /** Signs the CSR of an intermediate CA. */
-export function signIntermediate(call: Call, values: SignIntermediateValues & IssuerPathParams): Decision<PkiFact> {
+export function signIntermediate(call: Call, values: SignIntermediateParams & IssuerPathParams): Decision<PkiFact> {
   checkSignatureBits(values);
   const found = requireSigningIssuer(call.state, values.issuer_ref ?? 'default');
   const { id, issuer, expects } = found;
@@ -115,7 +115,7 @@ export function signIntermediate(call: Call, values: SignIntermediateValues & Is
  * Defaults the path length to one less than the issuer's limit, if any. Throws if that limit is zero (RFC 5280
  * §4.2.1.9).
  */
-function inheritPathLength(values: SignIntermediateValues, { certificate }: ParsedIssuer): SignIntermediateValues {
+function inheritPathLength(values: SignIntermediateParams, { certificate }: ParsedIssuer): SignIntermediateParams {
   const { pathLength } = certificate;
   if (pathLength === undefined) return values;
   if (pathLength === 0)
@@ -127,7 +127,7 @@ function inheritPathLength(values: SignIntermediateValues, { certificate }: Pars
 }
 
 /** Builds the extensions from the request fields. With `use_csr_values`, the CSR supplies those that the fields omit. */
-function buildExtensions(csr: VerifiedCsr, values: SignIntermediateValues, caNames: CaNames): readonly Der[] {
+function buildExtensions(csr: VerifiedCsr, values: SignIntermediateParams, caNames: CaNames): readonly Der[] {
   const keyId = resolveSubjectKeyId(csr, values.skid);
   if (!values.use_csr_values) return buildCaExtensions(values, keyId, caNames);
   const key_usage = values.key_usage.length === 0 ? readKeyUsage(csr.extensions, 'csr') : values.key_usage;
@@ -142,15 +142,15 @@ function buildExtensions(csr: VerifiedCsr, values: SignIntermediateValues, caNam
   ];
 }
 
-function getCsrWarnings(csr: VerifiedCsr, values: SignIntermediateValues, certificate: Buffer): readonly string[] {
+function getCsrWarnings(csr: VerifiedCsr, values: SignIntermediateParams, certificate: Buffer): readonly string[] {
   return [
-    ...getOmissionWarnings(csr, certificate, values.use_csr_values ? [oids.subjectAltName] : []),
+    ...getOmittedCsrFieldWarnings(csr, certificate, values.use_csr_values ? [oids.subjectAltName] : []),
     ...(values.use_csr_values ? getIgnoredNameWarnings(parseRequestedNames(values), csr, 'use_csr_values is set') : []),
   ];
 }
 
 /** Uses the CSR's common name and serialNumber attribute if the request gives none. */
-function applySubjectDefaults(values: SignIntermediateValues, csr: VerifiedCsr): SignIntermediateValues {
+function applySubjectDefaults(values: SignIntermediateParams, csr: VerifiedCsr): SignIntermediateParams {
   return {
     ...values,
     common_name: (values.common_name ?? '') === '' ? csr.commonName : values.common_name,
@@ -159,7 +159,7 @@ function applySubjectDefaults(values: SignIntermediateValues, csr: VerifiedCsr):
 }
 
 /** Returns the CSR's subject verbatim. Its names get the same validation as request fields. */
-function getCsrNames(csr: VerifiedCsr, values: SignIntermediateValues): CaNames {
+function getCsrNames(csr: VerifiedCsr, values: SignIntermediateParams): CaNames {
   const { names } = buildCaSubjectAndSans({
     ...values,
     common_name: csr.commonName,
@@ -183,7 +183,7 @@ function resolveSubjectKeyId(csr: VerifiedCsr, skid: string): Uint8Array {
 function formatCertificate(
   certificate: Buffer,
   { issuer }: ResolvedIssuer,
-  { format }: Pick<OutputFormatValues, 'format'>,
+  { format }: Pick<OutputFormatParams, 'format'>,
 ): JsonObject {
   const chain = issuer.chain.map((link) => link.pem);
   if (format === 'der') {

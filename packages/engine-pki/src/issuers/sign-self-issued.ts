@@ -15,11 +15,11 @@ import type { PkiFact } from '../facts.generated.ts';
 import { certificateStorageKey } from '../keys.ts';
 import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from './load-issuer.ts';
 
-export interface SignSelfIssuedValues {
+export interface SignSelfIssuedParams {
   readonly certificate: string;
   readonly require_matching_certificate_algorithms: boolean;
 }
-export const signSelfIssuedFields: { readonly [K in keyof SignSelfIssuedValues]: FieldSpec<SignSelfIssuedValues[K]> } =
+export const signSelfIssuedFields: { readonly [K in keyof SignSelfIssuedParams]: FieldSpec<SignSelfIssuedParams[K]> } =
   {
     certificate: textField({
       required: true,
@@ -33,7 +33,7 @@ export const signSelfIssuedFields: { readonly [K in keyof SignSelfIssuedValues]:
   };
 
 /** Cross-signs another root's certificate, so that clients that trust this issuer also trust that root. */
-export function signSelfIssued(call: Call, values: SignSelfIssuedValues & IssuerPathParams): Decision<PkiFact> {
+export function signSelfIssued(call: Call, values: SignSelfIssuedParams & IssuerPathParams): Decision<PkiFact> {
   const found = requireSigningIssuer(call.state, values.issuer_ref ?? 'default');
   const { id, issuer, expects } = found;
   const original = parseSelfIssued(values.certificate);

@@ -6,13 +6,13 @@ import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { issuerStorageKey } from '../keys.ts';
 import { caChainLengthMax } from '../limits.ts';
 import { type Issuer, issuerCodec, type PkiFact, storedUrlsCodec } from '../facts.generated.ts';
-import { mergeUrls, urlTemplatingField, type UrlValues, urlFields } from '../settings/urls.ts';
+import { mergeUrls, urlTemplatingField, type IssuerUrlParams, urlFields } from '../settings/urls.ts';
 import { loadIssuersAndKeys, buildIssuerChain } from './issuer-chains.ts';
 import { reserveIssuerName } from './ca-certificate.ts';
 import { findIssuer, parseIssuerRecord, getIssuerSigningKey } from './load-issuer.ts';
 import { requireExistingIssuer, formatIssuer } from './read-issuers.ts';
 
-export interface IssuerUpdate extends UrlValues {
+export interface IssuerUpdate extends IssuerUrlParams {
   readonly issuer_name: string | undefined;
   readonly leaf_not_after_behavior: string | undefined;
   readonly usage: readonly string[] | undefined;

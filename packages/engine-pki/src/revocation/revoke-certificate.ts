@@ -16,11 +16,11 @@ import { issuersPerMountMax } from '../limits.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { getCrlSettings } from '../settings/crl-config.ts';
 
-export interface RevokeValues {
+export interface RevokeParams {
   readonly serial_number: string | undefined;
   readonly certificate: string | undefined;
 }
-export const revokeFields: { readonly [K in keyof RevokeValues]: FieldSpec<RevokeValues[K]> } = {
+export const revokeFields: { readonly [K in keyof RevokeParams]: FieldSpec<RevokeParams[K]> } = {
   serial_number: withCanonicalForm(
     textField({
       max: serialNumberTextLengthMax,
@@ -38,7 +38,7 @@ export const revokeFields: { readonly [K in keyof RevokeValues]: FieldSpec<Revok
  * Revokes a certificate permanently. A repeated request returns the original revocation time. Once acknowledged, the
  * revocation is visible on every node.
  */
-export async function revokeCertificate(call: Call, values: RevokeValues): Promise<Decision<PkiFact>> {
+export async function revokeCertificate(call: Call, values: RevokeParams): Promise<Decision<PkiFact>> {
   return decideRevocation(call, await resolveRevocationRequest(call, values));
 }
 
@@ -68,7 +68,7 @@ export function buildRevocationFact(state: ReadableState, serial: string): Certi
   return { type: 'certificateRevoked', serial, issuerId, notAfterSeconds, certificate: undefined };
 }
 
-export async function resolveRevocationRequest(call: Call, values: RevokeValues): Promise<CertificateRevoked> {
+export async function resolveRevocationRequest(call: Call, values: RevokeParams): Promise<CertificateRevoked> {
   const { serial_number, certificate } = values;
   const isProvided = (text: string | undefined): text is string => text !== undefined && text !== '';
   if (isProvided(serial_number) && isProvided(certificate))

@@ -7,12 +7,12 @@ import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import { certificateStorageKey } from '../keys.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
-import { decideRevocation, resolveRevocationRequest, revokeFields, type RevokeValues } from './revoke-certificate.ts';
+import { decideRevocation, resolveRevocationRequest, revokeFields, type RevokeParams } from './revoke-certificate.ts';
 
-export interface RevokeWithKeyValues extends RevokeValues {
+export interface RevokeWithKeyParams extends RevokeParams {
   readonly private_key: string;
 }
-export const revokeWithKeyFields: { readonly [K in keyof RevokeWithKeyValues]: FieldSpec<RevokeWithKeyValues[K]> } = {
+export const revokeWithKeyFields: { readonly [K in keyof RevokeWithKeyParams]: FieldSpec<RevokeWithKeyParams[K]> } = {
   ...revokeFields,
   private_key: textField({
     required: true,
@@ -25,7 +25,7 @@ export const revokeWithKeyFields: { readonly [K in keyof RevokeWithKeyValues]: F
  * Revokes a certificate if the caller presents its private key. Access can therefore be granted more widely than for
  * `revoke`.
  */
-export async function revokeWithKey(call: Call, values: RevokeWithKeyValues): Promise<Decision<PkiFact>> {
+export async function revokeWithKey(call: Call, values: RevokeWithKeyParams): Promise<Decision<PkiFact>> {
   const revoked = await resolveRevocationRequest(call, values);
   const stored = call.state.get(certificateStorageKey(revoked.serial));
   const der = revoked.certificate ?? (stored === undefined ? undefined : certificateCodec.decode(stored).certificate);

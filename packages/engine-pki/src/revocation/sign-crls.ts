@@ -52,10 +52,10 @@ const stringListField = (description: string, max: number): FieldSpec<readonly s
   },
 });
 
-export interface ResignCrlsValues extends CrlValues {
+export interface ResignCrlsParams extends CrlValues {
   readonly crls: readonly string[];
 }
-export const resignCrlsFields: { readonly [K in keyof ResignCrlsValues]: FieldSpec<ResignCrlsValues[K]> } = {
+export const resignCrlsFields: { readonly [K in keyof ResignCrlsParams]: FieldSpec<ResignCrlsParams[K]> } = {
   ...crlFields,
   crls: stringListField('PEM-encoded CRLs signed by this issuer', mergedCrlsMax),
 };
@@ -63,7 +63,7 @@ export const resignCrlsFields: { readonly [K in keyof ResignCrlsValues]: FieldSp
 /** Merges CRLs and signs the result. A duplicate entry keeps its earliest revocation time. */
 export async function resignCrls(
   call: Call,
-  values: ResignCrlsValues & Required<IssuerPathParams>,
+  values: ResignCrlsParams & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {
   const found = requireExistingIssuer(call, values.issuer_ref);
   const entries = new Map<string, CrlEntry>();
@@ -91,11 +91,11 @@ function parseVerifiedEntries(text: string, { issuer }: ResolvedIssuer): readonl
   return crl.entries;
 }
 
-export interface SignCrlValues extends CrlValues {
+export interface SignCrlParams extends CrlValues {
   readonly revoked_certs: Objects;
   readonly extensions: Objects;
 }
-export const signCrlFields: { readonly [K in keyof SignCrlValues]: FieldSpec<SignCrlValues[K]> } = {
+export const signCrlFields: { readonly [K in keyof SignCrlParams]: FieldSpec<SignCrlParams[K]> } = {
   ...crlFields,
   extensions: {
     type: 'list',
@@ -126,7 +126,7 @@ export const signCrlFields: { readonly [K in keyof SignCrlValues]: FieldSpec<Sig
  */
 export async function signRevocationList(
   call: Call,
-  values: SignCrlValues & Required<IssuerPathParams>,
+  values: SignCrlParams & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {
   const found = requireExistingIssuer(call, values.issuer_ref);
   const entries = await mapYielding(values.revoked_certs.entries(), ([index, entry]) => {

@@ -10,12 +10,12 @@ import {
   caKeyStorageKey,
   clusterConfigKey,
   defaultIssuerStorageKey,
-  followLatestIssuerStorageKey,
+  defaultFollowsLatestIssuerStorageKey,
   urlsConfigKey,
 } from '../keys.ts';
 import { resourceNameLengthMax, uriLengthMax } from '../limits.ts';
 import { type ClusterAddress, clusterAddressCodec, type PkiFact, type StoredUrls } from '../facts.generated.ts';
-import { mergeUrls, urlTemplatingField, type UrlValues, urlFields } from './urls.ts';
+import { mergeUrls, urlTemplatingField, type IssuerUrlParams, urlFields } from './urls.ts';
 
 export interface IssuersConfig {
   readonly default: string | undefined;
@@ -37,7 +37,7 @@ export function readIssuersConfig(call: Call): Decision<PkiFact> {
 
 const formatIssuersConfig = (call: Call, id: string): JsonObject => ({
   default: id,
-  default_follows_latest_issuer: call.state.get(followLatestIssuerStorageKey) !== undefined,
+  default_follows_latest_issuer: call.state.get(defaultFollowsLatestIssuerStorageKey) !== undefined,
 });
 
 export function writeIssuersConfig(call: Call, values: IssuersConfig): Decision<PkiFact> {
@@ -46,15 +46,15 @@ export function writeIssuersConfig(call: Call, values: IssuersConfig): Decision<
   return setDefaultIssuer(call, values.default, values.default_follows_latest_issuer);
 }
 
-export interface ReplaceRootValues {
+export interface ReplaceRootParams {
   readonly default: string;
 }
-export const replaceRootFields: { readonly [K in keyof ReplaceRootValues]: FieldSpec<ReplaceRootValues[K]> } = {
+export const replaceRootFields: { readonly [K in keyof ReplaceRootParams]: FieldSpec<ReplaceRootParams[K]> } = {
   default: textField({ default: 'next', max: resourceNameLengthMax, description: 'the issuer to make the default' }),
 };
 
 /** Completes a root rotation by making the new root the default issuer. */
-export function replaceRoot(call: Call, values: ReplaceRootValues): Decision<PkiFact> {
+export function replaceRoot(call: Call, values: ReplaceRootParams): Decision<PkiFact> {
   return setDefaultIssuer(call, values.default, undefined);
 }
 
@@ -95,7 +95,7 @@ export async function writeKeysConfig(call: Call, values: KeysConfig): Promise<D
   };
 }
 
-export interface UrlsConfig extends UrlValues {
+export interface UrlsConfig extends IssuerUrlParams {
   readonly enable_templating: boolean | undefined;
 }
 export const urlsConfigFields: { readonly [K in keyof UrlsConfig]: FieldSpec<UrlsConfig[K]> } = {

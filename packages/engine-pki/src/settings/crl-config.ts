@@ -14,7 +14,7 @@ import {
 } from '../limits.ts';
 import type { CrlConfig, CrlSettings, PkiFact } from '../facts.generated.ts';
 
-export interface CrlConfigValues {
+export interface CrlConfigParams {
   readonly expiry: number | undefined;
   readonly disable: boolean | undefined;
   readonly ocsp_disable: boolean | undefined;
@@ -25,7 +25,7 @@ export interface CrlConfigValues {
   readonly delta_rebuild_interval: number | undefined;
   readonly allow_expired_cert_revocation: boolean | undefined;
 }
-export const crlConfigFields: { readonly [K in keyof CrlConfigValues]: FieldSpec<CrlConfigValues[K]> } = {
+export const crlConfigFields: { readonly [K in keyof CrlConfigParams]: FieldSpec<CrlConfigParams[K]> } = {
   expiry: durationField({ description: 'validity period of a CRL' }),
   disable: booleanField({ description: 'serve empty CRLs' }),
   ocsp_disable: booleanField({ description: 'respond to all OCSP requests with "unauthorized"' }),
@@ -43,7 +43,7 @@ export function readCrlConfig(call: Call): Decision<PkiFact> {
   return { reply: { data: formatCrlConfig(decodeCrlConfig(call.state.get(crlConfigKey))) } };
 }
 
-export function writeCrlConfig(call: Call, values: CrlConfigValues): Decision<PkiFact> {
+export function writeCrlConfig(call: Call, values: CrlConfigParams): Decision<PkiFact> {
   const before = decodeCrlConfig(call.state.get(crlConfigKey));
   const old = getCrlSettings(before);
   const settings: CrlSettings = {

@@ -4,13 +4,13 @@ import { booleanField, type FieldSpec, listField } from '@lockstep/contract/fiel
 import { uriLengthMax, certificateUrlsPerKindMax } from '../limits.ts';
 import type { ClusterAddress, StoredUrls } from '../facts.generated.ts';
 
-export interface UrlValues {
+export interface IssuerUrlParams {
   readonly issuing_certificates: readonly string[] | undefined;
   readonly crl_distribution_points: readonly string[] | undefined;
   readonly ocsp_servers: readonly string[] | undefined;
   readonly delta_crl_distribution_points: readonly string[] | undefined;
 }
-export const urlFields: { readonly [K in keyof UrlValues]: FieldSpec<UrlValues[K]> } = {
+export const urlFields: { readonly [K in keyof IssuerUrlParams]: FieldSpec<IssuerUrlParams[K]> } = {
   issuing_certificates: listField({ description: "URLs of the issuer's certificate" }),
   crl_distribution_points: listField({ description: "URLs of the issuer's CRL" }),
   ocsp_servers: listField({ description: "URLs of the issuer's OCSP responders" }),
@@ -22,7 +22,7 @@ export const urlTemplatingField: FieldSpec<boolean | undefined> = booleanField({
 });
 
 /** Merges the request's URL lists into the existing settings and validates the result. */
-export function mergeUrls(before: StoredUrls, values: UrlValues, isTemplated: boolean | undefined): StoredUrls {
+export function mergeUrls(before: StoredUrls, values: IssuerUrlParams, isTemplated: boolean | undefined): StoredUrls {
   const after = {
     issuingCertificates: values.issuing_certificates ?? before.issuingCertificates,
     crlDistributionPoints: values.crl_distribution_points ?? before.crlDistributionPoints,

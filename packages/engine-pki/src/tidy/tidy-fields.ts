@@ -6,7 +6,7 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { tidyPageSizeDefault, tidyPageSizeMax } from '../limits.ts';
 import type { TidyOptions } from '../facts.generated.ts';
 
-export interface TidyValues {
+export interface TidyParams {
   readonly tidy_cert_store: boolean | undefined;
   readonly tidy_revoked_certs: boolean | undefined;
   readonly tidy_revocation_list: boolean | undefined;
@@ -22,7 +22,7 @@ export interface TidyValues {
   readonly page_size: number | undefined;
   readonly pause_duration: number | undefined;
 }
-export const tidyFields: { readonly [K in keyof TidyValues]: FieldSpec<TidyValues[K]> } = {
+export const tidyFields: { readonly [K in keyof TidyParams]: FieldSpec<TidyParams[K]> } = {
   tidy_cert_store: booleanField({ description: 'delete expired certificates' }),
   tidy_revoked_certs: booleanField({ description: 'delete revoked certificates that have expired' }),
   tidy_revocation_list: aliasField(
@@ -64,7 +64,7 @@ export const defaultTidyOptions: TidyOptions = {
   pauseSeconds: 0,
 };
 
-export function mergeTidyOptions(before: TidyOptions, values: TidyValues): TidyOptions {
+export function mergeTidyOptions(before: TidyOptions, values: TidyParams): TidyOptions {
   for (const name of ['safety_buffer', 'revoked_safety_buffer', 'issuer_safety_buffer'] as const)
     if (values[name] === 0) throw fieldError(name, 'must be greater than zero');
   return {

@@ -20,14 +20,14 @@ import { deleteExpiredIssuers, scanExpiredRecords } from './expired.ts';
 import {
   hasTidyOperation,
   noTidyOperationHint,
-  type TidyValues,
+  type TidyParams,
   tidyFields,
   defaultTidyOptions,
   mergeTidyOptions,
   formatTidyOptions,
 } from './tidy-fields.ts';
 
-export function startTidy(call: Call, values: TidyValues): Decision<PkiFact> {
+export function startTidy(call: Call, values: TidyParams): Decision<PkiFact> {
   const work = mergeTidyOptions(defaultTidyOptions, values);
   const acceptedReply = (warning: string): Decision<PkiFact>['reply'] => ({
     warnings: [warning],
@@ -136,13 +136,13 @@ function formatStatus(run: TidyRun | undefined): JsonObject {
   };
 }
 
-export interface AutoTidyValues extends TidyValues {
+export interface AutoTidyParams extends TidyParams {
   readonly enabled: boolean | undefined;
   readonly interval_duration: number | undefined;
   readonly maintain_stored_certificate_counts: boolean | undefined;
   readonly publish_stored_certificate_count_metrics: boolean | undefined;
 }
-export const autoTidyFields: { readonly [K in keyof AutoTidyValues]: FieldSpec<AutoTidyValues[K]> } = {
+export const autoTidyFields: { readonly [K in keyof AutoTidyParams]: FieldSpec<AutoTidyParams[K]> } = {
   ...tidyFields,
   enabled: booleanField({ description: 'enable automatic tidy' }),
   interval_duration: durationField({ description: 'interval between the end of one tidy and the start of the next' }),
@@ -156,7 +156,7 @@ export function readAutoTidy(call: Call): Decision<PkiFact> {
   return { reply: { data: formatAutoTidy(getAutoTidySettings(call.state)) } };
 }
 
-export function writeAutoTidy(call: Call, values: AutoTidyValues): Decision<PkiFact> {
+export function writeAutoTidy(call: Call, values: AutoTidyParams): Decision<PkiFact> {
   const before = getAutoTidySettings(call.state);
   const work = mergeTidyOptions(before.options ?? defaultTidyOptions, values);
   const settings: AutoTidy = {

@@ -97,7 +97,7 @@ export type AuditFact =
   | ({ readonly type: 'chainHeadsReported' } & ChainHeadsReported)
   | ({ readonly type: 'auditedHeaderSet' } & AuditHeaderConfig)
   | ({ readonly type: 'auditedHeaderDeleted' } & AuditedHeaderDeleted);
-export const auditFacts: wire.Codec<AuditFact> = wire.facts({
+export const auditFacts: wire.Codec<AuditFact> = wire.createFactCodec({
   deviceEnabled: [1, deviceRecordCodec],
   deviceDisabled: [2, deviceDisabledCodec],
   chainHeadsReported: [3, chainHeadsReportedCodec],

@@ -35,7 +35,7 @@ export type CubbyholeFact =
   | ({ readonly type: 'valueStored' } & ValueStored)
   | ({ readonly type: 'valueDeleted' } & ValueDeleted)
   | ({ readonly type: 'cubbyholesCleared' } & CubbyholesCleared);
-export const cubbyholeFacts: wire.Codec<CubbyholeFact> = wire.facts({
+export const cubbyholeFacts: wire.Codec<CubbyholeFact> = wire.createFactCodec({
   valueStored: [1, valueStoredCodec],
   valueDeleted: [2, valueDeletedCodec],
   cubbyholesCleared: [3, cubbyholesClearedCodec],

@@ -86,7 +86,7 @@ export type ForwardingFact =
   | ({ readonly type: 'journalStarted' } & JournalStarted)
   | ({ readonly type: 'writeJournaled' } & WriteJournaled)
   | ({ readonly type: 'journalEnded' } & JournalEnded);
-export const forwardingFacts: wire.Codec<ForwardingFact> = wire.facts({
+export const forwardingFacts: wire.Codec<ForwardingFact> = wire.createFactCodec({
   oldVaultConfigured: [1, oldVaultCodec],
   oldVaultRemoved: [2, oldVaultRemovedCodec],
   mountForwarded: [3, forwardedMountCodec],

@@ -77,7 +77,7 @@ export type LeaseFact =
   | ({ readonly type: 'leaseRenewed' } & LeaseRenewed)
   | ({ readonly type: 'leaseRevocationsStarted' } & LeaseRevocationsStarted)
   | ({ readonly type: 'leasesDeleted' } & LeasesDeleted);
-export const leaseFacts: wire.Codec<LeaseFact> = wire.facts({
+export const leaseFacts: wire.Codec<LeaseFact> = wire.createFactCodec({
   leaseCreated: [1, leaseCodec],
   leaseRenewed: [2, leaseRenewedCodec],
   leaseRevocationsStarted: [3, leaseRevocationsStartedCodec],

@@ -78,7 +78,7 @@ export function applyTransaction(
     }
     try {
       results.push(engine.apply(writer.mount(record.mount), record.fact, { ...at, factVersion: record.factVersion }));
-      // A write to the system mount may have raised the log format version. Check that this build supports that
+      // A write to the system mount may have raised the fact version. Check that this build supports that
       // version.
       if (record.mount === rootNamespaceMounts.system)
         requireSupportedFactVersion(

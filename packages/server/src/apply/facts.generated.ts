@@ -125,7 +125,7 @@ export type HostFact =
   | ({ readonly type: 'jobDeferred' } & JobDeferred)
   | ({ readonly type: 'externalCallsAllowed' } & ExternalCallsAllowed)
   | ({ readonly type: 'eventsPublished' } & EventsPublished);
-export const hostFacts: wire.Codec<HostFact> = wire.facts({
+export const hostFacts: wire.Codec<HostFact> = wire.createFactCodec({
   idempotencyRecordsExpired: [1, idempotencyRecordsExpiredCodec],
   keysDropped: [2, keysDroppedCodec],
   mountPurged: [3, mountPurgedCodec],

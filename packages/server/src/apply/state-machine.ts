@@ -13,7 +13,7 @@ import {
   type PendingRestore,
 } from './control-entry.ts';
 import { appendEvents } from './event-history.ts';
-import { undecryptableEntriesAfterRestoreMax } from '../limits.ts';
+import { skippedEntriesAfterRestoreMax } from '../limits.ts';
 import type { EventRecord } from './facts.generated.ts';
 import { writeLastRecovery } from './last-rollback.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
@@ -217,7 +217,7 @@ export class NodeStateMachine implements StateMachine {
     return true;
   }
 
-  /** Stops the node if the state uses a log format version that is too new for this build. */
+  /** Stops the node if the state uses a fact version that is too new for this build. */
   #requireKnownFacts(): void {
     try {
       requireSupportedFactVersion(
@@ -320,7 +320,7 @@ export class NodeStateMachine implements StateMachine {
     } catch (error) {
       const restoredIndex = this.#state.restored?.index ?? Number.NEGATIVE_INFINITY;
       const hasOtherKeys = (this.#sealController.configuration?.restoredInto ?? '') !== '';
-      const mayPredateRestore = hasOtherKeys && index - restoredIndex <= undecryptableEntriesAfterRestoreMax;
+      const mayPredateRestore = hasOtherKeys && index - restoredIndex <= skippedEntriesAfterRestoreMax;
       if (error instanceof LockstepError && error.code !== 'sealed' && mayPredateRestore) return undefined;
       throw error;
     }
@@ -335,7 +335,7 @@ export class NodeStateMachine implements StateMachine {
     return hasLogTime || this.#state.restored !== undefined;
   }
 
-  /** Returns the log format version that the cluster uses, or 0 if the state is unreadable. */
+  /** Returns the fact version that the cluster uses, or 0 if the state is unreadable. */
   readonly neededVersion = (): number => {
     const isReadable =
       !this.#sealController.isSealed && !this.isCorrupt() && this.#restores.pending?.seal === undefined;

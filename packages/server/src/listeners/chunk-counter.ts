@@ -1,4 +1,4 @@
-import { bodyChunksMax, bodyBytesPerExtraChunk } from './limits.ts';
+import { bodyChunksMax, averageBodyChunkBytesMin } from './limits.ts';
 
 /**
  * Counts the chunks of a request body so that they can be limited. Each chunk has a fixed CPU cost, so millions of
@@ -12,6 +12,6 @@ export class ChunkCounter {
   exceedsLimit(next: Uint8Array): boolean {
     this.#count += 1;
     this.#bytes += next.length;
-    return this.#count > bodyChunksMax + this.#bytes / bodyBytesPerExtraChunk;
+    return this.#count > bodyChunksMax + this.#bytes / averageBodyChunkBytesMin;
   }
 }

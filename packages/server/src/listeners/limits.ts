@@ -26,11 +26,11 @@ export const unauthenticatedInFlightBytesMax: number = 32 * MiB;
 export const bodyDrainBytesMax: number = 16 * MiB;
 /**
  * Number of HTTP chunks or frames that any request body may have. Larger bodies may have more (see
- * `bodyBytesPerExtraChunk`). The limit bounds the CPU time spent on tiny chunks.
+ * `averageBodyChunkBytesMin`). The limit bounds the CPU time spent on tiny chunks.
  */
 export const bodyChunksMax: number = 2 * KiB;
 /** Each additional block of this many bytes allows a request body one more chunk, in addition to `bodyChunksMax`. */
-export const bodyBytesPerExtraChunk = 64;
+export const averageBodyChunkBytesMin = 64;
 /** Maximum total header size. Service meshes send 20 KiB or more, which exceeds Node's default of 16 KiB. */
 export const headerBytesMax: number = 64 * KiB;
 /** Maximum size of the request target (path and query), as in most servers and proxies. */

@@ -76,7 +76,7 @@ export async function openNode(
   config: NodeConfig,
   log: RootLogger,
   onFatal: (error: unknown) => void,
-  system: Partial<ClockAndDiskProbes> = {},
+  system: Partial<ClockAndDiskOverrides> = {},
 ): Promise<RunningNode> {
   const opened = new AsyncDisposableStack();
   const { wallMs = () => Date.now(), freeBytes = getFreeDiskBytes } = system;
@@ -88,14 +88,14 @@ export async function openNode(
   }
 }
 
-export interface ClockAndDiskProbes {
+export interface ClockAndDiskOverrides {
   /** Returns the wall-clock time in milliseconds. */
   readonly wallMs: () => number;
   /** Returns the disk space available to this process in a directory. */
   readonly freeBytes: (directory: string) => Promise<number>;
 }
 
-interface NodeDependencies extends ClockAndDiskProbes {
+interface NodeDependencies extends ClockAndDiskOverrides {
   readonly config: NodeConfig;
   readonly log: RootLogger;
   readonly onFatal: (error: unknown) => void;

@@ -1,7 +1,7 @@
-import { dependentsFlagStorageKey, tokenUseCountStorageKey } from '@lockstep/auth/token/keys';
+import { tokenHasDependentsStorageKey, tokenUseCountStorageKey } from '@lockstep/auth/token/keys';
 import { isTokenAlive } from '@lockstep/auth/token/lookup';
 import { resolveLoginEntity } from '@lockstep/auth/identity/log-in-entity';
-import { previewStateAfterFacts } from '@lockstep/auth/identity/preview-facts';
+import { overlayPendingFacts } from '@lockstep/auth/identity/preview-facts';
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import { withIdentityPolicies } from '@lockstep/auth/token/replies';
 import { issueLoginToken, type LoginToken } from '@lockstep/auth/token/issue-login';
@@ -106,7 +106,7 @@ export function findOrCreateLoginEntity(
     random: call.random,
   });
   const { factVersion } = host;
-  const preview = previewStateAfterFacts(host.state(host.mounts.identity), facts, factVersion);
+  const preview = overlayPendingFacts(host.state(host.mounts.identity), facts, factVersion);
   return {
     entityId,
     policies: listIdentityPolicies(readIdentity(host, entityId, preview)),
@@ -213,7 +213,7 @@ function buildLeaseFacts(host: Host, newLease: Lease): readonly FactRecord[] {
 /** Marks a token as owning leases or cubbyhole data, so that they are cleaned up when it expires or is revoked. */
 function markHasDependents(host: Host, tokenId: string): readonly FactRecord[] {
   if (isBatchToken({ id: tokenId })) return [];
-  if (host.state(host.mounts.token).get(dependentsFlagStorageKey(tokenId)) !== undefined) return [];
+  if (host.state(host.mounts.token).get(tokenHasDependentsStorageKey(tokenId)) !== undefined) return [];
   return [toTokenFactRecord(host, { fact: tokenFacts.encode({ type: 'tokenDependentAdded', id: tokenId }) })];
 }
 
@@ -265,7 +265,7 @@ export function buildCredentialRevocationFacts(
  *
  * @returns Preconditions that repeat this check when the transaction is applied.
  */
-export function requireTokensValidAndUnused(
+export function requireIssuedTokensValidAndUnused(
   host: Host,
   results: readonly (JsonObject | undefined)[],
   nowMs: number,

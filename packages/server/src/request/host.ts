@@ -206,7 +206,7 @@ export class Host {
     return this.#options.clusterId;
   }
 
-  /** The cluster's active log format version, which all members support. */
+  /** The cluster's active fact version, which all members support. */
   get factVersion(): number {
     return readFactVersion(this.state(this.mounts.system));
   }

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import type { IsolatedResponse } from './isolated-process.ts';
-import { type ModuleFunctionCall, callModuleFunction } from './run-export.ts';
+import { type OffloadedFunctionCall, runOffloadedFunction } from './run-export.ts';
 
 // Source of a watchdog thread that kills the process if it uses too much memory. V8's heap limit is not enough, because
 // it excludes array buffers. The source is inline JavaScript, because loading TypeScript needs too much memory.
@@ -20,10 +20,10 @@ await once(watchdog, 'message');
 // Unreference the watchdog thread, so that the process exits when the node closes the IPC channel.
 watchdog.unref();
 
-process.on('message', (call: ModuleFunctionCall) => {
+process.on('message', (call: OffloadedFunctionCall) => {
   Atomics.store(busy, 0, 1);
   Atomics.notify(busy, 0);
-  void callModuleFunction(call).then((response) => {
+  void runOffloadedFunction(call).then((response) => {
     Atomics.store(busy, 0, 0);
     process.send?.({ ...response, residentBytes: process.memoryUsage.rss() } satisfies IsolatedResponse);
   });

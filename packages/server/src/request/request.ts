@@ -10,7 +10,7 @@ import type { ApiResponse, ApiRequest } from './api-request.ts';
 import {
   hasIssuedCredentials,
   buildCredentialGrants,
-  requireTokensValidAndUnused,
+  requireIssuedTokensValidAndUnused,
   buildCredentialRevocationFacts,
   addCredentialsToReply,
 } from './grants.ts';
@@ -114,7 +114,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const mayReplay = route.onRepeat === 'replay' && !hasIssuedCredentials(previous?.results ?? []);
   if (previous !== undefined && mayReplay) return { kind: 'completed', reply: replayReply(previous) };
   if (previous !== undefined) await requireLiveRetry(attempt);
-  const replaceable = requireTokensValidAndUnused(host, previous?.results ?? [], call.now);
+  const replaceable = requireIssuedTokensValidAndUnused(host, previous?.results ?? [], call.now);
   const decide = async (): Promise<Decision<Uint8Array>> =>
     await withWorkBudget(() =>
       route.handle({ ...call, noteLogin, supersedes: previous?.results }, admitted.fields as never),

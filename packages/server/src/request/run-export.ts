@@ -1,14 +1,14 @@
 import type { OffloadResult } from './offload.ts';
 
 /** A function call that is sent to a worker thread or child process. `module` is a URL. */
-export interface ModuleFunctionCall {
+export interface OffloadedFunctionCall {
   readonly module: string;
   readonly exportName: string;
   readonly argument: unknown;
 }
 
 /** Imports a module and calls the named export. Never rejects: an error is returned as its message. */
-export async function callModuleFunction(call: ModuleFunctionCall): Promise<OffloadResult> {
+export async function runOffloadedFunction(call: OffloadedFunctionCall): Promise<OffloadResult> {
   try {
     const loaded: { readonly [name: string]: (argument: unknown) => unknown } = await import(call.module);
     return { result: await loaded[call.exportName]?.(call.argument) };

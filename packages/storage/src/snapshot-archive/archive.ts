@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { crc32, createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
-import { extraDecompressedBytesMax, decompressionRatioMax } from './limits.ts';
+import { decompressionAllowanceBytes, decompressionRatioMax } from './limits.ts';
 import { padToBlock, tarBlock, tarHeader } from '../tar.ts';
 
 // Wraps a snapshot file in the archive format that Vault clients expect: a gzipped tar with a non-empty
@@ -111,7 +111,7 @@ async function* decompress(data: AsyncIterable<Uint8Array>): AsyncGenerator<Buff
     let bytes = 0;
     for await (const piece of pieces) {
       bytes += piece.length;
-      if (bytes > decompressionRatioMax * gunzip.bytesWritten + extraDecompressedBytesMax)
+      if (bytes > decompressionRatioMax * gunzip.bytesWritten + decompressionAllowanceBytes)
         throw new LockstepError('invalid-input', 'the archive expands too much to be a snapshot');
       yield piece;
     }

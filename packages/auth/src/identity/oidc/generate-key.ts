@@ -5,7 +5,7 @@ import { generateKeyPairSync } from 'node:crypto';
 const curves: { readonly [algorithm: string]: string } = { ES256: 'P-256', ES384: 'P-384', ES512: 'P-521' };
 
 /** Generates a key pair. Returns the private key as PKCS #8 and the public key as a JWK (RFC 7518, RFC 8037). */
-export function makeKey({ algorithm }: { readonly algorithm: string }): {
+export function generateSigningKeyPair({ algorithm }: { readonly algorithm: string }): {
   readonly pkcs8: Uint8Array;
   readonly jwk: string;
 } {

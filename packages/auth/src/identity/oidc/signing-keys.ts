@@ -47,7 +47,7 @@ export async function generateMissingKeyVersions(call: Call, key: OidcKey): Prom
 async function generateVersion(call: Call, algorithm: string): Promise<OidcKeyVersion> {
   const keyPair = await call.offload<Pick<OidcKeyVersion, 'jwk' | 'pkcs8'>>({
     module: worker,
-    exportName: 'makeKey',
+    exportName: 'generateSigningKeyPair',
     argument: { algorithm },
   });
   return { ...keyPair, id: generateUuid(call.random), expiresMs: 0 };

@@ -4,11 +4,11 @@ import { compilePolicy } from '@lockstep/policy/compile';
 import { getObjectField } from '../../api.ts';
 import { formatValue } from '../../output.ts';
 import type { PlanStep } from '../plan.ts';
-import { type CallerLogin, detachesAlias } from './caller-login.ts';
+import { type CallerLogin, removesCallerAlias } from './caller-login.ts';
 import { isSameResource, parseNames, type PlannedStateReader } from './planned-state.ts';
 
 /** The client that applies a plan. */
-export interface PlanCaller {
+export interface ApplyingCaller {
   /** Response of `auth/token/lookup-self`. */
   readonly token: JsonObject;
   /** API path of the token's entity, if it has one. */
@@ -18,8 +18,8 @@ export interface PlanCaller {
 }
 
 /** Predicts the ACL of the caller's token after the given steps, or the ACL of a token from a new login. */
-export async function predictAcl(
-  caller: PlanCaller,
+export async function predictAclAfterApply(
+  caller: ApplyingCaller,
   applied: readonly PlanStep[],
   subject: 'token' | 'next login',
 ): Promise<Acl> {
@@ -48,13 +48,13 @@ export async function predictAcl(
  * @param named - Plan steps. Groups that they name are included even if the caller may not read groups by id.
  */
 async function predictIdentity(
-  { entityPath, token, logins, read }: PlanCaller,
+  { entityPath, token, logins, read }: ApplyingCaller,
   applied: readonly PlanStep[],
   named: readonly PlanStep[] = applied,
 ): Promise<readonly JsonObject[]> {
   if (entityPath === undefined) return [];
   const current = (await read(entityPath, [])) ?? {};
-  if (applied.some((step) => detachesAlias(step, current, logins))) return [];
+  if (applied.some((step) => removesCallerAlias(step, current, logins))) return [];
   const entity = (await read(entityPath, applied)) ?? { id: token['entity_id'] };
   const candidates: JsonObject[] = [];
   for (const path of [
@@ -62,7 +62,7 @@ async function predictIdentity(
     ...named.map((step) => step.path).filter((item) => item.startsWith('identity/group/')),
   ]) {
     const group = await read(path, applied);
-    if (group !== undefined && !applied.some((step) => detachesAlias(step, group, logins))) candidates.push(group);
+    if (group !== undefined && !applied.some((step) => removesCallerAlias(step, group, logins))) candidates.push(group);
   }
   const groups = new Set(
     candidates.filter(({ members, member_entity_ids: ids }) =>
@@ -80,7 +80,7 @@ function includesName(list: JsonObject[string], name: JsonObject[string]): boole
 }
 
 async function predictLoginPolicies(
-  { token, logins, read }: PlanCaller,
+  { token, logins, read }: ApplyingCaller,
   applied: readonly PlanStep[],
 ): Promise<readonly string[]> {
   const held = parseNames(token['policies']);

@@ -41,7 +41,7 @@ function describeLogin(mount: string, metadata: JsonObject = {}): CallerLogin {
 const harmlessField = /^((token_)?(policies|ttl|max_ttl|explicit_max_ttl|period)|secret_id_ttl|display_name)$/;
 
 /** Describes how a step may prevent a login, or returns undefined if it cannot. */
-export function findLoginRisk(step: PlanStep, { mount, resources }: CallerLogin): string | undefined {
+export function findLoginLockoutReason(step: PlanStep, { mount, resources }: CallerLogin): string | undefined {
   if (step.kind === 'delete' && step.path === `sys/${mount}`) return 'removes the auth method that you log in with';
   // Also match paths below a resource, because AppRole has an endpoint for each field of a role.
   const isSubpath = resources.some((path) => step.path.startsWith(`${path}/`));
@@ -52,7 +52,7 @@ export function findLoginRisk(step: PlanStep, { mount, resources }: CallerLogin)
 }
 
 /** Returns true if the step deletes, renames or reassigns an alias that links one of the logins to an entity or group. */
-export function detachesAlias(step: PlanStep, owner: JsonObject, logins: readonly CallerLogin[]): boolean {
+export function removesCallerAlias(step: PlanStep, owner: JsonObject, logins: readonly CallerLogin[]): boolean {
   const prefix = `identity/${'type' in owner ? 'group' : 'entity'}/name/`;
   const desired = getObjectField(getWrittenFields(step), 'aliases');
   if (!step.path.startsWith(prefix) || desired === undefined) return false;

@@ -3,8 +3,8 @@ import type { Acl } from '@lockstep/policy/acl';
 import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import type { PlanStep } from '../plan.ts';
-import { type PlanCaller, predictAcl } from './caller-acl.ts';
-import { findLoginRisk, listCallerLogins } from './caller-login.ts';
+import { type ApplyingCaller, predictAclAfterApply } from './caller-acl.ts';
+import { findLoginLockoutReason, listCallerLogins } from './caller-login.ts';
 import { createPlannedStateReader, parseNames } from './planned-state.ts';
 
 const accessControlPath = /^(auth|identity|sys\/(auth|policy|policies\/acl))\//;
@@ -36,7 +36,7 @@ export async function findLockout(api: ApiClient, plan: readonly PlanStep[]): Pr
  * permission to read entities by id.
  */
 async function findEntityPath(
-  { token: { entity_id: id }, read }: Pick<PlanCaller, 'token' | 'read'>,
+  { token: { entity_id: id }, read }: Pick<ApplyingCaller, 'token' | 'read'>,
   steps: readonly PlanStep[],
 ): Promise<string | undefined> {
   if (typeof id !== 'string' || id === '') return undefined;
@@ -47,8 +47,8 @@ async function findEntityPath(
 
 const verbs = { create: 'creating', change: 'changing', delete: 'deleting' } as const;
 
-async function findLostAccess(caller: PlanCaller, steps: readonly PlanStep[]): Promise<string | undefined> {
-  const current = await predictAcl(caller, [], 'token');
+async function findLostAccess(caller: ApplyingCaller, steps: readonly PlanStep[]): Promise<string | undefined> {
+  const current = await predictAclAfterApply(caller, [], 'token');
   const needed = steps.flatMap(({ path }) => listCapabilities(current, path).map((name) => ({ path, name })));
   const findLoss = (acl: Acl): string | undefined => {
     const lost = needed.find(({ path, name }) => !listCapabilities(acl, path).includes(name));
@@ -57,14 +57,14 @@ async function findLostAccess(caller: PlanCaller, steps: readonly PlanStep[]): P
   // Check after every step: a token that loses access midway cannot apply the step that would restore it.
   for (const [at, step] of steps.entries()) {
     const action = `${verbs[step.kind]} ${step.path}`;
-    const risk = caller.logins.map((login) => findLoginRisk(step, login)).find((found) => found !== undefined);
+    const risk = caller.logins.map((login) => findLoginLockoutReason(step, login)).find((found) => found !== undefined);
     if (risk !== undefined) return `${action} ${risk}`;
     // Skip changes to users and roles here. They affect later logins, but not the current token.
     if (step.path.startsWith('auth/')) continue;
-    const loss = findLoss(await predictAcl(caller, steps.slice(0, at + 1), 'token'));
+    const loss = findLoss(await predictAclAfterApply(caller, steps.slice(0, at + 1), 'token'));
     if (loss !== undefined) return `${action} removes your access: you would lose ${loss}`;
   }
-  const loss = findLoss(await predictAcl(caller, steps, 'next login'));
+  const loss = findLoss(await predictAclAfterApply(caller, steps, 'next login'));
   return loss && `the new policies of your user, role or group remove your access: your next login would lack ${loss}`;
 }
 

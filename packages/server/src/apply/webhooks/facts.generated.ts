@@ -96,7 +96,7 @@ export type WebhookFact =
   | ({ readonly type: 'webhookWritten' } & WebhookWritten)
   | ({ readonly type: 'webhookDeleted' } & WebhookDeleted)
   | ({ readonly type: 'webhookAdvanced' } & WebhookAdvanced);
-export const webhookFacts: wire.Codec<WebhookFact> = wire.facts({
+export const webhookFacts: wire.Codec<WebhookFact> = wire.createFactCodec({
   webhookWritten: [1, webhookWrittenCodec],
   webhookDeleted: [2, webhookDeletedCodec],
   webhookAdvanced: [3, webhookAdvancedCodec],

@@ -10,7 +10,7 @@ import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { countLeases, listLeaseIds, listTokenLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { type MountEntry, findDetachedMount, findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
 import * as engines from '../../engines.ts';
-import { revokedTokensPerCleanupMax, unmountGraceMs, cleanupBatchKeysMax } from '../../limits.ts';
+import { revokedTokensPerCleanupMax, disabledMountPurgeDelayMs, keysPerExpirySweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
 import type { FactRecord } from '../../apply/transaction.ts';
@@ -29,7 +29,7 @@ export async function sweepTokenDependents(host: Host): Promise<SweepBatch> {
   const cubbyholeKeys: string[] = [];
   const finished: string[] = [];
   for (const key of ended) {
-    const remaining = cleanupBatchKeysMax - revoked.length - leases.length - cubbyholeKeys.length;
+    const remaining = keysPerExpirySweepMax - revoked.length - leases.length - cubbyholeKeys.length;
     if (remaining <= 0) break;
     const id = key.slice(pendingCleanupPrefix.length);
     const keepsChildren = (state.get(key)?.length ?? 0) > 0;
@@ -72,7 +72,7 @@ export async function sweepMountsBeingDisabled(host: Host, cursors: Map<string, 
     keys += step.keys;
     if (step.next === '') cursors.delete(mount.id);
     else cursors.set(mount.id, step.next);
-    if (keys >= cleanupBatchKeysMax) break;
+    if (keys >= keysPerExpirySweepMax) break;
   }
   return { facts, keys };
 }
@@ -84,7 +84,7 @@ export async function sweepMountBeingDisabled(
   after: string,
 ): Promise<SweepBatch & { readonly next: string }> {
   const prefix = tokensByAuthMountPrefix(closing.id);
-  const logins = await host.state(host.mounts.token).keys({ prefix, limit: cleanupBatchKeysMax });
+  const logins = await host.state(host.mounts.token).keys({ prefix, limit: keysPerExpirySweepMax });
   const leases = host.state(host.mounts.lease);
   const count = countLeases(leases, closing.id);
   const { factVersion } = host;
@@ -96,7 +96,7 @@ export async function sweepMountBeingDisabled(
     return { facts: [{ mount: host.mounts.system, factVersion, fact: systemFacts.encode(fact) }], keys: 1, next: '' };
   }
   const ids =
-    count === 0 ? [] : await listLeaseIds(leases, { prefix: closing.path, after, limit: cleanupBatchKeysMax });
+    count === 0 ? [] : await listLeaseIds(leases, { prefix: closing.path, after, limit: keysPerExpirySweepMax });
   const activeIds = ids.filter((id) => {
     const lease = readLease(leases, id);
     return lease?.mount === closing.id && !lease.isRevoking;
@@ -110,7 +110,7 @@ export async function sweepMountBeingDisabled(
       ...buildLeaseRevocationFacts(host, activeIds),
     ],
     keys: logins.length + activeIds.length,
-    next: ids.length === cleanupBatchKeysMax ? (ids.at(-1) ?? '') : '',
+    next: ids.length === keysPerExpirySweepMax ? (ids.at(-1) ?? '') : '',
   };
 }
 
@@ -127,10 +127,10 @@ function hasExternalEffects(mount: MountEntry): boolean {
  */
 export async function sweepDetachedMounts(host: Host, now: number): Promise<SweepBatch> {
   const system = host.state(host.mounts.system);
-  const keys = await system.keys({ prefix: detachedMountPrefix, limit: cleanupBatchKeysMax });
+  const keys = await system.keys({ prefix: detachedMountPrefix, limit: keysPerExpirySweepMax });
   const expired = keys
     .map((key) => key.slice(detachedMountPrefix.length))
-    .filter((id) => now >= (findDetachedMount(system, id)?.leftMs ?? 0) + unmountGraceMs)
+    .filter((id) => now >= (findDetachedMount(system, id)?.leftMs ?? 0) + disabledMountPurgeDelayMs)
     .filter((id) => countLeases(host.state(host.mounts.lease), MountId(id)) === 0);
   const { factVersion } = host;
   return {

@@ -5,7 +5,7 @@ import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
-import { cleanupBatchKeysMax } from '../../limits.ts';
+import { keysPerExpirySweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { buildLeaseRevocationFacts, type SweepBatch } from './sweep-dependents.ts';
 
@@ -17,7 +17,7 @@ type Step = SweepBatch & { readonly next: string };
  *
  * @param after - Storage key at which the previous batch stopped.
  */
-export async function sweepMovedMount(host: Host, after: string): Promise<Step> {
+export async function sweepRemountedLeases(host: Host, after: string): Promise<Step> {
   const moved = readMountTable(host.state(host.mounts.system)).all.find((mount) => mount.isMoving);
   if (moved === undefined) return { facts: [], keys: 0, next: '' };
   return after.startsWith(leasePrefix)
@@ -29,7 +29,7 @@ async function sweepOldPathTokens(host: Host, moved: MountRecord, after: string)
   const tokens = host.state(host.mounts.token);
   const prefix = tokensByAuthMountPrefix(moved.id);
   const from = after.startsWith(prefix) ? `${after}\0` : prefix;
-  const keys = await tokens.keys({ prefix, from, limit: cleanupBatchKeysMax });
+  const keys = await tokens.keys({ prefix, from, limit: keysPerExpirySweepMax });
   const ids = keys
     .map((key) => key.slice(prefix.length))
     .filter((id) => readTokenRecord(tokens, id)?.path.startsWith(moved.movedFrom) === true);
@@ -41,19 +41,19 @@ async function sweepOldPathTokens(host: Host, moved: MountRecord, after: string)
       fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }),
     })),
     keys: keys.length,
-    next: keys.length < cleanupBatchKeysMax ? leasePrefix : (keys.at(-1) ?? ''),
+    next: keys.length < keysPerExpirySweepMax ? leasePrefix : (keys.at(-1) ?? ''),
   };
 }
 
 async function sweepOldPathLeases(host: Host, moved: MountRecord, after: string): Promise<Step> {
   const leases = host.state(host.mounts.lease);
   const cursor = after.slice(leasePrefix.length);
-  const ids = await listLeaseIds(leases, { prefix: moved.movedFrom, after: cursor, limit: cleanupBatchKeysMax });
+  const ids = await listLeaseIds(leases, { prefix: moved.movedFrom, after: cursor, limit: keysPerExpirySweepMax });
   const activeIds = ids.filter((id) => {
     const lease = readLease(leases, id);
     return lease?.mount === moved.id && !lease.isRevoking;
   });
-  const isLast = ids.length < cleanupBatchKeysMax;
+  const isLast = ids.length < keysPerExpirySweepMax;
   const settled: SystemFact = { type: 'remountCompleted', id: moved.id };
   const done = { mount: host.mounts.system, factVersion: host.factVersion, fact: systemFacts.encode(settled) };
   return {

@@ -4,9 +4,9 @@ import { disabledMountPrefix } from '@lockstep/engine-system/keys';
 import type { Host } from '../../request/host.ts';
 import { type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
-import { mountsPurgedPerCleanupMax, cleanupBatchKeysMax, tokensScannedPerCleanupMax } from '../../limits.ts';
+import { mountsPurgedPerCleanupMax, keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
-import { sweepMovedMount } from './sweep-moved.ts';
+import { sweepRemountedLeases } from './sweep-moved.ts';
 import { sweepMountsBeingDisabled, sweepTokenDependents, sweepDetachedMounts } from './sweep-dependents.ts';
 import { buildVersionHistoryFacts } from '../../apply/leader-version.ts';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../../apply/transaction.ts';
@@ -55,7 +55,7 @@ export async function sweepExpiredRecords(
   const rollbackMs = host.rollback.timeMs;
   if (cursor.restoredIndex !== restoredIndex) Object.assign(cursor, newSweepCursor(), { restoredIndex });
   const state = host.state(host.mounts.token);
-  const expired = await findExpiredTokens(state, { nowMs: now, from: cursor.expired, limit: cleanupBatchKeysMax });
+  const expired = await findExpiredTokens(state, { nowMs: now, from: cursor.expired, limit: keysPerExpirySweepMax });
   const dead = await findInvalidatedTokens(state, {
     nowMs: now,
     from: cursor.allTokens,
@@ -63,7 +63,7 @@ export async function sweepExpiredRecords(
     rollbackMs,
   });
   const closing = await sweepMountsBeingDisabled(host, cursor.closing);
-  const moved = await sweepMovedMount(host, cursor.moved);
+  const moved = await sweepRemountedLeases(host, cursor.moved);
   const batches = [
     { ...(await sweepIdempotencyRecords(host, now)), passed: () => undefined },
     { ...toTokenBatch(host, expired), passed: () => (cursor.expired = expired.next) },
@@ -99,12 +99,12 @@ export async function sweepExpiredRecords(
   // deleted.
   return {
     keys,
-    isMore: closing.keys > 0 || moved.keys > 0 || batches.some(({ keys: swept }) => swept >= cleanupBatchKeysMax),
+    isMore: closing.keys > 0 || moved.keys > 0 || batches.some(({ keys: swept }) => swept >= keysPerExpirySweepMax),
   };
 }
 
 async function sweepIdempotencyRecords(host: Host, now: number): Promise<ConditionalBatch> {
-  const dueKeys = await listExpiredIdempotencyKeys(host.state(internalMountId), now, cleanupBatchKeysMax);
+  const dueKeys = await listExpiredIdempotencyKeys(host.state(internalMountId), now, keysPerExpirySweepMax);
   return {
     facts: dueKeys.length === 0 ? [] : [hostFact(host, { type: 'idempotencyRecordsExpired', dueKeys })],
     expects: [],
@@ -127,9 +127,9 @@ async function sweepDisabledMount(host: Host): Promise<ConditionalBatch> {
     .keys({ prefix: disabledMountPrefix, limit: mountsPurgedPerCleanupMax });
   if (first === undefined) return { facts: [], expects: [], keys: 0 };
   const mount = first.slice(disabledMountPrefix.length);
-  const keys = await host.state(MountId(mount)).keys({ prefix: '', limit: cleanupBatchKeysMax });
+  const keys = await host.state(MountId(mount)).keys({ prefix: '', limit: keysPerExpirySweepMax });
   const dropped: readonly HostFact[] = keys.length === 0 ? [] : [{ type: 'keysDropped', mount, keys }];
-  const isLast = keys.length < cleanupBatchKeysMax;
+  const isLast = keys.length < keysPerExpirySweepMax;
   const purged: readonly HostFact[] = isLast ? [{ type: 'mountPurged', mount }] : [];
   return { facts: [...dropped, ...purged].map((fact) => hostFact(host, fact)), expects: [], keys: keys.length };
 }

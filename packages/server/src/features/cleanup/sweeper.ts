@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { cleanupDeadlineMs, cleanupIntervalMs } from '../../limits.ts';
+import { expirySweepTimeoutMs, expirySweepIntervalMs } from '../../limits.ts';
 
-/** Deletes expired records on the leader every `cleanupIntervalMs`, or continuously while there is a backlog. */
+/** Deletes expired records on the leader every `expirySweepIntervalMs`, or continuously while there is a backlog. */
 export class ExpirySweeper {
   readonly #shouldRun: () => boolean;
   readonly #sweep: (deadline: number) => Promise<{ readonly keys: number; readonly isMore: boolean }>;
@@ -20,7 +20,7 @@ export class ExpirySweeper {
     this.#shouldRun = options.shouldRun;
     this.#sweep = options.sweep;
     this.#onFault = options.onFault;
-    this.#schedule(cleanupIntervalMs);
+    this.#schedule(expirySweepIntervalMs);
   }
 
   /** Number of storage keys cleaned up since process start. */
@@ -46,7 +46,7 @@ export class ExpirySweeper {
     let isMore = false;
     try {
       if (this.#shouldRun()) {
-        const swept = await this.#sweep(performance.now() + cleanupDeadlineMs);
+        const swept = await this.#sweep(performance.now() + expirySweepTimeoutMs);
         this.#keysSwept += swept.keys;
         isMore = swept.isMore && swept.keys > 0;
       }
@@ -54,6 +54,6 @@ export class ExpirySweeper {
       // Errors such as a lost leader or quorum are expected. The next round retries.
       if (!(error instanceof LockstepError)) this.#onFault(error);
     }
-    this.#schedule(isMore ? 0 : cleanupIntervalMs);
+    this.#schedule(isMore ? 0 : expirySweepIntervalMs);
   }
 }

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer } from 'node:tls';
-import { buildTextExtension, TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
+import { buildUtf8StringExtension, TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
 import { computeKeyPin, getPresentedKeyPin } from '@lockstep/core/peers/peer-pin';
 import { bitString, encode, sequence } from '@lockstep/x509/der';
 import * as oids from '@lockstep/x509/oids';
@@ -10,7 +10,7 @@ import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { expect, it, onTestFinished } from 'vitest';
 import { probePinnedConnection } from './pinned-request.ts';
 
-const embedding = (victim: TestCertificate) => [buildTextExtension('1.2.3', `\n${victim.pem}\n`)];
+const embedding = (victim: TestCertificate) => [buildUtf8StringExtension('1.2.3', `\n${victim.pem}\n`)];
 const ca = await TestCertificate.root('cluster', Date.now());
 const member = await ca.issue({ commonName: 'member' });
 const attacker = await TestCertificate.root('attacker', Date.now());

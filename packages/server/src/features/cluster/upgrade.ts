@@ -10,10 +10,10 @@ import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { SystemFact } from '@lockstep/engine-system/facts.generated';
 import { factVersionStorageKey } from '@lockstep/engine-system/keys';
 
-/** Progress of a rolling upgrade: the active log format version (fact version) and each member's build. */
+/** Progress of a rolling upgrade: the active fact version and each member's build. */
 export interface UpgradeStatus {
   readonly activeVersion: number;
-  /** Log format version to activate once all members support it. Equals the active version if there is no newer one. */
+  /** Fact version to activate once all members support it. Equals the active version if there is no newer one. */
   readonly next: number;
   readonly members: readonly {
     readonly id: string;
@@ -65,7 +65,7 @@ export function buildUpgradeReply({ activeVersion, next, members, blocker }: Upg
 }
 
 /**
- * Raises the cluster's log format version. Older builds cannot run afterwards. Throws `failed-precondition` until all
+ * Raises the cluster's fact version. Older builds cannot run afterwards. Throws `failed-precondition` until all
  * members support the new version.
  */
 export function finishUpgrade(call: Call, status: NodeStatus, isDryRun: boolean): Decision<SystemFact> {

@@ -14,7 +14,7 @@ import { resolveMount } from '../../request/resolve-mount.ts';
 import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-old-vault.ts';
 import { type ForwardingDestination, resolveDestination } from './destination.ts';
 import { recordForwardedWrite } from './journal.ts';
-import type { ForwardingClient } from './forwarding-limiter.ts';
+import type { ForwardedRequestOrigin } from './forwarding-limiter.ts';
 import { migrationPollIntervalMs, migrationWaitTimeoutMs } from './limits.ts';
 import { applyForwardedRevocation, rejectForwardedUnmount } from './revocation.ts';
 import { authorizeForwardedRequest, isForwardedLogin, requireSudoToBypassForwarding } from './authorize-forwarded.ts';
@@ -111,7 +111,7 @@ function identifyClient(
   forwarding: ForwardingState,
   { token, remoteAddress, signal }: ApiRequest,
   { as }: Pick<ForwardingDestination, 'as'>,
-): ForwardingClient {
+): ForwardedRequestOrigin {
   const isKnown = as === 'cluster' || (token !== undefined && forwarding.tokens.wasRecentlyValid(token));
   return { isKnown, address: remoteAddress, signal };
 }
@@ -165,7 +165,7 @@ function changesMount(host: Host, request: ApiRequest, destination: ForwardingDe
  * Returns whether to record a forwarded write in the migration journal. Successful writes are always recorded. Writes
  * by authenticated clients are also recorded after a 5xx response, because Vault may have applied them.
  */
-function isJournaled(status: number, { isKnown }: ForwardingClient): boolean {
+function isJournaled(status: number, { isKnown }: ForwardedRequestOrigin): boolean {
   return status < 300 || (status >= 500 && isKnown);
 }
 

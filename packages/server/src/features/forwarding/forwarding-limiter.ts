@@ -4,7 +4,7 @@ import { RoundRobinQueue } from '../../request/round-robin-queue.ts';
 import { createClientDisconnectedError } from '../../request/unauthenticated-queue.ts';
 
 /** The client on whose behalf a request is sent to the Vault server being migrated from. */
-export interface ForwardingClient {
+export interface ForwardedRequestOrigin {
   /**
    * True if the client has a local token, or a token that was recently valid at the Vault server being migrated from.
    */
@@ -34,7 +34,7 @@ class ConcurrencyLimiter {
     this.#bounds = bounds;
   }
 
-  async run<T>(client: ForwardingClient, task: () => Promise<T>): Promise<T> {
+  async run<T>(client: ForwardedRequestOrigin, task: () => Promise<T>): Promise<T> {
     if (this.#inFlight >= this.#bounds.inFlightMax) await this.#waitForSlot(client);
     else this.#inFlight += 1;
     try {
@@ -44,7 +44,7 @@ class ConcurrencyLimiter {
     }
   }
 
-  async #waitForSlot({ address, signal }: ForwardingClient): Promise<void> {
+  async #waitForSlot({ address, signal }: ForwardedRequestOrigin): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const waiter: Waiter = { begin: resolve, refuse: reject, isAborted: false };
     const onAbort = (): void => {
@@ -87,7 +87,7 @@ export class ForwardingLimiter {
     this.#unauthenticated = new ConcurrencyLimiter(bounds.unauthenticated);
   }
 
-  async run<T>(client: ForwardingClient, task: () => Promise<T>): Promise<T> {
+  async run<T>(client: ForwardedRequestOrigin, task: () => Promise<T>): Promise<T> {
     return await (client.isKnown ? this.#authenticated : this.#unauthenticated).run(client, task);
   }
 }

@@ -3,7 +3,7 @@ import { TimeMs } from '@lockstep/contract/ids';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import type { FactRecord } from '../../apply/transaction.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
-import { unmountGraceMs } from '../../limits.ts';
+import { disabledMountPurgeDelayMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
 
@@ -24,7 +24,7 @@ export async function revokeCredential(
   if (mount?.engine.revoke === undefined) return [ended];
   const credential = { payload: lease.payload, issuedMs: TimeMs(lease.issuedMs), expiresMs: lease.expiresMs };
   const decision = await mount.engine.revoke(host.createInternalCall(mount.view, now, signal), credential);
-  if (mount.leftMs !== undefined && now < mount.leftMs + unmountGraceMs)
+  if (mount.leftMs !== undefined && now < mount.leftMs + disabledMountPurgeDelayMs)
     throw new LockstepError(
       'unavailable',
       'its mount was removed and a pending request may still complete: revocation is repeated until then',

@@ -3,7 +3,7 @@ import { tokensByAuthMountPrefix, tokenPrefix } from '@lockstep/auth/token/keys'
 import { lookupToken, type Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
-import { listedTokensMax, requestDeadlineMs, cleanupBatchKeysMax } from '../../limits.ts';
+import { listedTokensMax, requestDeadlineMs, keysPerExpirySweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import type { LeaseRequestContext } from './lease-routes.ts';
 
@@ -45,7 +45,7 @@ async function* scanTokens(
 ): AsyncGenerator<{ readonly scanned: number; readonly tokens: readonly Token[] }> {
   const state = host.state(host.mounts.token);
   for (let from = prefix; ; ) {
-    const keys = await state.keys({ prefix, from, limit: cleanupBatchKeysMax });
+    const keys = await state.keys({ prefix, from, limit: keysPerExpirySweepMax });
     const found = keys.map((key) => lookupToken(state, key.slice(prefix.length), nowMs));
     const tokens = found.flatMap((item) => (item.kind === 'alive' ? [item.token] : []));
     yield {
@@ -53,7 +53,7 @@ async function* scanTokens(
       tokens: tokens.filter((token) => token.expiresMs > 0 && isOwn(token) && `${token.path}/`.startsWith(folder)),
     };
     const last = keys.at(-1);
-    if (last === undefined || keys.length < cleanupBatchKeysMax) return;
+    if (last === undefined || keys.length < keysPerExpirySweepMax) return;
     from = `${last}\0`;
   }
 }

@@ -13,7 +13,7 @@ import {
   jobRetryMsMax,
   concurrentExternalJobsMax,
   jobsPerExternalSystemMax,
-  sharedJobSlotsMax,
+  sharedScheduledJobSlotsMax,
 } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
@@ -71,7 +71,7 @@ export class ScheduledJobWorker {
         { runningMax, sharedMax, runningPerGroupMax, waitingPerGroupMax: scheduledJobsPerScanMax },
         onDrained,
       );
-    this.#externalQueue = createQueue(concurrentExternalJobsMax, sharedJobSlotsMax, jobsPerExternalSystemMax);
+    this.#externalQueue = createQueue(concurrentExternalJobsMax, sharedScheduledJobSlotsMax, jobsPerExternalSystemMax);
     this.#internalQueue = createQueue(concurrentInternalJobsMax, concurrentInternalJobsMax, concurrentInternalJobsMax);
     this.#untrustedQueue = createQueue(
       concurrentExternalJobsMax,

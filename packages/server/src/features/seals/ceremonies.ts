@@ -8,7 +8,7 @@ import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { keyCeremonyIdleTimeoutMs } from '../../limits.ts';
 import { changeSealConfiguration, type SealChangeDependencies, rotateKeyring } from './change-configuration.ts';
-import { recordFacts, type FactRecordingHost, recordRootToken } from './record-root-token.ts';
+import { recordFacts, type TransactionWriter, recordRootToken } from './record-root-token.ts';
 import { RekeyOperation, type RekeySettings } from './rekey.ts';
 import { generateOtp, buildGenerateRootStatus, RootTokenGeneration } from './root-generation.ts';
 import { KeyShareQuorum } from './share-quorum.ts';
@@ -25,7 +25,7 @@ export type KeyCeremonyStep =
   | { readonly of: 'generate-root'; readonly step: 'update'; readonly key: string; readonly nonce: string };
 
 export interface KeyCeremonyDependencies extends SealChangeDependencies {
-  readonly host: FactRecordingHost;
+  readonly host: TransactionWriter;
   readonly wallMs: () => number;
   /** Returns monotonic time in milliseconds. */
   readonly nowMs: () => number;

@@ -8,11 +8,11 @@ import { encodeTransaction } from '../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
-export type FactRecordingHost = Pick<Host, 'state' | 'mounts' | 'record' | 'factVersion' | 'restoredIndex'>;
+export type TransactionWriter = Pick<Host, 'state' | 'mounts' | 'record' | 'factVersion' | 'restoredIndex'>;
 
 /** Creates and stores a root token. The caller must have authorized the request. */
 export async function recordRootToken(
-  host: FactRecordingHost,
+  host: TransactionWriter,
   nowMs: number,
   settings: RootTokenSettings = {},
 ): Promise<Secret> {
@@ -27,7 +27,7 @@ export async function recordRootToken(
 }
 
 export async function recordFacts(
-  host: FactRecordingHost,
+  host: TransactionWriter,
   mount: MountId,
   { facts, description }: { readonly facts: readonly Uint8Array[]; readonly description: string },
 ): Promise<void> {

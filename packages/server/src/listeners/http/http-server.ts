@@ -43,7 +43,7 @@ import { isStreamedUploadRequest, sendStream, UploadTracker } from './http-strea
 import {
   extractRequestFromParseError,
   CustomVerbSocket,
-  moveToCustomVerbSocket,
+  wrapSocketForCustomVerb,
   getNetworkSocket,
   trackRequestStart,
 } from './list-verb.ts';
@@ -373,7 +373,7 @@ function enableCustomVerbs(server: Server, uploads: UploadTracker): void {
       return;
     }
     moved.add(socket);
-    const verbSocket: CustomVerbSocket = moveToCustomVerbSocket(socket, bytes);
+    const verbSocket: CustomVerbSocket = wrapSocketForCustomVerb(socket, bytes);
     server.emit(accepted, verbSocket);
   });
 }

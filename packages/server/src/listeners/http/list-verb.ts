@@ -65,7 +65,7 @@ function startsWith({ prefix }: Verb, bytes: Buffer): 'yes' | 'no' | 'perhaps' {
 }
 
 /** Detaches a socket from its failed parser. `bytes` is the part of the request that the parser already consumed. */
-export function moveToCustomVerbSocket(network: Socket, bytes: Buffer): CustomVerbSocket {
+export function wrapSocketForCustomVerb(network: Socket, bytes: Buffer): CustomVerbSocket {
   // Remove the failed parser's listeners, except for 'close', which frees the parser.
   for (const event of ['data', 'end', 'drain', 'error', 'timeout']) network.removeAllListeners(event);
   network.setTimeout(0);

@@ -12,7 +12,7 @@ import type { Host } from '../../../request/host.ts';
 import { partialSuffix, writeNewFileAtomically } from '../stores/directory-store.ts';
 import { restoreRetryMs } from './limits.ts';
 
-export interface MembershipCarryoverOptions {
+export interface RestoreMembershipPreserverOptions {
   readonly dataDirectory: string;
   readonly host: Host;
   readonly isSealed: () => boolean;
@@ -40,8 +40,8 @@ interface SavedRecords {
  * restore discards the current keys. The node therefore reads only these two kinds of fact from it, and uses them only
  * for a restore that it installs after starting.
  */
-export class MembershipCarryover {
-  readonly #options: MembershipCarryoverOptions;
+export class RestoreMembershipPreserver {
+  readonly #options: RestoreMembershipPreserverOptions;
   readonly #file: string;
   #saved: SavedRecords | undefined;
   #stopTimer: () => void = () => undefined;
@@ -49,7 +49,7 @@ export class MembershipCarryover {
   #isClosed = false;
 
   /** Loads the data of a forced restore that a restart interrupted. Must be called before the node is unsealed. */
-  constructor(options: MembershipCarryoverOptions) {
+  constructor(options: RestoreMembershipPreserverOptions) {
     this.#options = options;
     this.#file = join(options.dataDirectory, 'membership-carryover');
     if (existsSync(this.#file)) this.#saved = { facts: this.#readFile(), restoredIndex: options.host.restoredIndex };

@@ -28,7 +28,7 @@ export interface RestoreInstallerOptions {
 }
 
 /** Access to the peers from which restore files are downloaded. */
-export interface RestorePeers {
+export interface RestorePeerTransport {
   readonly pull: SnapshotDownloader;
   /** Lists the other members, leader first, because it is the most likely to have the file. */
   readonly others: () => readonly NodeId[];
@@ -46,7 +46,7 @@ export interface RestorePeers {
  */
 export class RestoreInstaller {
   readonly #options: RestoreInstallerOptions;
-  #peers: RestorePeers | undefined;
+  #peers: RestorePeerTransport | undefined;
   #pending: PendingRestore | undefined;
   #isRunning = false;
   #isClosed = false;
@@ -64,7 +64,7 @@ export class RestoreInstaller {
   }
 
   /** Attaches the peers once they are available, and resumes any pending restore. */
-  connect(peers: RestorePeers): void {
+  connect(peers: RestorePeerTransport): void {
     this.#peers = peers;
     this.wake();
   }
