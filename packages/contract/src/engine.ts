@@ -482,7 +482,7 @@ export type Engine = EngineSpec<Uint8Array>;
  * const notesEngine = defineEngine<NoteFact>({
  *   kind: 'notes',
  *   description: 'Stores notes',
- *   facts: facts({ noteWritten: [1, message({ name: text(1), body: text(2) })] }),
+ *   facts: createFactCodec({ noteWritten: [1, message({ name: text(1), body: text(2) })] }),
  *   routes: [writeNote],
  *   apply: (state, fact) => {
  *     state.put(`note/${fact.name}`, Buffer.from(fact.body));
