@@ -14,6 +14,7 @@ import { ChunkCounter } from '../chunk-counter.ts';
 import type { MemoryReservation, ConnectionTracker } from '../connection-tracker.ts';
 import { toGrpcError } from './grpc-error.ts';
 import { tryParseToken } from './grpc-request.ts';
+import { MessagePrefixScanner } from './message-prefixes.ts';
 import { getPeerAuthContext } from './peer-certificate.ts';
 
 /**
@@ -56,7 +57,9 @@ class IncomingMessage {
   readonly #isClientStream: boolean;
   readonly #timeout: NodeJS.Timeout;
   readonly #chunkCounter = new ChunkCounter();
+  readonly #prefixes = new MessagePrefixScanner();
   #isAuthenticated: boolean;
+  #isRejected = false;
   #bytes = 0;
   /** The network read buffer that contains the last chunk, and that cannot be freed while the chunk is held. */
   #pinned: ArrayBufferLike | undefined;
@@ -92,20 +95,27 @@ class IncomingMessage {
       clearTimeout(this.#timeout);
       this.#reservation[Symbol.dispose]();
     });
-    this.#stream.prependListener('data', this.#onData);
+    // grpc-js decompresses and decodes every message of a chunk at once, so it must receive only accepted chunks.
+    const decoders = this.#stream.listeners('data');
+    this.#stream.removeAllListeners('data').on('data', (chunk: Buffer) => {
+      if (!this.#isRejected) this.#check(chunk);
+      if (!this.#isRejected) for (const decode of decoders) decode(chunk);
+    });
     return this.#tryReserve(requestOverheadBytes);
   }
 
-  readonly #onData = (chunk: Buffer): void => {
+  #check(chunk: Buffer): void {
     if (this.#chunkCounter.exceedsLimit(chunk)) {
       // Close the connection, because rejecting only the call would not stop the client from sending.
       this.#connections.close(this.#remote);
+      this.#isRejected = true;
       return;
     }
-    if (this.#bytes === 0 && chunk[0] === 1) {
-      this.#reject(new LockstepError('unsupported-operation', 'compressed messages are not supported'));
-      return;
-    }
+    const { messageCount, hasCompressedMessage } = this.#prefixes.scan(chunk);
+    if (hasCompressedMessage)
+      return this.#reject(new LockstepError('unsupported-operation', 'compressed messages are not supported'));
+    if (messageCount > 1 && !this.#isClientStream)
+      return this.#reject(new LockstepError('unsupported-operation', 'this RPC takes only one request message'));
     // A chunk keeps its whole network read buffer in memory, so count each new buffer in full. The first chunk is
     // exempt, because single-chunk messages are freed quickly.
     const isNew = this.#bytes > 0 && chunk.buffer !== this.#pinned;
@@ -116,7 +126,7 @@ class IncomingMessage {
     if (this.#isAuthenticated && this.#isClientStream) return;
     if (!this.#tryReserve(isNew ? chunk.buffer.byteLength : chunk.length)) return;
     if (!this.#isAuthenticated && this.#bytes > unauthenticatedBodyBytesMax) void this.#authenticate();
-  };
+  }
 
   #tryReserve(bytes: number): boolean {
     try {
@@ -146,7 +156,7 @@ class IncomingMessage {
 
   /** Rejects the call before grpc-js has the whole message, so no handler sees it. */
   #reject(error: unknown): void {
-    this.#stream.off('data', this.#onData);
+    this.#isRejected = true;
     this.#call.sendStatus(toGrpcError(toErrorReply(error), ''));
   }
 }
