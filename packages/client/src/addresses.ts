@@ -29,3 +29,23 @@ export function parseAddress(text: string, defaultPort: number): Address {
 export function loadCaPem(options: Pick<ClientOptions, 'caPem' | 'caFile'>): string | undefined {
   return options.caPem ?? (options.caFile === undefined ? undefined : readFileSync(options.caFile, 'utf8'));
 }
+
+/** The PEM values for a TLS connection to a node. */
+export interface TlsMaterial {
+  readonly ca: string | undefined;
+  readonly cert?: string;
+  readonly key?: string;
+}
+
+/**
+ * Returns the CA certificate, and the client certificate and key if there are any.
+ *
+ * @throws {TypeError} If only one of `certPem` and `keyPem` is set.
+ */
+export function loadTlsMaterial(options: ClientOptions): TlsMaterial {
+  const { certPem: cert, keyPem: key } = options;
+  const ca = loadCaPem(options);
+  if (cert === undefined && key === undefined) return { ca };
+  if (cert === undefined || key === undefined) throw new TypeError('certPem and keyPem must be set together');
+  return { ca, cert, key };
+}

@@ -615,6 +615,7 @@ export interface TokenCreateRequest {
 }
 
 export interface TokenCreateResponse {
+  /** Empty if the request has `wrap_ttl`. */
   readonly auth: Auth;
   readonly warnings: readonly string[];
   readonly wrap_info?: WrapInfo;
@@ -660,6 +661,7 @@ export interface TokenCreateOrphanRequest {
 }
 
 export interface TokenCreateOrphanResponse {
+  /** Empty if the request has `wrap_ttl`. */
   readonly auth: Auth;
   readonly warnings: readonly string[];
   readonly wrap_info?: WrapInfo;
@@ -800,6 +802,7 @@ export interface TokenCreateByRoleRequest {
 }
 
 export interface TokenCreateByRoleResponse {
+  /** Empty if the request has `wrap_ttl`. */
   readonly auth: Auth;
   readonly warnings: readonly string[];
   readonly wrap_info?: WrapInfo;
@@ -1628,6 +1631,8 @@ export interface PkiIssueCertificateResponse {
   /** Expiry time in Unix seconds. */
   readonly expiration: number;
   readonly warnings: readonly string[];
+  /** Start of the validity period in Unix seconds. */
+  readonly not_before: number;
 }
 
 export interface PkiSignCertificateRequest {
@@ -1653,6 +1658,8 @@ export interface PkiSignCertificateResponse {
   readonly serial_number: string;
   readonly expiration: number;
   readonly warnings: readonly string[];
+  /** Start of the validity period in Unix seconds. */
+  readonly not_before: number;
 }
 
 export interface PkiIssueCertificatesRequest {
@@ -1681,6 +1688,8 @@ export interface IssueCertificateResult {
   readonly error: string;
   /** Error code as for single requests, such as "invalid-input" or "failed-precondition". */
   readonly error_code: string;
+  /** Start of the validity period in Unix seconds. */
+  readonly not_before: number;
 }
 
 export interface PkiSignCertificatesRequest {
@@ -1704,6 +1713,8 @@ export interface SignCertificateResult {
   readonly warnings: readonly string[];
   readonly error: string;
   readonly error_code: string;
+  /** Start of the validity period in Unix seconds. */
+  readonly not_before: number;
 }
 
 export interface PkiGetCertificateRequest {
@@ -1730,6 +1741,8 @@ export interface PkiListCertificatesRequest {
 
 export interface PkiListCertificatesResponse {
   readonly keys: readonly string[];
+  /** Has a warning if the list is truncated. To continue, pass the last key as `after`. */
+  readonly warnings: readonly string[];
 }
 
 export interface PkiRevokeCertificateRequest {
@@ -2257,6 +2270,7 @@ export interface ClusterTransferResponse {
   readonly leader_id: string;
   /** The leader before the transfer. */
   readonly before: string;
+  /** Whether a transfer is possible. Set only in a dry run. */
   readonly allowed: boolean;
   /** Voters eligible for leadership. Set only in a dry run. */
   readonly candidates: readonly string[];
@@ -2546,6 +2560,7 @@ export interface ListLeasesRequest {
   readonly prefix?: string | undefined;
   /** Pagination cursor: only keys after this one are returned. */
   readonly after?: string | undefined;
+  /** Maximum number of keys, from 1 to 1000, which is the default. After a full page, continue with `after`. */
   readonly limit?: number | undefined;
 }
 
@@ -2745,6 +2760,21 @@ export interface SysHealthResponse {
   readonly version: string;
   readonly cluster_name: string;
   readonly cluster_id: string;
+  /** Lockstep's own version. */
+  readonly build_version: string;
+  /** Whether the node has caught up with the leader. */
+  readonly ha_connection_healthy: boolean;
+  /** Free space on the data disk: "ok", "low", "full" or "exhausted". */
+  readonly disk: string;
+  /** Free space on the audit volumes: "ok" or "low". */
+  readonly audit_disk: string;
+  /** Whether the node is quarantined because its disk was rolled back. */
+  readonly quarantined: boolean;
+  /** "member" for a node that belongs to the cluster. */
+  readonly membership_status: string;
+  readonly removed_from_cluster: boolean;
+  /** Condition of the replicated state: "ok" or "corrupt". */
+  readonly state: string;
 }
 
 export type SysSealStatusRequest = Record<string, never>;
@@ -2766,6 +2796,10 @@ export interface SysSealStatusResponse {
   readonly cluster_name: string;
   readonly cluster_id: string;
   readonly storage_type: string;
+  /** Lockstep's own version. */
+  readonly build_version: string;
+  /** Whether the cluster unseals automatically, so that its key shares are recovery keys. */
+  readonly recovery_seal: boolean;
 }
 
 export type SysLeaderRequest = Record<string, never>;
@@ -2822,6 +2856,10 @@ export interface SysUnsealResponse {
   readonly cluster_name: string;
   readonly cluster_id: string;
   readonly storage_type: string;
+  /** Lockstep's own version. */
+  readonly build_version: string;
+  /** Whether the cluster unseals automatically, so that its key shares are recovery keys. */
+  readonly recovery_seal: boolean;
 }
 
 export type SysSealRequest = Record<string, never>;
@@ -3137,6 +3175,10 @@ export interface TransitCreateKeyResponse {
    */
   readonly keys: JsonObject;
   readonly warnings: readonly string[];
+  /** Set for a derived key. */
+  readonly convergent_encryption?: boolean;
+  /** Size of an HMAC key in bytes. */
+  readonly key_size?: number;
 }
 
 export interface TransitGetKeyRequest {
@@ -3170,6 +3212,10 @@ export interface TransitGetKeyResponse {
    */
   readonly keys: JsonObject;
   readonly warnings: readonly string[];
+  /** Set for a derived key. */
+  readonly convergent_encryption?: boolean;
+  /** Size of an HMAC key in bytes. */
+  readonly key_size?: number;
 }
 
 export interface TransitListKeysRequest {
@@ -3225,6 +3271,10 @@ export interface TransitConfigureKeyResponse {
    */
   readonly keys: JsonObject;
   readonly warnings: readonly string[];
+  /** Set for a derived key. */
+  readonly convergent_encryption?: boolean;
+  /** Size of an HMAC key in bytes. */
+  readonly key_size?: number;
 }
 
 export interface TransitRotateKeyRequest {
@@ -3256,6 +3306,10 @@ export interface TransitRotateKeyResponse {
    */
   readonly keys: JsonObject;
   readonly warnings: readonly string[];
+  /** Set for a derived key. */
+  readonly convergent_encryption?: boolean;
+  /** Size of an HMAC key in bytes. */
+  readonly key_size?: number;
 }
 
 export interface TransitDeleteKeyRequest {

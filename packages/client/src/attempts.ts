@@ -51,6 +51,13 @@ export const cancelledOutcome: RefusedOutcome = {
   message: 'the request was cancelled',
 };
 
+const malformedTokenOutcome: RefusedOutcome = {
+  kind: 'refused',
+  code: 'invalid-input',
+  message: 'token must contain only printable ASCII characters',
+  field: 'token',
+};
+
 /** Retries requests across the configured addresses, starting with the one that responded last. */
 export class RequestRetrier {
   readonly #addressCount: number;
@@ -75,6 +82,8 @@ export class RequestRetrier {
     const { token = this.#options.token, wrapSeconds, signal } = requestOptions;
     const isCancelled = (): boolean => signal?.aborted === true;
     let idempotencyKey = isRead ? undefined : this.#getIdempotencyKey(requestOptions);
+    // grpc-js would throw an error that quotes the token.
+    if (token !== undefined && /[^ -~]/.test(token.trim())) return malformedTokenOutcome;
     const attemptsMax = this.#options.attemptsMax ?? defaultRequestAttemptsMax;
     const deadline =
       performance.now() + (requestOptions.deadlineMs ?? this.#options.deadlineMs ?? requestDeadlineMsDefault);

@@ -53,7 +53,7 @@ export type ErrorCode =
   | 'disk-full'
   | 'corrupt'
   | 'deadline-exceeded'
-  /** The request's `signal` aborted. */
+  /** The request's `signal` aborted, or the gRPC client is closed. */
   | 'cancelled'
   | 'internal'
   | 'outcome-unknown';
@@ -153,7 +153,7 @@ export interface Client {
   /** Issues a certificate and private key from a PKI role. Over gRPC, this uses a dedicated typed RPC. */
   readonly issueCertificate: (
     request: CertificateRequest,
-    options?: RequestOptions,
+    options?: CallOptions,
   ) => Promise<Outcome<IssuedCertificate>>;
   readonly close: () => void;
 }
@@ -171,6 +171,10 @@ export interface ClientOptions {
   /** PEM certificate of the CA that signed the nodes' certificates. Takes precedence over `caFile`. */
   readonly caPem?: string;
   readonly caFile?: string;
+  /** PEM client certificate, followed by any intermediates, for certificate login. Requires `keyPem`. */
+  readonly certPem?: string;
+  /** PEM private key of `certPem`. */
+  readonly keyPem?: string;
   readonly token?: string;
   /** Time limit per request, including retries. Defaults to 10 seconds. */
   readonly deadlineMs?: number;

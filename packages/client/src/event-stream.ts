@@ -80,8 +80,8 @@ async function openStream(
   attempt: RequestAttemptContext,
 ): Promise<RequestAttemptResult<OpenStream>> {
   const { timeoutMs, signal } = attempt;
-  if (!(await waitForConnection(channel, timeoutMs, signal)))
-    return { kind: 'not-sent', message: `cannot connect to ${address}` };
+  const failure = await waitForConnection(channel, timeoutMs, signal);
+  if (failure !== undefined) return { kind: 'not-sent', message: `cannot connect to ${address}: ${failure}` };
   const call = channel.makeServerStreamRequest(
     path,
     request.serialize,

@@ -27,8 +27,8 @@ export async function callUnary(
 ): Promise<RequestAttemptResult<Message>> {
   const { timeoutMs, signal } = attempt;
   const deadline = toGrpcDeadline(timeoutMs);
-  if (!(await waitForConnection(channel, timeoutMs, signal)))
-    return { kind: 'not-sent', message: `cannot connect to ${address}` };
+  const failure = await waitForConnection(channel, timeoutMs, signal);
+  if (failure !== undefined) return { kind: 'not-sent', message: `cannot connect to ${address}: ${failure}` };
   return await new Promise((resolve) => {
     const cancel = (): void => call.cancel();
     const call = channel.makeUnaryRequest(

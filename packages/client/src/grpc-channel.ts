@@ -1,11 +1,11 @@
 import { checkServerIdentity, createSecureContext } from 'node:tls';
 import { ChannelCredentials, type ChannelOptions, connectivityState, Client as GrpcClient } from '@grpc/grpc-js';
-import type { Address } from './addresses.ts';
+import type { Address, TlsMaterial } from './addresses.ts';
 import { unlessAborted } from './attempts.ts';
 import { connectTimeoutMs, responseBytesMax } from './limits.ts';
 
 /** Opens a persistent gRPC channel to one node. */
-export function openChannel(address: Address, ca: string | undefined): GrpcClient {
+export function openChannel(address: Address, { ca, ...identity }: TlsMaterial): GrpcClient {
   const options: ChannelOptions = {
     'grpc.max_receive_message_length': responseBytesMax,
     // RequestRetrier handles retries, because it knows which requests are safe to repeat.
@@ -26,7 +26,7 @@ export function openChannel(address: Address, ca: string | undefined): GrpcClien
   const trust = ca === undefined ? {} : { ca, allowPartialTrustChain: true };
   const credentials = address.isPlain
     ? ChannelCredentials.createInsecure()
-    : ChannelCredentials.createFromSecureContext(createSecureContext(trust), {
+    : ChannelCredentials.createFromSecureContext(createSecureContext({ ...trust, ...identity }), {
         checkServerIdentity: (_name, certificate) => checkServerIdentity(address.host, certificate),
       });
   return new GrpcClient(target, credentials, options);
@@ -38,25 +38,45 @@ export function toGrpcDeadline(ms: number): number {
 }
 
 /**
- * Waits for the channel to connect, and returns false on failure, timeout or abort. Connecting before sending lets the
- * caller distinguish an unsent request from a lost response.
+ * Waits for the channel to connect. Connecting before sending lets the caller distinguish an unsent request from a lost
+ * response.
+ *
+ * @returns Undefined once the channel is ready, or else the reason that it is not.
  */
 export async function waitForConnection(
   client: GrpcClient,
   timeoutMs: number,
   signal: AbortSignal | undefined,
-): Promise<boolean> {
+): Promise<string | undefined> {
   const channel = client.getChannel();
-  let state = channel.getConnectivityState(true);
   const until = toGrpcDeadline(Math.min(timeoutMs, connectTimeoutMs));
-  while (state !== connectivityState.READY) {
-    if (state === connectivityState.TRANSIENT_FAILURE || state === connectivityState.SHUTDOWN) return false;
-    const before = state;
+  // Check for a shutdown first, because grpc-js reopens a closed channel when it is asked to connect.
+  while (channel.getConnectivityState(false) !== connectivityState.SHUTDOWN) {
+    if (signal?.aborted === true) return 'the request was cancelled';
+    const state = channel.getConnectivityState(true);
+    if (state === connectivityState.READY) return undefined;
+    if (state === connectivityState.TRANSIENT_FAILURE) return await describeConnectionFailure(client, until);
     const hasChanged = new Promise<boolean>((resolve) => {
-      channel.watchConnectivityState(before, until, (error) => resolve(error === undefined));
+      channel.watchConnectivityState(state, until, (error) => resolve(error === undefined));
     });
-    if ((await unlessAborted(hasChanged, signal)) !== true) return false;
-    state = channel.getConnectivityState(true);
+    if ((await unlessAborted(hasChanged, signal)) === false) return 'the connection timed out';
   }
-  return signal?.aborted !== true;
+  return 'the client is closed';
+}
+
+/**
+ * Returns the DNS, TCP or TLS error of a failed channel. grpc-js reports it only in the status of a call, so this starts
+ * a health check, which fails at once and is harmless if the channel has just recovered.
+ */
+function describeConnectionFailure(client: GrpcClient, deadline: number): Promise<string> {
+  const copy = (bytes: Buffer): Buffer => bytes;
+  return new Promise((resolve) => {
+    client.makeUnaryRequest('/grpc.health.v1.Health/Check', copy, copy, Buffer.alloc(0), { deadline }, (error) => {
+      const reason = error?.details.replace(
+        /^No connection established\. Last error: (Error: )?|\.? Resolution note: $/g,
+        '',
+      );
+      resolve(reason ?? 'the connection failed');
+    });
+  });
 }

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { loadCaPem, parseAddress } from './addresses.ts';
+import { loadTlsMaterial, parseAddress } from './addresses.ts';
 import type { TypedMethods } from './api.generated.ts';
 import { type RequestAttemptContext, RequestRetrier } from './attempts.ts';
 import type {
@@ -92,9 +92,9 @@ class GrpcTransport {
 
   constructor(options: ClientOptions) {
     this.#retrier = new RequestRetrier(options);
-    const ca = loadCaPem(options);
+    const tls = loadTlsMaterial(options);
     const addresses = options.addresses.map((text) => parseAddress(text, defaultPort));
-    this.#nodes = addresses.map((address) => ({ address: address.text, channel: openChannel(address, ca) }));
+    this.#nodes = addresses.map((address) => ({ address: address.text, channel: openChannel(address, tls) }));
     // Each subscription listens to this signal.
     setMaxListeners(0, this.#closing.signal);
   }
@@ -105,8 +105,10 @@ class GrpcTransport {
     options: RequestOptions,
   ): Promise<Outcome<Message>> {
     const method = this.#getMethod(rpc);
-    return this.#retrier.run(operation, options, (attempt) =>
-      callUnary(this.#getNode(attempt), method, message, attempt),
+    return this.#retrier.run(operation, options, async (attempt) =>
+      this.#closing.signal.aborted
+        ? { kind: 'refused', code: 'cancelled', message: 'the client is closed' }
+        : await callUnary(this.#getNode(attempt), method, message, attempt),
     );
   }
 
@@ -122,8 +124,7 @@ class GrpcTransport {
       throw error;
     }
     const outcome = await this.call(rpc, { operation: rpc.kind === 'read' ? 'read' : 'write', message }, options);
-    if (outcome.kind === 'applied')
-      return { ...outcome, ...decodeEnvelope(outcome.data), data: fromResponseMessage(rpc.response, outcome.data) };
+    if (outcome.kind === 'applied') return { ...outcome, ...decodeTypedResponse(rpc.response, outcome.data) };
     if (outcome.kind === 'refused' && outcome.field?.endsWith(jsonSuffix) === true)
       return { ...outcome, field: outcome.field.slice(0, -jsonSuffix.length) };
     return outcome;
@@ -167,6 +168,16 @@ function decodeEnvelope(message: Message): Pick<AppliedOutcome, 'lease' | 'warni
   return {
     ...(hasLease ? { lease: { id, durationSeconds: Number(seconds), isRenewable: renewable === true } } : {}),
     ...(Array.isArray(warnings) && warnings.length > 0 ? { warnings } : {}),
+  };
+}
+
+function decodeTypedResponse(type: string, message: Message): Omit<AppliedOutcome<object>, 'kind' | 'address'> {
+  const data = fromResponseMessage(type, message);
+  return {
+    data,
+    ...(message['auth'] === undefined ? {} : { auth: data['auth'] as JsonObject }),
+    ...(message['wrap_info'] === undefined ? {} : { wrapped: parseWrapInfo(data['wrap_info'] as WrapInfo) }),
+    ...decodeEnvelope(message),
   };
 }
 

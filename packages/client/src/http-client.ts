@@ -1,5 +1,5 @@
 import { parseResponseJson } from './parse-json.ts';
-import { loadCaPem, parseAddress } from './addresses.ts';
+import { loadTlsMaterial, parseAddress } from './addresses.ts';
 import { type RequestAttemptResult, RequestRetrier, type RequestAttemptContext } from './attempts.ts';
 import type {
   AppliedOutcome,
@@ -27,8 +27,8 @@ const defaultPort = 8200;
  */
 export function openHttpClient(options: ClientOptions): Client {
   const attempts = new RequestRetrier(options);
-  const ca = loadCaPem(options);
-  const nodes = options.addresses.map((text) => openHttpNode(parseAddress(text, defaultPort), { ca }));
+  const tls = loadTlsMaterial(options);
+  const nodes = options.addresses.map((text) => openHttpNode(parseAddress(text, defaultPort), tls));
   const send = async <Data>(
     request: RequestParams,
     attemptContext: RequestAttemptContext,

@@ -1,10 +1,12 @@
+import { X509Certificate } from 'node:crypto';
+import { rootCertificates } from 'node:tls';
 import type { TypedMethods } from '@lockstep/client/api.generated';
 import { createAuthenticatedClient } from '@lockstep/client/authenticated-client';
-import type { ErrorCode, Outcome } from '@lockstep/client/client';
+import type { ClientOptions, ErrorCode, Outcome } from '@lockstep/client/client';
 import { type GrpcClient, openClient } from '@lockstep/client/grpc-client';
 import { RequestError, requireApplied } from '@lockstep/client/request-error';
 import type { ErrorCode as ServerErrorCode } from '@lockstep/contract/errors';
-import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, expectTypeOf, onTestFinished, test } from 'vitest';
 import type { RealNode } from '../../support/real-node.fixture.ts';
 import { openGrpcNode } from '../listeners/grpc-node.fixture.ts';
 
@@ -21,6 +23,12 @@ afterAll(async () => {
 });
 
 const applied = async <Data>(outcome: Promise<Outcome<Data>>): Promise<Data> => requireApplied(await outcome);
+
+function openOtherClient(options: Partial<ClientOptions>): GrpcClient {
+  const opened = openClient({ addresses: [node.files.grpc], caFile: node.caFile, deadlineMs: 30_000, ...options });
+  onTestFinished(() => opened.close());
+  return opened;
+}
 
 /** Checks that each field of a typed response is in the HTTP response with the same value, or is listed in `absent`. */
 async function expectSameAsHttp(
@@ -52,7 +60,11 @@ describe('typed methods', { timeout: 60_000 }, () => {
       metadata: { version: 1 },
     });
     expect(await applied(client.kv.list())).toEqual({ keys: ['app/'] });
-    expect(await client.kv.get({ path: 'none' })).toMatchObject({ kind: 'refused', code: 'not-found' });
+    expect(await client.kv.get({ path: 'none' })).toEqual({
+      kind: 'refused',
+      code: 'not-found',
+      message: 'no value found at secret/data/none',
+    });
   });
 
   test('transit: binary data is interchangeable with the base64 of the HTTP API', async () => {
@@ -81,6 +93,19 @@ describe('typed methods', { timeout: 60_000 }, () => {
       { plaintext: Buffer.from('a'), error: '' },
       { plaintext: Buffer.alloc(0), error: 'invalid ciphertext: no prefix' },
     ]);
+  });
+
+  test('transit: a key reports its convergence and size', async () => {
+    await applied(client.transit.createKey({ name: 'index', derived: true, convergent_encryption: true }));
+    expect(await applied(client.transit.getKey({ name: 'index' }))).toMatchObject({ convergent_encryption: true });
+    const hmacKey = await applied(client.transit.createKey({ name: 'mac', type: 'hmac', key_size: 40 }));
+    expect(hmacKey).toMatchObject({ key_size: 40 });
+  });
+
+  test('health reports the conditions that make a node unusable', async () => {
+    const { server_time_utc: _time, ...health } = await applied(client.sys.health());
+    expect((await node.call('GET', 'sys/health')).body).toMatchObject(health);
+    expect(health).toMatchObject({ state: 'ok', membership_status: 'member', quarantined: false });
   });
 
   test('transit: signs and verifies', async () => {
@@ -134,6 +159,44 @@ describe('typed methods', { timeout: 60_000 }, () => {
     await expectSameAsHttp(client.authRole.getCertificateRole({ name: 'web' }), 'auth/cert/certs/web');
   });
 
+  test('PKI: a certificate logs in, and a truncated list has a warning', async () => {
+    const mount = 'clients';
+    await applied(client.mount.enableEngine({ path: mount, type: 'pki' }));
+    const { certificate } = await applied(client.pki.generateRoot({ mount, common_name: 'CA', key_type: 'ec' }));
+    await applied(client.pki.putRole({ mount, name: 'shop', allow_any_name: true, key_type: 'ec', ttl: '1h' }));
+    const issued = await applied(client.pki.issueCertificate({ mount, role: 'shop', common_name: 'shop' }));
+    expect(issued).toMatchObject({ not_before: Date.parse(new X509Certificate(issued.certificate).validFrom) / 1000 });
+    expect(await client.pki.listCertificates({ mount, limit: 1 })).toMatchObject({
+      warnings: [expect.stringContaining('truncated')],
+    });
+    await applied(client.authRole.putCertificateRole({ name: 'shop', certificate }));
+    const service = openOtherClient({ certPem: issued.certificate, keyPem: issued.private_key });
+    const auth = { metadata: { common_name: 'shop' } };
+    expect(await service.login.certificateLogin({ name: 'shop' })).toMatchObject({ auth, data: { auth } });
+  });
+
+  test('a failed TLS handshake is reported with its cause', async () => {
+    expect(await openOtherClient({ caPem: rootCertificates.join('\n'), attemptsMax: 1 }).sys.health()).toMatchObject({
+      code: 'unavailable',
+      message: expect.stringMatching(/^cannot connect to .*certificate/),
+    });
+  });
+
+  test('a token that is not a valid header value is refused without being quoted', async () => {
+    expect(await client.kv.get({ path: 'a' }, { token: 'first\nsecond' })).toEqual({
+      kind: 'refused',
+      code: 'invalid-input',
+      message: 'token must contain only printable ASCII characters',
+      field: 'token',
+    });
+  });
+
+  test('a closed client does not reconnect', async () => {
+    const closed = openOtherClient({});
+    closed.close();
+    expect(await closed.sys.health()).toEqual({ kind: 'refused', code: 'cancelled', message: 'the client is closed' });
+  });
+
   test('roles are read as over HTTP, and an empty list clears a setting', async () => {
     const terms = { token_policies: ['a'], token_ttl: '1h' };
     await applied(client.appRole.putRole({ role_name: 'r', ...terms }));
@@ -175,7 +238,9 @@ describe('typed methods', { timeout: 60_000 }, () => {
   });
 
   test('wrapping: a value and a token are each retrieved once', async () => {
-    const { wrap_info } = await applied(client.wrapping.wrap({ data: { a: 1 }, wrap_ttl: '1m' }));
+    const outcome = await client.wrapping.wrap({ data: { a: 1 }, wrap_ttl: '1m' });
+    const { wrap_info } = requireApplied(outcome);
+    expect(outcome).toMatchObject({ wrapped: { token: wrap_info.token, ttlSeconds: 60 } });
     const { token } = (await applied(client.wrapping.rewrapToken({ token: wrap_info.token }))).wrap_info;
     expect(await applied(client.wrapping.lookupWrapping({ token }))).toMatchObject({ creation_ttl: 60 });
     const unwrapped = await applied(client.wrapping.unwrap({}, { token }));

@@ -288,7 +288,9 @@ async function serve(
   }
 
   function sendError(reply: ErrorReply): void {
-    callback(toGrpcError(reply, requestId));
+    // Vault's 404 has no message, which would leave a gRPC caller with only the code.
+    const isBare = reply.code === 'not-found' && reply.messages.join('') === '' && target !== undefined;
+    callback(toGrpcError(isBare ? { ...reply, messages: [`no value found at ${target?.path}`] } : reply, requestId));
   }
 }
 
