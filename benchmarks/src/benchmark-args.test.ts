@@ -26,6 +26,12 @@ test.each<readonly [values: { readonly [name: string]: string | boolean }, messa
   await expect(run()).rejects.toThrow(message);
 });
 
+test('rejects tls-connect over gRPC, whose clients share connections', async () => {
+  const args = new BenchmarkArgs({ name: 'tls-connect', transport: 'grpc' });
+  const run = async (): Promise<object | undefined> => await benchmarks['tls-connect']?.run(args, () => undefined);
+  await expect(run()).rejects.toThrow('tls-connect supports only HTTP');
+});
+
 test('explains how to install OpenBao if it is missing', async () => {
   const args = new BenchmarkArgs({ name: 'against', word: 'bao', bao: '/nowhere/bao' });
   const run = async (): Promise<object | undefined> => await benchmarks['against']?.run(args, () => undefined);

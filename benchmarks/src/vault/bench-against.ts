@@ -37,8 +37,8 @@ export async function runComparison(options: ComparisonOptions, report: Report):
     const compared: Comparison[] = [];
     const [one, other] = targets;
     if (one === undefined || other === undefined) throw new Error('expected two clusters');
-    await withScenarios(one, async (firstRequests) => {
-      await withScenarios(other, async (otherRequests) => {
+    await withScenarios(one, options.scenarios, async (firstRequests) => {
+      await withScenarios(other, options.scenarios, async (otherRequests) => {
         for (const scenario of options.scenarios) {
           const pair = [
             new LoadClientPool(one, firstRequests(scenario), options),

@@ -64,8 +64,8 @@ async function sampleBoth(
   options: ClusterSizeOptions,
   report: Report,
 ): Promise<readonly [readonly Sample[], readonly Sample[]]> {
-  return await withScenarios(small, async (ofSmall) => {
-    return await withScenarios(large, async (ofWide) => {
+  return await withScenarios(small, [options.scenario], async (ofSmall) => {
+    return await withScenarios(large, [options.scenario], async (ofWide) => {
       const pair = [
         {
           target: small,

@@ -25,7 +25,9 @@ const commonOptions = ['seconds', 'connections', 'rate', 'transport', 'nodes', '
 
 const usage = `  ${scenarios.join(' | ')}
               throughput and latency: from real processes on this machine with TLS and audit on, or from any
-              address that speaks Vault's API. pki-issue generates P-256 keys on the server; mixed is half reads, and has no transit
+              address that speaks Vault's API. pki-issue generates P-256 keys on the server; mixed is half reads, and has no transit;
+              pki-sign-rsa* sign a CSR with an RSA CA; kv-list lists 1,000 keys; tls-connect is kv-read with a full
+              TLS handshake for each request (HTTP only)
     --seconds 20      how long to measure, after warming up
     --connections 64  concurrent clients, one connection each (gRPC clients share one per node)
     --rate N          an open loop: N requests a second, sent when they are due; a latency counts from then.
@@ -82,6 +84,7 @@ async function runScenario(args: BenchmarkArgs, report: (line: string) => void):
   args.requireAtMostOne(['against-nodes', 'html']);
   const scenario = args.oneOf('name', scenarios);
   const options = { scenario, seconds: args.count('seconds', 20, secondsMax), ...parseLoadShape(args) };
+  requireSupportedTransport(options.transport, [scenario]);
   if (args.has('address')) {
     if (options.transport === 'grpc') throw new UsageError('--address supports only HTTP');
     return writeHtmlIfRequested(args, await benchExternalCluster(parseTarget(args), options, report));
@@ -104,6 +107,10 @@ async function runScenario(args: BenchmarkArgs, report: (line: string) => void):
   return writeHtmlIfRequested(args, await benchLocalCluster({ ...options, ...own }, report));
 }
 
+function requireSupportedTransport(transport: ScenarioOptions['transport'], wanted: readonly Scenario[]): void {
+  if (transport === 'grpc' && wanted.includes('tls-connect')) throw new UsageError('tls-connect supports only HTTP');
+}
+
 function parseTarget(args: BenchmarkArgs): BenchmarkTarget {
   const token = process.env['VAULT_TOKEN'];
   if (token === undefined || token === '')
@@ -124,6 +131,7 @@ async function runAgainst(args: BenchmarkArgs, report: (line: string) => void): 
     scenarios: parseScenarios(args),
     other: parseComparisonTarget(args),
   };
+  requireSupportedTransport(options.transport, options.scenarios);
   if ('bao' in options.other && options.transport === 'grpc') throw new UsageError('OpenBao supports only HTTP');
   return writeHtmlIfRequested(args, await runComparison(options, report));
 }
@@ -144,7 +152,8 @@ function parseComparisonTarget(args: BenchmarkArgs): ComparisonOptions['other'] 
 }
 
 function parseScenarios(args: BenchmarkArgs): readonly Scenario[] {
-  if (!args.has('scenarios')) return scenarios;
+  if (!args.has('scenarios'))
+    return scenarios.filter((scenario) => scenario !== 'tls-connect' || args.text('transport', 'http') === 'http');
   return args
     .text('scenarios', '')
     .split(',')

@@ -3,7 +3,7 @@ import type { LoadOutcome } from '../load.ts';
 import type { FailureCounts, RequestSender } from './sender.ts';
 import type { VaultRequest } from '@lockstep/test/support/targets/target';
 
-const operations = { GET: 'read', POST: 'write', DELETE: 'delete' } as const;
+const operations = { GET: 'read', LIST: 'list', POST: 'write', DELETE: 'delete' } as const;
 
 /** Sends requests through a Lockstep gRPC client. Workers can share it, because HTTP/2 multiplexes their requests. */
 export class GrpcSender implements RequestSender {

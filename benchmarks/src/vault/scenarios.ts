@@ -5,8 +5,12 @@ import type { VaultRequest } from '@lockstep/test/support/targets/target';
 export const scenarios = [
   'pki-issue',
   'pki-sign',
+  'pki-sign-rsa2048',
+  'pki-sign-rsa4096',
   'kv-read',
   'kv-write',
+  'kv-list',
+  'tls-connect',
   'transit-encrypt',
   'transit-sign',
   'approle-login',
@@ -20,6 +24,8 @@ export type RequestFactory = (n: number) => VaultRequest;
 
 /** Number of distinct KV paths to read, and to write. */
 const secretCount = 200;
+/** Number of keys in each response of `kv-list`. */
+const listedKeyCount = 1_000;
 const secretLength = 256;
 const tokenTtl = '24h';
 
@@ -27,6 +33,8 @@ const tokenTtl = '24h';
 const namePrefix = 'bench-load';
 const mounts = {
   pki: `sys/mounts/${namePrefix}-pki`,
+  rsa2048: `sys/mounts/${namePrefix}-rsa2048`,
+  rsa4096: `sys/mounts/${namePrefix}-rsa4096`,
   kv: `sys/mounts/${namePrefix}-kv`,
   transit: `sys/mounts/${namePrefix}-transit`,
   approle: `sys/auth/${namePrefix}-approle`,
@@ -34,26 +42,41 @@ const mounts = {
 } as const;
 
 const policy = `path "${namePrefix}-pki/*" { capabilities = ["create", "update"] }
+path "${namePrefix}-rsa*" { capabilities = ["create", "update"] }
+path "${namePrefix}-kv/metadata/*" { capabilities = ["list"] }
 path "${namePrefix}-transit/*" { capabilities = ["update"] }
 path "${namePrefix}-kv/data/*" { capabilities = ["create", "read", "update"] }`;
 
 /**
- * Creates the mounts, roles and secrets for all scenarios. Returns a function that gives a scenario's request factory.
+ * Creates the mounts, roles and secrets for the `wanted` scenarios. Returns a function that gives the request factory
+ * of one of them.
  */
 export async function setUpScenarios(
   admin: AdminClient,
   reviews: TokenReviewServer,
+  wanted: readonly Scenario[],
 ): Promise<(scenario: Scenario) => RequestFactory> {
   await admin.request('POST', `sys/policies/acl/${namePrefix}`, { policy });
   const token = await admin.requestField('client_token', 'POST', 'auth/token/create', {
     policies: [namePrefix],
     ttl: tokenTtl,
   });
-  const factories = {
-    'pki-issue': await setUpPki(admin, token),
-    'pki-sign': await setUpSigning(admin, token),
-    'kv-read': await setUpKv(admin, token),
+  await setUpCa(admin, 'pki', { key_type: 'ec', key_bits: 256 });
+  const csr = await generateCsr(admin);
+  const readSecret = await setUpKv(admin, token);
+  // These steps take seconds, so they run only for the scenarios that need them.
+  if (wanted.includes('pki-sign-rsa2048')) await setUpCa(admin, 'rsa2048', { key_type: 'rsa', key_bits: 2048 });
+  if (wanted.includes('pki-sign-rsa4096')) await setUpCa(admin, 'rsa4096', { key_type: 'rsa', key_bits: 4096 });
+  if (wanted.includes('kv-list')) await writeListedSecrets(admin);
+  const factories: { readonly [scenario in Single]: RequestFactory } = {
+    'pki-issue': requestCertificates('pki/issue', {}, token),
+    'pki-sign': requestCertificates('pki/sign', { csr }, token),
+    'pki-sign-rsa2048': requestCertificates('rsa2048/sign', { csr }, token),
+    'pki-sign-rsa4096': requestCertificates('rsa4096/sign', { csr }, token),
+    'kv-read': readSecret,
     'kv-write': (n: number) => writeSecret(`written-${n % secretCount}`, n, token),
+    'kv-list': () => ({ method: 'LIST', path: `${namePrefix}-kv/metadata/listed`, token }),
+    'tls-connect': (n) => ({ ...readSecret(n), closesConnection: true }),
     ...(await setUpTransit(admin, token)),
     'approle-login': await setUpAppRole(admin),
     'kubernetes-login': await setUpKubernetes(admin, reviews),
@@ -66,28 +89,30 @@ export async function tearDownScenarios(admin: AdminClient): Promise<void> {
   for (const path of [...Object.values(mounts), `sys/policies/acl/${namePrefix}`]) await admin.request('DELETE', path);
 }
 
-async function setUpPki(admin: AdminClient, token: string): Promise<RequestFactory> {
-  await admin.request('POST', mounts.pki, { type: 'pki', config: { max_lease_ttl: '87600h' } });
-  const root = { common_name: 'Load root', ttl: '8760h', key_type: 'ec', key_bits: 256 };
-  await admin.request('POST', `${namePrefix}-pki/root/generate/internal`, root);
+/** Mounts a root CA with the given key, and a role for P-256 leaf certificates. */
+async function setUpCa(
+  admin: AdminClient,
+  name: 'pki' | 'rsa2048' | 'rsa4096',
+  key: { readonly key_type: string; readonly key_bits: number },
+): Promise<void> {
+  await admin.request('POST', mounts[name], { type: 'pki', config: { max_lease_ttl: '87600h' } });
+  const root = { common_name: 'Load root', ttl: '8760h', ...key };
+  await admin.request('POST', `${namePrefix}-${name}/root/generate/internal`, root);
   const role = { allow_any_name: true, key_type: 'ec', key_bits: 256, max_ttl: '72h' };
-  await admin.request('POST', `${namePrefix}-pki/roles/load`, role);
-  return (n) => ({
-    method: 'POST',
-    path: `${namePrefix}-pki/issue/load`,
-    data: { common_name: `n${n}.load.example.com`, ttl: '1h' },
-    token,
-  });
+  await admin.request('POST', `${namePrefix}-${name}/roles/load`, role);
 }
 
-/** Sets up the signing scenario. The mount generates the CSR, so that no other tool is needed. */
-async function setUpSigning(admin: AdminClient, token: string): Promise<RequestFactory> {
+/** Returns a PEM CSR for a P-256 key. The mount generates it, so that no other tool is needed. */
+async function generateCsr(admin: AdminClient): Promise<string> {
   const wanted = { common_name: 'signed.load.example.com', key_type: 'ec', key_bits: 256 };
-  const csr = await admin.requestField('csr', 'POST', `${namePrefix}-pki/intermediate/generate/internal`, wanted);
+  return await admin.requestField('csr', 'POST', `${namePrefix}-pki/intermediate/generate/internal`, wanted);
+}
+
+function requestCertificates(endpoint: string, fields: { readonly csr?: string }, token: string): RequestFactory {
   return (n) => ({
     method: 'POST',
-    path: `${namePrefix}-pki/sign/load`,
-    data: { csr, common_name: `n${n}.load.example.com`, ttl: '1h' },
+    path: `${namePrefix}-${endpoint}/load`,
+    data: { ...fields, common_name: `n${n}.load.example.com`, ttl: '1h' },
     token,
   });
 }
@@ -100,6 +125,11 @@ async function setUpKv(admin: AdminClient, token: string): Promise<RequestFactor
     await admin.requestWithRetry(method, path, data);
   }
   return (n) => ({ method: 'GET', path: `${namePrefix}-kv/data/read-${n % secretCount}`, token });
+}
+
+async function writeListedSecrets(admin: AdminClient): Promise<void> {
+  for (let n = 0; n < listedKeyCount; n++)
+    await admin.request('POST', `${namePrefix}-kv/data/listed/secret-${n}`, { data: { n } });
 }
 
 function writeSecret(name: string, n: number, token: string): VaultRequest {

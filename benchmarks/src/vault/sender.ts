@@ -1,4 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { createSecureContext, type SecureContext } from 'node:tls';
 import type { LoadOutcome } from '../load.ts';
 import { HttpConnection } from '@lockstep/test/support/targets/http-connection';
 import type { BenchmarkTarget, VaultRequest } from '@lockstep/test/support/targets/target';
@@ -32,19 +33,21 @@ const retryDelayMs = 20;
 export class HttpSender implements RequestSender {
   readonly #target: BenchmarkTarget;
   readonly #refusals: FailureCounts;
+  readonly #trust: SecureContext;
   #at: number;
   #connection: HttpConnection | undefined;
 
   /** Starts at node index `first`, modulo the number of nodes. */
   constructor(target: BenchmarkTarget, first: number, refusals: FailureCounts) {
     this.#target = target;
+    this.#trust = createSecureContext({ ca: target.ca });
     this.#at = first;
     this.#refusals = refusals;
   }
 
   async send(request: VaultRequest): Promise<LoadOutcome> {
     const address = this.#target.addresses[this.#at % this.#target.addresses.length] ?? '';
-    if (this.#connection?.isOpen !== true) this.#connection = await HttpConnection.open(address, this.#target.ca);
+    if (this.#connection?.isOpen !== true) this.#connection = await HttpConnection.open(address, this.#trust);
     if (this.#connection === undefined) return await this.#failed('refused', 'connection failed');
     const response = await this.#connection.send(formatHttpRequest(address, request));
     if (response === undefined) return await this.#failed('unknown', 'connection lost');
@@ -68,11 +71,12 @@ export class HttpSender implements RequestSender {
   }
 }
 
-function formatHttpRequest(address: string, { method, path, data, token }: VaultRequest): string {
+function formatHttpRequest(address: string, { method, path, data, token, closesConnection }: VaultRequest): string {
   const body = data === undefined ? '' : JSON.stringify(data);
   const host = address.slice(address.indexOf('//') + 2);
   const authorization = token === '' ? '' : `X-Vault-Token: ${token}\r\n`;
   const length =
     data === undefined ? '' : `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`;
-  return `${method} /v1/${path} HTTP/1.1\r\nHost: ${host}\r\n${authorization}${length}\r\n${body}`;
+  const connection = closesConnection === true ? 'Connection: close\r\n' : '';
+  return `${method} /v1/${path} HTTP/1.1\r\nHost: ${host}\r\n${authorization}${connection}${length}\r\n${body}`;
 }

@@ -1,5 +1,5 @@
 import { connect as connectPlain, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, type SecureContext } from 'node:tls';
 import { type HttpResponse, parseHttpResponse } from './http-response.ts';
 
 /** Time after which a response counts as lost. Longer than two elections. */
@@ -26,16 +26,21 @@ export class HttpConnection {
     });
   }
 
-  /** Connects to `address`. Returns undefined if the connection fails. */
+  /**
+   * Connects to `address` with a full TLS handshake. Returns undefined if the connection fails.
+   *
+   * @param ca - PEM CA certificate, or a context that trusts it. Reusing a context avoids parsing the certificate again.
+   */
   static async open(
     address: string,
-    ca: string | undefined,
+    ca: string | SecureContext | undefined,
     timeoutMs: number = responseTimeoutMs,
   ): Promise<HttpConnection | undefined> {
     const { protocol, hostname: host, port } = new URL(address);
     const isTls = protocol === 'https:';
     const to = { host, port: Number(port === '' ? (isTls ? 443 : 80) : port) };
-    const socket = isTls ? connectTls({ ...to, ca }) : connectPlain(to);
+    const trust = typeof ca === 'object' ? { secureContext: ca } : { ca };
+    const socket = isTls ? connectTls({ ...to, ...trust }) : connectPlain(to);
     return await new Promise((resolve) => {
       const timer = setTimeout(() => socket.destroy(), timeoutMs);
       // Errors close the socket, so the close handler covers them.

@@ -11,10 +11,12 @@ export interface BenchmarkTarget {
 }
 
 export interface VaultRequest {
-  readonly method: 'GET' | 'POST' | 'DELETE';
+  readonly method: 'GET' | 'LIST' | 'POST' | 'DELETE';
   /** API path without the `/v1/` prefix. */
   readonly path: string;
   readonly data?: { readonly [field: string]: Json };
   /** Client token, or an empty string for a login. */
   readonly token: string;
+  /** Whether to send `Connection: close`, so that the client's next request needs a new connection. HTTP only. */
+  readonly closesConnection?: boolean;
 }
