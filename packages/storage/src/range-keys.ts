@@ -2,7 +2,6 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { KeyRange } from '@lockstep/contract/state';
 import { keysPerRangeQueryMax } from './limits.ts';
 import type { StateDatabase } from './state-directory.ts';
-import { getPrefixUpperBound } from './state-key.ts';
 
 /**
  * Lists a mount's keys in byte order as of the call, merging LevelDB with queued writes. Throws `invalid-input` if the
@@ -31,21 +30,26 @@ export async function listKeysInRange(options: {
     const key = Buffer.from(fullKey);
     if (isPut && Buffer.compare(key, start) >= 0) added.push(key);
   }
-  // Read more keys than the limit, because each queued deletion may remove one from the result.
-  const stored = await database
-    .keys<Uint8Array>({
-      gte: start,
-      lt: getPrefixUpperBound(prefix + range.prefix),
-      limit: limit + deleted.size,
-      keyEncoding: 'view',
-    })
-    .all();
-  const merged = mergeKeys({ stored, added: added.toSorted((a, b) => Buffer.compare(a, b)), deleted, limit });
+  const query = {
+    gte: start.toString(),
+    lt: getPrefixSuccessor(prefix + range.prefix),
+    // Read more keys than the limit, because each queued deletion may remove one from the result.
+    limit: limit + deleted.size,
+    // Allocating buffers costs more than the rest of the query. With a binary value encoding, classic-level allocates
+    // an empty one for each key, although it reads no values.
+    keyEncoding: 'utf8',
+    valueEncoding: 'utf8',
+  };
+  const stored = await database.keys(query).all();
+  const merged =
+    pending.size === 0
+      ? stored
+      : mergeKeys({ stored, added: added.toSorted((a, b) => Buffer.compare(a, b)), deleted, limit });
   return merged.map((fullKey) => fullKey.slice(prefix.length));
 }
 
 function mergeKeys(options: {
-  readonly stored: readonly Uint8Array[];
+  readonly stored: readonly string[];
   readonly added: readonly Buffer[];
   readonly deleted: ReadonlySet<string>;
   readonly limit: number;
@@ -55,10 +59,12 @@ function mergeKeys(options: {
   for (let s = 0, a = 0; merged.length < limit && (s < stored.length || a < added.length); ) {
     const fromStored = stored[s];
     const fromAdded = added[a];
-    const order = fromStored === undefined ? 1 : fromAdded === undefined ? -1 : Buffer.compare(fromStored, fromAdded);
+    // Compare bytes, because JavaScript orders strings by UTF-16 code unit.
+    const order =
+      fromStored === undefined ? 1 : fromAdded === undefined ? -1 : Buffer.compare(Buffer.from(fromStored), fromAdded);
     if (order <= 0) s++;
     if (order >= 0) a++;
-    const key = decodeKey(order <= 0 ? fromStored : fromAdded);
+    const key = (order <= 0 ? fromStored : fromAdded?.toString()) ?? '';
     if (!deleted.has(key)) merged.push(key);
   }
   return merged;
@@ -68,6 +74,12 @@ function maxKey(a: Buffer, b: Buffer): Buffer {
   return Buffer.compare(a, b) >= 0 ? a : b;
 }
 
-function decodeKey(key: Uint8Array | undefined): string {
-  return key === undefined ? '' : Buffer.from(key.buffer, key.byteOffset, key.length).toString();
+/** Returns the first string, in UTF-8 byte order, that follows all strings that start with `prefix`. */
+function getPrefixSuccessor(prefix: string): string {
+  const characters = Array.from(prefix.toWellFormed());
+  // U+10FFFF has no successor. The mount's prefix is never empty and ends in a slash, so another character remains.
+  while (characters.at(-1) === '\u{10ffff}') characters.pop();
+  const last = characters.pop()?.codePointAt(0) ?? 0;
+  // Skip the surrogates, which UTF-8 cannot encode.
+  return characters.join('') + String.fromCodePoint(last === 0xd7_ff ? 0xe0_00 : last + 1);
 }

@@ -308,6 +308,24 @@ describe('reads', () => {
     });
   });
 
+  it('list exactly the keys with a prefix that ends at a boundary of UTF-8 or UTF-16', async () => {
+    const state = await open(createDirectory());
+    const characters = Array.from('\0\x01\x7f\x80\u07ff\u0800\ud7ff\ue000\ufeff\uffff\u{10000}\u{10fffe}\u{10ffff}');
+    const keys = characters.flatMap((first) => [first, ...characters.map((second) => first + second)]);
+    const putEveryOther = (parity: number): void =>
+      put(state, Object.fromEntries(keys.filter((_, at) => at % 2 === parity).map((key) => [key, ''])));
+    const listAll = () => Promise.all(keys.map((prefix) => getKvState(state).keys({ prefix, limit: 100 })));
+    const expected = keys.map((prefix) => keys.filter((key) => key.startsWith(prefix)));
+    putEveryOther(0);
+    await state.sync();
+    putEveryOther(1);
+    expect(await listAll()).toEqual(expected);
+    await state.sync();
+    expect(await listAll()).toEqual(expected);
+    for (const [at, key] of keys.entries())
+      expect(await getKvState(state).keys({ prefix: '', from: `${key}\0`, limit: 1 })).toEqual(keys.slice(at + 1, at + 2));
+  });
+
   it('match a Map under random writes, syncs and restarts', async () => {
     const key = fc.constantFrom('a', 'b', 'b/1', 'b/2', 'c', 'é');
     const write = fc.tuple(key, fc.option(fc.string({ maxLength: 4 }), { nil: undefined }));
