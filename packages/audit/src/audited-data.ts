@@ -3,7 +3,12 @@ import { type Json, type JsonObject, isRawNumber } from '@lockstep/contract/json
 import { isSecretField } from '@lockstep/contract/secret-fields';
 import { fingerprintTokens } from './fingerprint-tokens.ts';
 import type { AuditHasher } from './fingerprint.ts';
-import { auditDataDepthMax, hashedValuesPerLineMax, unauthenticatedAuditFieldLengthMax } from './limits.ts';
+import {
+  auditDataDepthMax,
+  cachedValuesPerLineMax,
+  hashedValuesPerLineMax,
+  unauthenticatedAuditFieldLengthMax,
+} from './limits.ts';
 
 /** The fields that a mount excludes from hashing, in its requests or in its responses. */
 export interface NonHmacKeys {
@@ -84,7 +89,7 @@ class DataWriter {
     if (isRawNumber(value)) return value.rawJSON;
     switch (typeof value) {
       case 'string':
-        if (exposure !== 'plain') return this.#quote(this.#fingerprints.hashText(value));
+        if (exposure !== 'plain') return this.#quote(this.#hashText(value));
         this.#values++;
         return JSON.stringify(redactText(this.#fingerprints, value));
       case 'boolean':
@@ -128,6 +133,12 @@ class DataWriter {
       json += `${json === '' ? '{' : ','}${JSON.stringify(name)}:${this.write(member, depth + 1, exposure)}`;
     }
     return json === '' ? '{}' : `${json}}`;
+  }
+
+  #hashText(value: string): string {
+    return this.#values < cachedValuesPerLineMax
+      ? this.#fingerprints.hashText(value)
+      : this.#fingerprints.hashTextUncached(value);
   }
 
   #fingerprintWhole(value: object): string {

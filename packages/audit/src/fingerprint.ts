@@ -1,6 +1,7 @@
 import { createHmac, type KeyObject } from 'node:crypto';
 import { fingerprintCacheSize, recentFingerprintsCacheSize, fingerprintCacheValueLengthMax } from './limits.ts';
 import { GenerationalCache } from './generational-cache.ts';
+import { TextHmac } from './text-hmac.ts';
 
 /**
  * Computes the fingerprints that replace sensitive values in the audit log: `hmac-sha256:` followed by the hex HMAC
@@ -9,11 +10,13 @@ import { GenerationalCache } from './generational-cache.ts';
  */
 export class AuditHasher {
   readonly #key: KeyObject;
+  readonly #textHmac: TextHmac;
   readonly #cache = new GenerationalCache<string>(fingerprintCacheSize);
   readonly #seenOnce = new GenerationalCache<true>(recentFingerprintsCacheSize);
 
   constructor(key: KeyObject) {
     this.#key = key;
+    this.#textHmac = new TextHmac(key);
   }
 
   /**
@@ -23,9 +26,14 @@ export class AuditHasher {
   hashText(value: string): string {
     const cached = this.#cache.get(value);
     if (cached !== undefined) return cached;
-    const fingerprint = `hmac-sha256:${createHmac('sha256', this.#key).update(value, 'utf8').digest('hex')}`;
+    const fingerprint = this.hashTextUncached(value);
     if (value.length <= fingerprintCacheValueLengthMax) this.#cacheIfRepeated(value, fingerprint);
     return fingerprint;
+  }
+
+  /** Returns the same fingerprint as `hashText`, without reading or updating the cache. */
+  hashTextUncached(value: string): string {
+    return `hmac-sha256:${this.#textHmac.digest(value)}`;
   }
 
   hashBytes(value: Uint8Array): string {

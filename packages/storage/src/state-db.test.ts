@@ -323,7 +323,9 @@ describe('reads', () => {
     await state.sync();
     expect(await listAll()).toEqual(expected);
     for (const [at, key] of keys.entries())
-      expect(await getKvState(state).keys({ prefix: '', from: `${key}\0`, limit: 1 })).toEqual(keys.slice(at + 1, at + 2));
+      expect(await getKvState(state).keys({ prefix: '', from: `${key}\0`, limit: 1 })).toEqual(
+        keys.slice(at + 1, at + 2),
+      );
   });
 
   it('match a Map under random writes, syncs and restarts', async () => {
