@@ -19,3 +19,11 @@ test.each<[HealthCondition, string, number]>([
 test('rejects a code that is not an HTTP status', () => {
   expect(() => getHealthStatusCode('haunhealthy', { haunhealthycode: '99' })).toThrow('haunhealthycode');
 });
+
+test('rejects a malformed code for another condition, as OpenBao does', () => {
+  expect(() => getHealthStatusCode('active', { sealedcode: 'x' })).toThrow('sealedcode');
+});
+
+test('uses the first value of a repeated parameter, as OpenBao does', () => {
+  expect(getHealthStatusCode('standby', { standbyok: ['true', 'false'], activecode: ['201', '202'] })).toBe(201);
+});

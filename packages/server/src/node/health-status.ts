@@ -12,16 +12,18 @@ export type HealthCondition = keyof typeof defaultCodes;
  * @throws {LockstepError} `invalid-input` if a query parameter is malformed.
  */
 export function getHealthStatusCode(condition: HealthCondition, query: ApiRequest['data']): number {
-  const readCode = (name: HealthCondition): number | undefined => {
+  const readFirst = (key: string): unknown => [query[key]].flat()[0];
+  // Parse every code, so that a mistake in a probe shows before the node's condition changes.
+  const codes = new Map<string, number | undefined>();
+  for (const [name, code] of Object.entries(defaultCodes)) {
     const key = `${name}code`;
-    const field = integerField({ description: key, default: defaultCodes[name], min: 200, max: 599 });
-    return query[key] === undefined ? undefined : field.parse(key, query[key]);
-  };
-  const { standbyok = false } = query;
+    const field = integerField({ description: key, default: code, min: 200, max: 599 });
+    if (query[key] !== undefined) codes.set(name, field.parse(key, readFirst(key)));
+  }
+  const standbyok = readFirst('standbyok') ?? false;
   const isStandbyOk = standbyok === '' || parseBoolean('standbyok', standbyok);
-  const active = readCode('active') ?? defaultCodes.active;
-  if (condition === 'standby' && isStandbyOk) return active;
+  if (condition === 'standby' && isStandbyOk) return codes.get('active') ?? defaultCodes.active;
   // Liveness probes, and Go clients older than Vault 1.19, set sealedcode to get a success from any running node.
-  const fallback = condition === 'haunhealthy' ? readCode('sealed') : undefined;
-  return readCode(condition) ?? fallback ?? defaultCodes[condition];
+  const fallback = condition === 'haunhealthy' ? codes.get('sealed') : undefined;
+  return codes.get(condition) ?? fallback ?? defaultCodes[condition];
 }
