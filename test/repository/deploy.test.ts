@@ -86,6 +86,77 @@ describe('the chart', () => {
     expect(Object.keys(renderService('ClusterIP')).toSorted()).toEqual(['ports', 'selector', 'type']);
   });
 
+  it('omits the node port from a ClusterIP Service', (context) => {
+    const ui = { enabled: true, serviceNodePort: 30_201 };
+    const values = JSON.stringify({ server: { service: { nodePort: 30_200 } }, ui });
+    const { status, stdout } = run(context, `${template} -f -`, values);
+    expect([status, stdout.match(/nodePort.*/g)]).toEqual([0, null]);
+  });
+
+  it("adds the load balancers' addresses to the certificates", (context) => {
+    const service = { type: 'LoadBalancer', loadBalancerIP: '192.0.2.1' };
+    const ui = { enabled: true, serviceType: 'LoadBalancer', loadBalancerIP: '192.0.2.2' };
+    const values = JSON.stringify({ server: { service }, ui });
+    const { stdout } = run(context, `${template} -s templates/config.yaml -f -`, values);
+    expect(stdout).toMatch(/"node_certificate_names": \[[^\]]*"192.0.2.1",\s+"192.0.2.2"/);
+  });
+
+  it.for(['vault', 'openbao'])("matches its pods with a selector written for the chart '%s'", (name, context) => {
+    const labels = `{ app.kubernetes.io/name: {{ template "${name}.name" . }}, component: server }`;
+    const server = {
+      topologySpreadConstraints: `- labelSelector: { matchLabels: ${labels} }`,
+      annotations: `service: {{ include "${name}.fullname" . }}`,
+    };
+    const { metadata, spec } = render(context, { server }, 'StatefulSet').template;
+    expect(metadata.labels).toMatchObject(spec.topologySpreadConstraints[0].labelSelector.matchLabels);
+    expect(metadata.annotations.service).toBe('x');
+  });
+
+  it.for([
+    { matchLabels: { 'app.kubernetes.io/name': 'vault' } },
+    { matchExpressions: [{ key: 'app.kubernetes.io/name', operator: 'In', values: ['openbao'] }] },
+  ])('refuses an anti-affinity that would not separate its pods: %j', (labelSelector, context) => {
+    const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{ labelSelector }] } };
+    const { stderr } = run(context, `${template} -f -`, JSON.stringify({ server: { affinity } }));
+    expect(stderr).toMatch(/server.affinity .*app.kubernetes.io\/name: lockstep/);
+  });
+
+  it('renders numbers as strings where Kubernetes requires one', (context) => {
+    const server = {
+      extraEnvironmentVars: { ACCOUNT: 123_456_789_012 },
+      extraSecretEnvironmentVars: [{ envName: 'KEY', secretName: '1', secretKey: '2' }],
+    };
+    expect(render(context, { server }, 'StatefulSet').template.spec.containers[0].env.slice(-2)).toEqual([
+      { name: 'ACCOUNT', value: '123456789012' },
+      { name: 'KEY', valueFrom: { secretKeyRef: { name: '1', key: '2' } } },
+    ]);
+    const namespaces = run(context, `${template} -n 2024`).stdout.match(/(?<=namespace: )\S+/g);
+    expect(new Set(namespaces)).toEqual(new Set(['"2024"']));
+  });
+
+  it('accepts null for an empty list or map', (context) => {
+    const values = 'server: { extraCertificateNames: null, extraConfig: null, auditRotation: null, extraLabels: null }';
+    const { status, stderr } = run(context, `${template} -f -`, values);
+    expect(status, stderr).toBe(0);
+  });
+
+  it("supports the image registry of OpenBao's chart, and the mode of an extra volume", (context) => {
+    const server = {
+      image: { registry: 'registry.example.com', repository: 'lockstep', tag: '1.0' },
+      extraVolumes: [{ type: 'configMap', name: 'scripts', defaultMode: 0o555 }],
+    };
+    const { containers, volumes } = render(context, { server }, 'StatefulSet').template.spec;
+    expect(containers[0].image).toBe('registry.example.com/lockstep:1.0');
+    expect(volumes).toContainEqual({ name: 'userconfig-scripts', configMap: { name: 'scripts', defaultMode: 0o555 } });
+  });
+
+  it('warns of a readiness probe that passes on a sealed pod', (context) => {
+    const install = `helm install x ${chart} --dry-run=client`;
+    const path = '/v1/sys/health?standbyok=true&sealedcode=204';
+    expect(run(context, `${install} --set server.readinessProbe.path=${path}`).stdout).toContain('WARNING');
+    expect(run(context, install).stdout).not.toContain('WARNING');
+  });
+
   it.for([
     ['auditStorage.size=10Gi', { max_age: '24h', max_bytes: 2 ** 28, max_total_bytes: 2 ** 32 }],
     ['auditStorage.size=1.5G', { max_age: '24h', max_bytes: 75e6, max_total_bytes: 600e6 }],
@@ -120,6 +191,7 @@ describe('the chart', () => {
     'server.replicas=5',
     'global.tlsDisable=true',
     'injector.enabled=true',
+    'injector.replicas=2',
   ])('refuses %s', (value, context) => {
     const { status, stderr } = run(context, `${template} --set ${value}`);
     expect([status, stderr]).toEqual([

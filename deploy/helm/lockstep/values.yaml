@@ -13,8 +13,8 @@ server:
   autoJoinSecretName: ''
   # A Secret with tls.crt, tls.key and ca.crt for the client listeners. Default: certificates from the cluster's own CA.
   tlsSecretName: ''
-  # More host names and IP addresses for the certificates from the cluster's CA. The Services' names, localhost and the hosts of
-  # server.ingress are always included.
+  # More host names and IP addresses for the certificates from the cluster's CA. The Services' names, localhost, loadBalancerIP and
+  # the hosts of server.ingress are always included.
   extraCertificateNames: []
   clusterDomain: cluster.local
   # The leader keeps the CA certificate in the ConfigMap NAME-ca, under the key ca.crt.
@@ -30,6 +30,7 @@ server:
   maintenance: false
 
   image:
+    registry: ''           # a prefix for the repository
     repository: lockstep   # no image is published: build and push your own
     tag: ''                # default: the chart's appVersion
     pullPolicy: IfNotPresent
@@ -48,7 +49,7 @@ server:
 
   extraEnvironmentVars: {}
   extraSecretEnvironmentVars: []   # - { envName: AWS_SECRET_ACCESS_KEY, secretName: kms, secretKey: secret }
-  extraVolumes: []                 # - { type: secret, name: seal-key }, mounted at /vault/userconfig/seal-key
+  extraVolumes: []                 # - { type: secret, name: seal-key }, mounted at /vault/userconfig/seal-key; optional: path, defaultMode
   volumes: []
   volumeMounts: []
   extraContainers: []

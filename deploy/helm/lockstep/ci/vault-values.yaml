@@ -1,7 +1,7 @@
 # Test input, in the forms that Vault's chart accepts. Each name that starts with "my" must appear in the rendered objects.
 fullnameOverride: my-name
 global: { enabled: true, tlsDisable: false, imagePullSecrets: [my-pull, { name: my-registry }] }
-injector: { enabled: false }
+injector: { enabled: false, replicas: 2 }
 csi: { enabled: false }
 ui:
   enabled: true
@@ -22,8 +22,9 @@ snapshots:
   extraArgs: [-region=my-region]
   extraSecretEnvironmentVars: [{ envName: AWS_SECRET_ACCESS_KEY, secretName: my-credentials, secretKey: key }]
 server:
+  enabled: '-'
   image: { repository: my-image, tag: my-tag }
-  standalone: { enabled: false }
+  standalone: { enabled: false, config: ui = true }
   ha: { enabled: true, replicas: 5, raft: { enabled: true, setNodeId: true }, disruptionBudget: { maxUnavailable: 1 } }
   updateStrategyType: RollingUpdate
   seal: [{ type: awskms, kms_key_id: my-key }]

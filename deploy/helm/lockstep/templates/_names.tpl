@@ -2,8 +2,9 @@
 {{- define "lockstep.name" -}}
 {{- .Values.fullnameOverride | default .Release.Name | trunc 50 | trimSuffix "-" -}}
 {{- end -}}
+{{- define "lockstep.appName" }}lockstep{{ end -}}
 {{- define "lockstep.selector" -}}
-app.kubernetes.io/name: lockstep
+app.kubernetes.io/name: {{ include "lockstep.appName" . }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 {{- define "lockstep.labels" -}}
@@ -41,7 +42,9 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- range ternary $server.ingress.hosts list $server.ingress.enabled -}}
 {{- if not (contains "*" .host) }}{{ $names = append $names .host }}{{ end -}}
 {{- end -}}
-{{- concat $names $server.extraCertificateNames | compact | uniq | toJson -}}
+{{- if eq $server.service.type "LoadBalancer" }}{{ $names = append $names $server.service.loadBalancerIP }}{{ end -}}
+{{- if and .Values.ui.enabled (eq .Values.ui.serviceType "LoadBalancer") }}{{ $names = append $names .Values.ui.loadBalancerIP }}{{ end -}}
+{{- concat $names ($server.extraCertificateNames | default list) | compact | uniq | toJson -}}
 {{- end -}}
 {{- /* The snapshot job's pods must not match the selector of the Services. */ -}}
 {{- define "lockstep.snapshotSelector" -}}

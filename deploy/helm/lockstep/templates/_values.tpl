@@ -1,7 +1,16 @@
-{{- /* (list $ VALUE): a value given as YAML, or as a templated string, as Vault's chart allows. */ -}}
+{{- /*
+(list $ VALUE): a value given as YAML, or as a templated string, as Vault's chart allows. The name templates of Vault's and OpenBao's charts
+are replaced rather than defined, because definitions would override those of a sibling chart.
+*/ -}}
 {{- define "lockstep.yaml" -}}
 {{- with index . 1 -}}
-{{- if kindIs "string" . }}{{ tpl . (first $) | trim }}{{ else }}{{ toYaml . }}{{ end -}}
+{{- if kindIs "string" . -}}
+{{- $text := regexReplaceAll `(template|include) +"(vault|openbao)\.name"` . `$1 "lockstep.appName"` -}}
+{{- $text = regexReplaceAll `(template|include) +"(vault|openbao)\.fullname"` $text `$1 "lockstep.name"` -}}
+{{- tpl $text (first $) | trim -}}
+{{- else -}}
+{{- toYaml . -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- /* (list $ KEY VALUE): the same below a key; nothing if the value is empty. */ -}}
@@ -10,7 +19,17 @@
 {{ index $ 1 }}: {{- include "lockstep.yaml" (list (first $) .) | nindent 2 }}
 {{- end -}}
 {{- end -}}
+{{- /* (list $ KEY): a scheduling rule of .Values.server. With Vault's label it would match no pod, and all pods could share a host. */ -}}
+{{- define "lockstep.schedulingField" -}}
+{{- $field := include "lockstep.field" (append . (get (first .).Values.server (last .))) -}}
+{{- $selectsVault := regexMatch `app\.kubernetes\.io/name\W+(operator\W+In\W+values\W+)?(vault|openbao)([^\w-]|$)` $field -}}
+{{- if and $selectsVault (not (contains "lockstep" $field)) -}}
+{{- fail (printf "server.%s selects the pods of Vault or OpenBao; use the label app.kubernetes.io/name: lockstep" (last .)) -}}
+{{- end -}}
+{{- $field -}}
+{{- end -}}
 {{- define "lockstep.image" -}}
+{{ with .Values.server.image.registry }}{{ . }}/{{ end -}}
 {{ .Values.server.image.repository }}:{{ .Values.server.image.tag | default .Chart.AppVersion }}
 {{- end -}}
 {{- define "lockstep.imagePullSecrets" -}}
@@ -24,11 +43,12 @@ imagePullSecrets:
 {{- /* The entries of `env` for .Values.server or .Values.snapshots. */ -}}
 {{- define "lockstep.extraEnv" -}}
 {{- range $name, $value := .extraEnvironmentVars }}
-- { name: {{ $name }}, value: {{ $value | quote }} }
+{{- /* Helm reads numbers as floats, which `quote` alone would print with an exponent. */}}
+- { name: {{ $name | quote }}, value: {{ kindIs "float64" $value | ternary (toJson $value) $value | quote }} }
 {{- end }}
 {{- range .extraSecretEnvironmentVars }}
-- name: {{ .envName }}
-  valueFrom: { secretKeyRef: { name: {{ .secretName }}, key: {{ .secretKey }} } }
+- name: {{ .envName | quote }}
+  valueFrom: { secretKeyRef: { name: {{ .secretName | quote }}, key: {{ .secretKey | quote }} } }
 {{- end }}
 {{- end -}}
 {{- /* The optional fields of a Service's spec. Kubernetes rejects those that do not apply to its type. */ -}}
@@ -63,7 +83,7 @@ tcpSocket: { port: {{ $port }} }
 {{- end -}}
 {{- /* server.auditRotation in JSON, with size limits that fit the audit volume unless it sets a retention of its own. */ -}}
 {{- define "lockstep.auditRotation" -}}
-{{- $given := .Values.server.auditRotation -}}
+{{- $given := .Values.server.auditRotation | default dict -}}
 {{- $size := .Values.server.auditStorage.size -}}
 {{- $units := dict "" 1 "M" 1000000 "G" 1000000000 "T" 1000000000000 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
 {{- $number := regexFind "^[0-9.]+" $size -}}
@@ -100,5 +120,5 @@ tcpSocket: { port: {{ $port }} }
 {{- with $server.logFormat }}{{ $_ := set $config "log_format" . }}{{ end -}}
 {{- with $server.seal }}{{ $_ := set $config "seal" . }}{{ end -}}
 {{- with $server.metricsTokenSha256 }}{{ $_ := set $config "metrics_token_sha256" . }}{{ end -}}
-{{- mergeOverwrite $config $server.extraConfig | toPrettyJson -}}
+{{- mergeOverwrite $config ($server.extraConfig | default dict) | toPrettyJson -}}
 {{- end -}}

@@ -16,7 +16,7 @@ metadata:
   labels: {{- include "lockstep.labels" . | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "system:auth-delegator" }
 subjects:
-  - { kind: ServiceAccount, name: {{ include "lockstep.account" . }}, namespace: {{ .Release.Namespace }} }
+  - { kind: ServiceAccount, name: {{ include "lockstep.account" . }}, namespace: {{ .Release.Namespace | quote }} }
 {{- $reader := printf "%s-%s-reader" (include "lockstep.name" .) .Release.Namespace }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -37,5 +37,5 @@ metadata:
   labels: {{- include "lockstep.labels" . | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $reader }} }
 subjects:
-  - { kind: ServiceAccount, name: {{ include "lockstep.account" . }}, namespace: {{ .Release.Namespace }} }
+  - { kind: ServiceAccount, name: {{ include "lockstep.account" . }}, namespace: {{ .Release.Namespace | quote }} }
 {{- end }}

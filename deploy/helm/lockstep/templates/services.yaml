@@ -12,7 +12,7 @@ spec:
     - name: http
       port: {{ .Values.server.service.port }}
       targetPort: http
-      {{- with .Values.server.service.nodePort }}
+      {{- with and (ne .Values.server.service.type "ClusterIP") .Values.server.service.nodePort }}
       nodePort: {{ . }}
       {{- end }}
     - { name: grpc, port: 8202, targetPort: grpc }
@@ -48,7 +48,7 @@ spec:
     - name: http
       port: {{ $ui.externalPort }}
       targetPort: http
-      {{- with $ui.serviceNodePort }}
+      {{- with and (ne $ui.serviceType "ClusterIP") $ui.serviceNodePort }}
       nodePort: {{ . }}
       {{- end }}
 {{- end }}

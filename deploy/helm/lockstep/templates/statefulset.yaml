@@ -21,7 +21,8 @@ spec:
   template:
     metadata:
       labels: {{- include "lockstep.selector" . | nindent 8 }}
-        {{- include "lockstep.yaml" (list $ .Values.server.extraLabels) | nindent 8 }}
+        {{- /* Scheduling rules written for Vault's chart select this label. */}}
+        {{- merge dict (.Values.server.extraLabels | default dict) (dict "component" "server") | toYaml | nindent 8 }}
       annotations:
         checksum/config: {{ include "lockstep.config" . | sha256sum }}
         {{- include "lockstep.yaml" (list $ .Values.server.annotations) | nindent 8 }}
@@ -32,8 +33,8 @@ spec:
       {{- include "lockstep.field" (list $ "hostAliases" .Values.server.hostAliases) | nindent 6 }}
       {{- include "lockstep.field" (list $ "shareProcessNamespace" .Values.server.shareProcessNamespace) | nindent 6 }}
       {{- include "lockstep.field" (list $ "securityContext" .Values.server.statefulSet.securityContext.pod) | nindent 6 }}
-      {{- include "lockstep.field" (list $ "affinity" .Values.server.affinity) | nindent 6 }}
-      {{- include "lockstep.field" (list $ "topologySpreadConstraints" .Values.server.topologySpreadConstraints) | nindent 6 }}
+      {{- include "lockstep.schedulingField" (list $ "affinity") | nindent 6 }}
+      {{- include "lockstep.schedulingField" (list $ "topologySpreadConstraints") | nindent 6 }}
       {{- include "lockstep.field" (list $ "nodeSelector" .Values.server.nodeSelector) | nindent 6 }}
       {{- include "lockstep.field" (list $ "tolerations" .Values.server.tolerations) | nindent 6 }}
       {{- include "lockstep.field" (list $ "priorityClassName" .Values.server.priorityClassName) | nindent 6 }}
@@ -91,9 +92,9 @@ spec:
         {{- range .Values.server.extraVolumes }}
         - name: userconfig-{{ .name }}
           {{- if eq .type "secret" }}
-          secret: { secretName: {{ .name }}, defaultMode: 0400 }
+          secret: { secretName: {{ .name }}, defaultMode: {{ .defaultMode | default "0400" }} }
           {{- else }}
-          configMap: { name: {{ .name }} }
+          configMap: { name: {{ .name }}, defaultMode: {{ .defaultMode | default "0644" }} }
           {{- end }}
         {{- end }}
         - name: tmp
