@@ -41,7 +41,8 @@ export async function withLdapConnection<T>(
       await client.unbind().catch(() => undefined);
     }
   }
-  throw new LockstepError('unavailable', `no LDAP server responded at ${config.urls.join(', ')}`, { cause });
+  // The message reaches unauthenticated clients, so it does not name the servers.
+  throw new LockstepError('unavailable', 'no LDAP server responded', { cause });
 }
 
 function createClient(config: LdapConfig, url: string, contexts: SecureContextCache): Client {

@@ -32,7 +32,10 @@ test.each([
   const mount = tryEngine(ldap, { random: randomBytes });
   const url = `ldap://127.0.0.1:${(server.address() as AddressInfo).port}`;
   await mount.request('write', 'config', { url, userdn: 'dc=test', ...config });
-  const output = inspect(await mount.logIn('login/ann', { password }).catch((error: unknown) => error));
+  const failure = await mount.logIn('login/ann', { password }).catch((error: unknown) => error);
+  // The client is unauthenticated, so the message must not name the server.
+  expect(failure).toHaveProperty('message', 'no LDAP server responded');
+  const output = inspect(failure);
   expect(output).toContain('echo [secret]');
   expect(output).not.toContain(secret);
 });

@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import type { Json, JsonObject } from '@lockstep/client/client';
+import { defaultPolicyName, defaultPolicyText } from '@lockstep/policy/built-in';
 import { stringify } from 'yaml';
 import { type ApiClient, isObject } from '../api.ts';
 import { formatValue } from '../output.ts';
@@ -74,8 +75,9 @@ function omitEmpty(fields: JsonObject, empty: readonly Json[] = []): JsonObject 
 async function exportPolicies(api: ApiClient): Promise<JsonObject> {
   const texts: [string, Json][] = [];
   for (const name of await listResourceNames(api, 'sys/policies/acl')) {
-    if (builtInPolicies.has(name)) continue;
-    texts.push([name, (await readIfExists(api, `sys/policies/acl/${name}`))?.['policy'] ?? '']);
+    if (builtInPolicies.has(name) && name !== defaultPolicyName) continue;
+    const text = (await readIfExists(api, `sys/policies/acl/${name}`))?.['policy'] ?? '';
+    if (name !== defaultPolicyName || text !== defaultPolicyText) texts.push([name, text]);
   }
   return Object.fromEntries(texts);
 }

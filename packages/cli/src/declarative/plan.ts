@@ -8,7 +8,7 @@ import type { ResourceHandler } from './kinds/resource-handler.ts';
 import { auditDeviceHandler, mountResourceHandler } from './kinds/mounts.ts';
 import { genericResourceHandler, kvSecretResourceHandler } from './kinds/objects.ts';
 import type { DeclaredResource } from './read-file.ts';
-import { findUndeclaredPaths } from './undeclared.ts';
+import { addDefaultPolicy, findUndeclaredPaths } from './undeclared.ts';
 
 /** A planned change to one resource. */
 export interface PlanStep {
@@ -39,7 +39,7 @@ export async function buildChangePlan(
 ): Promise<readonly PlanStep[]> {
   const steps: PlanStep[] = [];
   const planned: string[] = [];
-  for (const resource of declared) {
+  for (const resource of options.prunes ? addDefaultPolicy(declared) : declared) {
     // A resource cannot exist yet if its mount is still to be created.
     const isNew = planned.some((mount) => `${resource.path}/`.startsWith(mount));
     const step = await planResource(api, resource, isNew);

@@ -1,6 +1,8 @@
+import { defaultPolicyName, defaultPolicyText } from '@lockstep/policy/built-in';
 import type { ApiClient } from '../api.ts';
 import { formatValue } from '../output.ts';
 import { builtInPolicies, listFolderEntries, listResourceNames, listUserMounts } from './list-resources.ts';
+import { isSameResource } from './lockout/planned-state.ts';
 import type { DeclaredResource } from './read-file.ts';
 
 /** Mount types that store secrets, which `--prune` never deletes. */
@@ -36,6 +38,20 @@ export async function findUndeclaredPaths(
     );
   }
   return found;
+}
+
+/**
+ * Adds the built-in text of the `default` policy if the file declares other policies only. That policy cannot be deleted,
+ * so `--prune` resets it. Otherwise a grant to every token would go unnoticed.
+ */
+export function addDefaultPolicy(declared: readonly DeclaredResource[]): readonly DeclaredResource[] {
+  const path = `sys/policies/acl/${defaultPolicyName}`;
+  if (!declared.some(({ kind }) => kind === 'policy') || declared.some((item) => isSameResource(item.path, path)))
+    return declared;
+  return [
+    ...declared,
+    { kind: 'policy', path, data: { policy: defaultPolicyText }, hidden: new Set(), place: '--prune' },
+  ];
 }
 
 /** Returns whether the cluster file declares a resource inside this mount. */

@@ -22,6 +22,7 @@ test.each([
   [{}, 'ok', /serves/, undefined],
   [{ health: undefined }, 'problem', /does not answer at https:\/\/node-1:8200/, /systemctl status/],
   [{ health: { sealed: true } }, 'problem', /is sealed/, /lockstep unseal -address=https:\/\/node-1:8200/],
+  [{ health: { sealed: true } }, 'problem', /is sealed/, /with auto-unseal, restart/],
   [{ health: { sealed: true, initialized: false } }, 'problem', /not initialized/, /lockstep init/],
   [{ health: { removed_from_cluster: true } }, 'problem', /no longer a member/, /join again/],
   [{ health: { quarantined: true } }, 'problem', /is quarantined/, /docs\/operations\/disk\.md/],
@@ -117,6 +118,8 @@ test('a node is diagnosed while it runs, denies the token, is sealed, and is dow
   expect(await doctor()).toMatch(/^2 .*no recovery keys.*lockstep lease resume/s);
   await node.call('PUT', 'sys/leases/resume');
   expect(await doctor()).toMatch(/^0 /);
+  const plaintext = `-address=${node.files.http.replace('https:', 'http:')}`;
+  expect(await doctor(node.rootToken, ['doctor', plaintext])).toMatch(/^2 problem .*expects HTTPS/);
   await node.call('PUT', 'sys/seal');
   expect(await doctor()).toMatch(/^2 problem .*is sealed\n.*lockstep unseal/);
   await node.stop();

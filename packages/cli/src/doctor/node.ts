@@ -42,7 +42,12 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorF
       ),
     );
   if (health['sealed'] === true)
-    found.push(createProblemFinding(`${name} is sealed`, `lockstep unseal -address=${address}`));
+    found.push(
+      createProblemFinding(
+        `${name} is sealed`,
+        `lockstep unseal -address=${address}   (with auto-unseal, restart the node, and look for unseal-failed in its log)`,
+      ),
+    );
   else if (health['ha_connection_healthy'] === false)
     found.push(
       createProblemFinding(
@@ -77,7 +82,9 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorF
   return found.length > 0 ? found : [createOkFinding(`${name} serves requests (build ${node.version})`)];
 }
 
-function diagnoseFailedProbe({ name, address, failure }: NodeProbeResult): DoctorFinding {
+function diagnoseFailedProbe({ name, address, failure, certificateEnds }: NodeProbeResult): DoctorFinding {
+  if (address.startsWith('http:') && certificateEnds !== undefined)
+    return createProblemFinding(`${name} expects HTTPS`, `use the address ${address.replace('http:', 'https:')}`);
   const reason = failure === undefined ? '' : `: ${failure.message.replaceAll(/\s+/g, ' ')}`;
   const inspect = `on ${name}: systemctl status lockstep; journalctl -u lockstep`;
   if (failure instanceof CliTlsError)
@@ -96,11 +103,14 @@ export async function probeNode(
   { name, address }: Pick<NodeProbeResult, 'name' | 'address'>,
 ): Promise<NodeProbeResult> {
   const from = Date.now();
-  const [{ health, failure }, certificateEnds] = await Promise.all([
+  const [{ health, failure }, expiry] = await Promise.all([
     fetchHealth(api.at(address)),
     fetchCertificateExpiry(address),
   ]);
   const middle = (from + Date.now()) / 2_000;
+  // A plaintext request may have failed because the port serves TLS.
+  const triesTls = failure !== undefined && address.startsWith('http:');
+  const certificateEnds = triesTls ? await fetchCertificateExpiry(address.replace('http:', 'https:')) : expiry;
   const at = Number(health?.['server_time_utc'] ?? middle);
   return {
     name,

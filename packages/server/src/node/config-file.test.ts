@@ -30,6 +30,7 @@ test.each([
   ['node.yaml', 'token: &canary [*canary]', /circular/],
   ['node.yaml', 'a: 1\n---\nb: canary', /multiple docs/],
   ['cluster.yaml', 'cluster: {}', /is a cluster file.*--print-config/],
+  ['cluster.yaml', 'policies:\n  a: |\n    path "canary" { policy = "read" }\ncluster: {}', /is a cluster file/],
   ['vault.hcl', 'api_addr = "canary"', /is HCL.*\n.*api_addr with http\.advertise/],
   ['node.json', '  seal "transit" {\n token = "canary"\n}', /is HCL.*\n.*seal\.type/],
   ['vault.json', '{"storage": {"raft": {}}}', /is a Vault configuration.*\n.*data_dir/],

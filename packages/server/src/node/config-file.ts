@@ -11,7 +11,8 @@ import { parseDocument } from 'yaml';
  */
 export function readConfigFile(file: string): unknown {
   const text = readText(file);
-  const hclNames = [...text.matchAll(hclStatement)].map(([, name = '']) => name);
+  // The policies in a cluster file are HCL, although the file is YAML.
+  const hclNames = yamlKey.test(text) ? [] : [...text.matchAll(hclStatement)].map(([, name = '']) => name);
   if (hclNames.length > 0) throw createVaultConfigError(`${file} is HCL`, hclNames);
   const isJson = file.endsWith('.json') || (!/\.ya?ml$/.test(file) && text.trimStart().startsWith('{'));
   const content = isJson ? parseJson(file, text) : parseYaml(file, text);
@@ -21,10 +22,14 @@ export function readConfigFile(file: string): unknown {
   if ('cluster' in content)
     throw new LockstepError(
       'invalid-input',
-      `${file} is a cluster file. To get a node configuration from it: lockstep server -f ${file} --print-config`,
+      `${file} is a cluster file. To get a node configuration from it: lockstep server -f ${file} --print-config\n` +
+        `To validate it: lockstep config validate ${file} --node NAME`,
     );
   return content;
 }
+
+/** Matches a top-level key of a YAML mapping. */
+const yamlKey = /^\w+:\s/m;
 
 /** Matches the first line of an HCL block (`listener "tcp" {`) or an unindented attribute (`ui = true`). */
 const hclStatement = /^(?:[ \t]*(?=\w+ +"[^"\n]*" *\{))?(\w+)(?: +"[^"\n]*")? *[={]/gm;

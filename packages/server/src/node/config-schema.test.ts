@@ -81,6 +81,7 @@ test('accepts gather as the former name of auto_join, but not both', () => {
 test.each<[object, string]>([
   [{ token: 'canary' }, 'the configuration has unknown keys: token'],
   [{ data_dir: '' }, 'data_dir must be a non-empty string'],
+  [{ data_dir: undefined, datadir: 'canary' }, 'the configuration has unknown keys: datadir'],
   [{ dev: 'canary' }, 'dev must be true or false'],
   [{ http: undefined }, 'http must be an object'],
   [{ http: { address: 'canary' } }, 'http.address must be host:port'],

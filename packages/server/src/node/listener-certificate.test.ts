@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { encodePem } from '@lockstep/x509/pem';
 import { expect, test } from 'vitest';
@@ -14,7 +15,15 @@ const createCertificate = (hosts: readonly string[]): string =>
   encodePem('CERTIFICATE', createSelfSignedCertificate(key, { name: 'node-1', hosts, nowMs, random }));
 const certPem = createCertificate(['node-1.example.com']);
 
+function createWithUsage(usage: string): { certPem: string; keyPem: string } {
+  const command = `req -x509 -newkey ed25519 -nodes -keyout - -subj /CN=a -addext subjectAltName=DNS:a -addext extendedKeyUsage=${usage}`;
+  const pem = execFileSync('openssl', command.split(' '), { encoding: 'utf8', stdio: 'pipe' });
+  return { certPem: pem, keyPem: pem };
+}
+
 test.each([
+  ['a client certificate', createWithUsage('clientAuth'), 'lacks serverAuth'],
+  ['a certificate for clients and servers', createWithUsage('clientAuth,serverAuth'), undefined],
   ['a valid certificate', { certPem, keyPem }, undefined],
   ['a certificate for another key', { certPem, keyPem: testCertificate.key }, 'does not match its private key'],
   ['a certificate without host names', { certPem: createCertificate([]), keyPem }, 'names no host'],

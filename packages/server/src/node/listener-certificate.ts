@@ -4,6 +4,9 @@ import { createSecureContext } from 'node:tls';
 import type { ListenerTls, NodeConfig } from './config.ts';
 import type { Logger } from '../telemetry/log.ts';
 
+/** The OIDs of `serverAuth` and `anyExtendedKeyUsage` (RFC 5280, section 4.2.1.12). */
+const serverUsages: ReadonlySet<string> = new Set(['1.3.6.1.5.5.7.3.1', '2.5.29.37.0']);
+
 /**
  * Returns the reason why a listener's certificate and key are unusable, if any. The validity period is checked
  * separately.
@@ -16,6 +19,9 @@ export function findCertificateProblem({ certPem, keyPem }: ListenerTls): string
   if (!certificate.checkPrivateKey(key)) return 'does not match its private key';
   if ((certificate.subjectAltName ?? '') === '')
     return 'names no host: clients take names from subject alternative names only (RFC 9525 6.1)';
+  // Node's `keyUsage` holds the extended key usages. Without that extension, any usage is allowed.
+  if (certificate.keyUsage?.some((usage) => serverUsages.has(usage)) === false)
+    return 'is not a server certificate: its extended key usage lacks serverAuth';
   if (tryParse(() => createSecureContext({ cert: certPem, key: keyPem })) === undefined)
     return 'cannot be used for TLS: the chain is malformed, or a key or signature is too weak';
   return undefined;

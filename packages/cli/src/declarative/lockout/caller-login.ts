@@ -1,6 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField, isObject } from '../../api.ts';
 import { formatValue } from '../../output.ts';
+import type { FieldDifference } from '../compare.ts';
 import type { PlanStep } from '../plan.ts';
 import { getWrittenFields, isSameResource } from './planned-state.ts';
 
@@ -34,11 +35,18 @@ function describeLogin(mount: string, metadata: JsonObject = {}): CallerLogin {
   return { mount, resources: [...named, `${mount}/config`] };
 }
 
+const lifetimeField = /^((token_)?(ttl|max_ttl|explicit_max_ttl|period)|secret_id_ttl)$/;
+/** Matches 1 to 59 seconds. Such a token may expire before `apply` ends. A missing unit, as in `8` for `8h`, causes this. */
+const shortLifetime = /^[1-5]?[1-9]s?$|^[1-5]0s?$/;
+
 /**
- * Fields whose change cannot make a login fail. A change to any other field might, and the CLI cannot test that without
- * the caller's credentials.
+ * Returns true if the change cannot make a login fail. Any other change might, and the CLI cannot test that without the
+ * caller's credentials.
  */
-const harmlessField = /^((token_)?(policies|ttl|max_ttl|explicit_max_ttl|period)|secret_id_ttl|display_name)$/;
+function isHarmless({ field, wanted }: FieldDifference): boolean {
+  if (lifetimeField.test(field)) return !shortLifetime.test(formatValue(wanted));
+  return /^((token_)?policies|display_name)$/.test(field);
+}
 
 /** Describes how a step may prevent a login, or returns undefined if it cannot. */
 export function findLoginLockoutReason(step: PlanStep, { mount, resources }: CallerLogin): string | undefined {
@@ -47,7 +55,7 @@ export function findLoginLockoutReason(step: PlanStep, { mount, resources }: Cal
   const isSubpath = resources.some((path) => step.path.startsWith(`${path}/`));
   if (!isSubpath && !resources.some((path) => isSameResource(step.path, path))) return undefined;
   if (step.kind === 'delete') return 'removes the user or role that you log in with';
-  const fields = step.differences.map(({ field }) => field).filter((field) => isSubpath || !harmlessField.test(field));
+  const fields = step.differences.filter((item) => isSubpath || !isHarmless(item)).map(({ field }) => field);
   return fields.length === 0 ? undefined : `may prevent your next login (${fields.join(', ')})`;
 }
 

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { defaultPolicyText } from '@lockstep/policy/built-in';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../../program.ts';
@@ -73,6 +74,8 @@ test.each([
   ['ann', 'next login would lack', { objects: { [ann]: { token_policies: ['web'] } } }],
   ['ann', 'next login would lack', { objects: { [ann]: { policies: 'web' } } }],
   ['ann', 'token_bound_cidrs', { objects: { [ann]: { token_policies: 'admin', token_bound_cidrs: '127.0.0.9' } } }],
+  ['ann', 'token_ttl', { objects: { [ann]: { token_policies: 'admin', token_ttl: 1 } } }],
+  ['ci', 'token_max_ttl', { objects: { [ci]: { token_policies: 'admin', token_max_ttl: '8s' } } }],
   ['ci', `deleting ${ci}`, { objects: { [`${ci}-2`]: { token_policies: ['admin'] } } }],
   ['ci', 'next login would lack', { objects: { [ci]: { token_policies: [] } } }],
   ['bob', 'deleting identity/group/name/ops', { identity: { 'groups/dev': group(['web'], ['bob']) } }],
@@ -112,6 +115,19 @@ test.each([
 
 test('a caller that cannot read its own policy can change another', async () => {
   expect((await lockstep('team', ['apply'], { policies: { web: deny } })).code).toBe(0);
+});
+
+test('--prune finds and reverts a grant in the default policy, unless the file declares that policy', async () => {
+  const policy = allow('*');
+  await node.call('PUT', 'sys/policies/acl/default', { body: { policy } });
+  const { policies } = base;
+  expect((await lockstep('root', ['apply'], { policies })).code).toBe(0);
+  expect((await lockstep('root', ['drift', '--prune'], { policies: { ...policies, default: policy } })).code).toBe(0);
+  expect((await lockstep('root', ['drift', '--prune'], { policies })).code).toBe(2);
+  expect((await lockstep('root', ['apply', '--prune'], { policies })).code).toBe(0);
+  expect((await node.call('GET', 'sys/policies/acl/default')).body['data']).toMatchObject({
+    policy: defaultPolicyText,
+  });
 });
 
 test('deletion needs confirmation, and a lockout also needs --force', async () => {
