@@ -52,9 +52,9 @@ function listServices(node: protobuf.ReflectionObject): readonly protobuf.Servic
 }
 
 /**
- * Builds a gRPC service config (gRFCs A2, A6 and A17). A gRPC library also reports UNAVAILABLE if the connection breaks
- * after it sent the request, so only RPCs that are safe to repeat are retried on that status. ABORTED comes only from a
- * node, which guarantees that nothing changed.
+ * Builds a gRPC service config with retry policies (gRFCs A2, A6 and A17). UNAVAILABLE is retried only for RPCs that
+ * are safe to repeat, because gRPC libraries also report it if the connection breaks after the request was sent.
+ * ABORTED is always safe to retry, because nodes return it only if nothing changed.
  */
 function buildServiceConfig(services: readonly protobuf.Service[]): object {
   const retryPolicy = (retryableStatusCodes: readonly string[]): object => ({

@@ -1,5 +1,6 @@
-// The `prepack` and `postpack` scripts of the libraries that other projects install. They run in the library's folder.
-// npm packs the package.json that is on disk, so `prepare` replaces it with the installable one and `restore` undoes that.
+// Implements the `prepack` and `postpack` scripts of the published libraries, and runs in the library's folder. npm
+// packs the package.json that is on disk, so the `prepare` step swaps in the published version, and the `restore` step
+// puts the original back.
 import { copyFileSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { buildLibrary, libraryOutputFolder } from './package/build-library.ts';
@@ -9,7 +10,7 @@ import { repositoryRoot } from './source-tree.ts';
 const folder = process.cwd();
 const backup = join(folder, 'dist/package.original.json');
 
-// Restoring first repairs the checkout after an interrupted `npm pack`.
+// Always restore the original package.json first, in case an earlier `npm pack` was interrupted.
 restore();
 if (process.argv[2] === 'prepare') {
   const manifest = buildLibrary(relative(repositoryRoot, folder));
@@ -19,7 +20,7 @@ if (process.argv[2] === 'prepare') {
 }
 
 function restore(): void {
-  // Keep a package.json that has been restored by other means, because it may be newer than the backup.
+  // Do not overwrite a package.json that was already restored, for example by git. It may be newer than the backup.
   if (existsSync(backup) && readManifest(folder)['private'] !== true) renameSync(backup, join(folder, 'package.json'));
   for (const path of [backup, join(folder, 'LICENSE'), join(folder, libraryOutputFolder)])
     rmSync(path, { recursive: true, force: true });

@@ -76,11 +76,11 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   console: ['test/console'],
   harnesses: ['benchmarks', 'test/faults', 'test/simulator'],
   install: ['test/install'],
-  // These tests are too slow for CI. It runs only the Kubernetes login test, as part of the `external` suite.
+  // The Kubernetes tests are too slow for CI, except the login test, which belongs to the `external` suite.
   kubernetes: ['test/kubernetes'],
-  // Too slow for CI, which runs the shorter tests in test/integration/client.
+  // The credential rotation tests are too slow for CI. CI runs shorter ones from test/integration/client.
   rotation: ['test/rotation'],
-  // CI installs MariaDB, but not MySQL.
+  // CI skips this suite, because it installs MariaDB but not MySQL.
   mysql: ['packages/engine-database/src/mysql/mysql-server.test.ts'],
 };
 

@@ -1,6 +1,5 @@
 /**
- * Scaling target: a leader of seven nodes may use at most this multiple of the CPU time per commit of a leader of
- * three.
+ * Scaling target: the highest allowed ratio of the leader's CPU time per commit with seven nodes to that with three.
  */
 const ratioMax = 1.5;
 

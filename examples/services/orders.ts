@@ -34,7 +34,8 @@ await Promise.all([database.close(), certificate.close()]);
 await disconnect();
 
 async function handle({ socket }: IncomingMessage, response: ServerResponse): Promise<void> {
-  // TLS has verified that the CA issued the client's certificate. The name in it decides whether the client is allowed.
+  // TLS has already verified the client's certificate against the CA. Authorize the client by the name in that
+  // certificate.
   const peer = socket instanceof TLSSocket ? socket.getPeerCertificate() : undefined;
   if (peer === undefined || checkServerIdentity('storefront.internal', peer) !== undefined) {
     response.writeHead(403).end();

@@ -8,7 +8,7 @@ import { type DependencyVersions, readManifest } from './manifests.ts';
 /** The folder of the compiled library, relative to its package. */
 export const libraryOutputFolder = 'lib';
 
-/** The oldest Node.js that has `AbortSignal.any`. */
+/** Oldest supported Node.js version: the first one with `AbortSignal.any`. */
 export const libraryNodeVersionMin = '20.3.0';
 
 const formats = { esm: 'module', cjs: 'commonjs' } as const;
@@ -55,7 +55,8 @@ export function buildLibrary(member: string): { readonly name: string; readonly 
     typesVersions: {
       '*': Object.fromEntries(subpaths.filter(Boolean).map((subpath) => [subpath, [`${locate('cjs', subpath)}.d.ts`]])),
     },
-    // npm does not run these on install. They let a second `npm pack` repair the checkout after an interrupted one.
+    // Keep the `prepack` and `postpack` scripts, so that after an interrupted `npm pack` the next one restores the
+    // original package.json. npm does not run them on install.
     scripts,
     dependencies: resolveDependencies(member, files),
   };
@@ -126,7 +127,10 @@ function rewriteImports(member: string, file: SourceFile): string {
   return text;
 }
 
-/** Returns the imported npm packages. Ranges let an application share one copy, which grpc-js credentials require. */
+/**
+ * Returns the npm packages that the library imports, with version ranges. Ranges let an application and the library
+ * share one copy of grpc-js, which its credential objects require.
+ */
 function resolveDependencies(member: string, files: readonly SourceFile[]): DependencyVersions {
   const imports = files.flatMap((file) => listImports(file).map(({ specifier }) => `${specifier}/`));
   const names = Object.keys(readManifest(join(repositoryRoot, member)).dependencies ?? {}).filter(

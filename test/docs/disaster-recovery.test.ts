@@ -71,7 +71,7 @@ async function createCluster(name: string, resources: string) {
       writeFileSync(join(folder, 'cluster.yaml'), `cluster: ${JSON.stringify(cluster)}\n${resources}`);
       while (size < count) servers.start(`node-${++size}`);
     },
-    /** Sends health checks to the first node, like a load balancer, until the returned function is called. */
+    /** Starts sending health checks to the first node, like a load balancer. Returns a function that stops them. */
     startProbing: () => {
       const address = `https://${nodes[0]?.http?.address}`;
       const request = { address, caFile: join(folder, 'node-1/identity/ca.pem'), method: 'GET', path: 'sys/health' };
@@ -81,7 +81,10 @@ async function createCluster(name: string, resources: string) {
       );
       return () => clearInterval(timer);
     },
-    /** Runs shell commands as if on the machine of the newest node. */
+    /**
+     * Runs shell commands from the documentation, with their paths rewritten to those of the most recently started
+     * node.
+     */
     run: async (script: string) => {
       const local = script
         .replaceAll('lockstep break-glass', `$& --node node-${size}`)
@@ -106,7 +109,7 @@ test('an administrator who lost the admin policy regains access', { timeout }, a
   const cluster = await createCluster('old', /```yaml\n(.*?)```/s.exec(readPage('cluster-file.md'))?.[1] ?? '');
   cluster.growTo(1);
   await cluster.waitForEvent('first-start-done');
-  // Create an invitation, which stores this cluster's CA in the state and therefore in the snapshot.
+  // `cluster invite` stores the cluster's CA in the replicated state, so that the snapshot saved below contains it.
   await cluster.run(`${login}; lockstep cluster invite; lockstep policy delete admin; ! lockstep policy list`);
   await cluster.run(extractShellScript(readPage('break-glass.md')));
   await cluster.run('lockstep snapshot save monday.snapshot');
@@ -120,8 +123,8 @@ test('a new cluster restores the snapshot, grows and stops without false errors'
   await cluster.waitForEvent('first-start-done');
   await cluster.waitForEvent('unsealed', 3);
   const blocks = [...readPage('snapshots.md').matchAll(/```bash\n(.*?)```/gs)].map(([, block]) => block);
-  // Keep sending health checks. Each reads the state, which must not look corrupt while the nodes switch to the
-  // snapshot's keys.
+  // Send health checks throughout the restore. They read the state, and must not cause a corruption report while the
+  // nodes switch to the snapshot's encryption keys.
   const stopProbing = cluster.startProbing();
   // Retry the restore, because it is refused, without effect, while a node is being promoted.
   const restore = (): Promise<string> =>

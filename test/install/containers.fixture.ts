@@ -1,6 +1,8 @@
-// node containers.fixture.ts helm|compose < MANIFEST: writes a folder of scripts for each container, for containers.sh to run.
-// A container is a bubblewrap sandbox with the manifest's command, environment and volumes, as user 1000 on a read-only root.
-// The sandboxes share the network, so each gets a loopback address of its own, and the ports are replaced with free ones.
+// Usage: node containers.fixture.ts helm|compose < MANIFEST
+//
+// Simulates the containers of a Helm or Compose manifest by writing scripts for containers.sh to run. Each container is
+// a bubblewrap sandbox with the manifest's command, environment and volumes. It runs as user 1000 on a read-only root.
+// The sandboxes share one network, so each gets its own loopback address and free ports.
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -61,7 +63,7 @@ function preparePods(manifest: string): readonly Container[] {
     name,
     host: `${name}.${spec.serviceName}.vault.svc`,
     command: container.command,
-    // A variable without a value takes the pod's name, as in the manifest.
+    // The manifest's only variable without a literal value refers to the pod's name.
     environment: container.env.map((one: { name: string; value?: string }) => [one.name, one.value ?? name]),
     mounts: container.volumeMounts.map((one: { name: string; mountPath: string }) => mount(name, one)),
     probes: { ready: probe(container.readinessProbe.httpGet), live: probe(container.livenessProbe.httpGet) },

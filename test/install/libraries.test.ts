@@ -29,7 +29,7 @@ async function run(command: string, args: readonly string[], cwd = project, env 
   return stdout;
 }
 
-/** Valid as an ES module and as CommonJS. */
+/** A program that uses both libraries. It compiles both as an ES module and as CommonJS. */
 const program = `
 import { once } from 'node:events';
 import { createServer, get } from 'node:https';

@@ -29,7 +29,10 @@ let plane: ControlPlane;
 let kubelet: Kubelet;
 let token = '';
 
-/** `kubectl exec` and `kubectl logs` need a kubelet's streaming API, so they use the sandbox directly. */
+/**
+ * Replaces `kubectl exec` and `kubectl logs` with direct access to the pod's sandbox, because the simulated kubelet has
+ * no streaming API.
+ */
 const kubectlWrapper = `kubectl() {
   case "\${*:3:2}" in
   'exec -i') sh "$HOME/pods/$5/exec" "\${@:7}" ;;
@@ -68,7 +71,10 @@ const runSection = (page: string, title: string): Promise<string> =>
 
 let requestCount = 0;
 
-/** Sends a request to the next ready pod, as the Service does. It is verified with the published CA. */
+/**
+ * Sends a request to the ready pods in turn, as a Kubernetes Service does. Verifies TLS with the CA that the cluster
+ * publishes in a ConfigMap.
+ */
 async function call(path: string, body?: object): Promise<{ readonly status: number; readonly body: unknown }> {
   const addresses = [...kubelet.endpoints.values()];
   const address = addresses[requestCount++ % addresses.length];
@@ -108,7 +114,8 @@ test('installs, and publishes the CA of certificates that have every name of the
 
 test('restores the published CA, and has no other access to ConfigMaps or Secrets', async () => {
   const path = '/api/v1/namespaces/vault/configmaps/vault-ca';
-  // The published CA must come from the replicated state, not from a disk.
+  // Tamper with the CA file on every pod's disk. The published CA must come from the replicated state, and so stay
+  // unchanged.
   await using restore = new AsyncDisposableStack();
   for (const pod of kubelet.endpoints.keys()) {
     const file = join(await locateClaim(plane, 'vault', `data-${pod}`), 'identity/ca.pem');
@@ -164,7 +171,7 @@ test('a rolling update with stale DNS loses no write and causes no outage', asyn
   const startMs = performance.now();
   const writers = [write(), write()];
   try {
-    // Without the wait between pods, only readiness protects the quorum.
+    // Set minReadySeconds to 0, so that only the readiness probe protects the quorum during the rolling update.
     const values =
       'server.updateStrategyType=RollingUpdate,server.statefulSet.minReadySeconds=0,server.annotations.a=b';
     await bash(`${upgrade} --set ${values}\nkubectl -n vault rollout status statefulset/vault`);
@@ -193,7 +200,7 @@ test('recovers from the loss of two volumes', async () => {
 
 test("the API server accepts the objects for a file written for Vault's chart", async () => {
   const values = readFileSync(join(repositoryRoot, 'deploy/helm/lockstep/ci/vault-values.yaml'), 'utf8');
-  // The Prometheus Operator's resource types are not installed.
+  // Remove `serverTelemetry`, because it needs the Prometheus Operator's resource types, which are not installed.
   writeFileSync(join(plane.directory, 'values.yaml'), values.replace(/^serverTelemetry:.*/ms, ''));
   await bash(
     `set -o pipefail; helm template x deploy/helm/lockstep -f ~/values.yaml | kubectl create --dry-run=server -f -`,

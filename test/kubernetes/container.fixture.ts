@@ -74,7 +74,7 @@ export async function listObjects<T>(plane: ControlPlane, path: string): Promise
   return JSON.parse(getString(await plane.request('GET', path), 'items'));
 }
 
-/** Starts the container. `pods/NAME` in the control plane's directory gets its `log`, and an `exec` script. */
+/** Starts the container. Writes its `log` file and an `exec` script to `pods/NAME` in the control plane's directory. */
 export async function startContainer(plane: ControlPlane, placement: Placement): Promise<Container> {
   const { metadata, spec } = placement.pod;
   const { command, args = [], lifecycle } = spec.containers[0];
@@ -128,7 +128,7 @@ async function prepareSandbox(plane: ControlPlane, placement: Placement, folder:
     NODE_COMPILE_CACHE: '/opt/cache',
     KUBERNETES_SERVICE_HOST: '127.0.0.1',
     KUBERNETES_SERVICE_PORT: new URL(plane.url).port,
-    // The only variable without a value is the pod's name.
+    // The only environment variable without a literal value refers to the pod's name.
     ...Object.fromEntries(
       env.map(({ name, value = pod.metadata.name }) => [name, value.replace('127.0.0.1', address)]),
     ),
@@ -149,7 +149,10 @@ async function prepareSandbox(plane: ControlPlane, placement: Placement, folder:
   ];
 }
 
-/** Returns the directory of a volume. A claim's directory lasts as long as that claim. */
+/**
+ * Returns the directory that backs a volume. The directory of a PersistentVolumeClaim is kept as long as the claim
+ * exists.
+ */
 async function prepareVolume(
   plane: ControlPlane,
   { pod, address }: Placement,
@@ -162,7 +165,7 @@ async function prepareVolume(
   }
   mkdirSync(folder, { recursive: true });
   for (const source of volume.projected?.sources ?? [volume]) {
-    // The sandboxes share one network, so a wildcard listener is given the pod's own address.
+    // The sandboxes share one network, so replace wildcard listen addresses with the pod's own address.
     for (const [name, content] of await readSource(plane, pod, source))
       writeFile(join(folder, name), typeof content === 'string' ? content.replaceAll('0.0.0.0', address) : content);
   }

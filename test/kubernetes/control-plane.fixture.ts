@@ -12,7 +12,10 @@ import { registerExitCleanup } from '../support/exit-cleanup.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { pause } from '../support/wait.ts';
 
-/** Deadline for a condition, including startup, which takes about 7 s on an idle machine. Use it as a hook timeout. */
+/**
+ * Timeout for waiting on the control plane, including its startup (about 7 s on an idle machine). Also use it for test
+ * hooks.
+ */
 export const controlPlaneTimeoutMs = 180_000;
 const pollIntervalMs = 200;
 

@@ -7,7 +7,7 @@ import type { ControlPlane } from './control-plane.fixture.ts';
 import { type Container, listObjects, type Pod, type Probe, startContainer } from './container.fixture.ts';
 
 const syncIntervalMs = 250;
-/** Time for which a replaced pod's name resolves to its former address. CoreDNS caches answers for 30 s. */
+/** How long a replaced pod's name still resolves to its old address. CoreDNS caches answers for 30 s. */
 export const staleDnsMs = 30_000;
 
 /**
@@ -65,14 +65,17 @@ export class Kubelet {
     }
   }
 
-  /** Resolves each pod's name, and the name of its StatefulSet to a ready pod. */
+  /**
+   * Writes the hosts file that simulates cluster DNS. Each pod's name maps to its address, and the Service's name to a
+   * ready pod.
+   */
   #updateHostsFile(): void {
     const visible = this.#records.filter(({ fromMs }) => fromMs <= performance.now());
     const hosts = new Map(visible.map(({ host, address }) => [host, address]));
     for (const [name, address] of this.endpoints)
       hosts.set(`${name.replace(/-\d+$/, '')}.${this.#namespace}.svc`, address);
     const content = [...hosts].map(([host, address]) => `${address} ${host}\n`).join('');
-    // The sandboxes mount this inode, so overwrite it in place.
+    // Overwrite the file in place. The sandboxes bind-mount it, so they would not see a replacement file.
     if (readFileSync(this.#hostsFile, 'utf8') !== content.padEnd(4096, '\n'))
       writeFileSync(this.#hostsFile, content.padEnd(4096, '\n'), { flag: 'r+' });
   }
@@ -98,7 +101,10 @@ export class Kubelet {
     }
   }
 
-  /** Runs the probes and reports readiness, until the pod is deleted or its container exits. */
+  /**
+   * Runs a pod's liveness and readiness probes, and reports its readiness, until the pod is deleted or its container
+   * exits.
+   */
   async #monitor({ metadata: { name, uid }, spec }: Pod, address: string, container: Container): Promise<void> {
     const { readinessProbe, livenessProbe } = spec.containers[0];
     const readiness = new Prober(readinessProbe, address);
@@ -120,7 +126,7 @@ export class Kubelet {
   }
 }
 
-/** Runs an HTTP probe with its delay, period and failure threshold. */
+/** Runs one of a pod's HTTP health probes, honoring its initial delay, period and failure threshold. */
 class Prober {
   readonly #probe: Probe | undefined;
   readonly #address: string;
@@ -134,7 +140,7 @@ class Prober {
     this.#dueMs = performance.now() + (probe?.initialDelaySeconds ?? 0) * 1000;
   }
 
-  /** Returns the probe's verdict, or undefined if it has none yet. */
+  /** Returns whether the pod passes this health probe, or undefined if there is no result yet. */
   async poll(): Promise<boolean | undefined> {
     if (this.#probe === undefined || performance.now() < this.#dueMs) return this.#result;
     const { httpGet, periodSeconds, timeoutSeconds, failureThreshold } = this.#probe;

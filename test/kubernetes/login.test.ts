@@ -122,7 +122,7 @@ describe.each([false, true])('with verify_locally=%s', (verify_locally) => {
     expect(await logIn(forged)).toMatchObject(failure(403, 'permission denied'));
   });
 
-  // https://github.com/cert-manager/cert-manager/issues/6150
+  // Covers the problem described in https://github.com/cert-manager/cert-manager/issues/6150
   test('checks the audience only if the role has one, as OpenBao does', async () => {
     const { logIn, path } = await enableKubernetes({ verify_locally });
     const jwt = await plane.createToken('shop', 'web', { audiences: ['other', 'vault://shop/issuer'] });
@@ -130,7 +130,7 @@ describe.each([false, true])('with verify_locally=%s', (verify_locally) => {
     await write(`${path}/role/app`, { audience: 'vault://shop/issuer' });
     expect(await logIn(jwt)).toMatchObject(success);
     expect(await logIn()).toMatchObject(failure(403, 'invalid audience'));
-    // https://github.com/hashicorp/terraform-provider-vault/pull/1022
+    // Covers the problem described in https://github.com/hashicorp/terraform-provider-vault/pull/1022
     await write(`${path}/role/app`, { audience: '' });
     expect(await logIn()).toMatchObject(success);
   });
@@ -166,7 +166,7 @@ test.each<[string, () => string]>([
   }
 });
 
-// https://github.com/hashicorp/vault-plugin-auth-kubernetes/issues/62
+// Covers the problem described in https://github.com/hashicorp/vault-plugin-auth-kubernetes/issues/62
 test('accepts a configuration without a CA, but never an untrusted server', async () => {
   for (const kubernetes_ca_cert of ['', rootCertificates[0]]) {
     const { logIn } = await enableKubernetes({ kubernetes_ca_cert });
@@ -175,7 +175,7 @@ test('accepts a configuration without a CA, but never an untrusted server', asyn
 });
 
 test.each<[string, (url: string) => string]>([
-  // https://github.com/hashicorp/vault-plugin-auth-kubernetes/issues/59
+  // Covers the problem described in https://github.com/hashicorp/vault-plugin-auth-kubernetes/issues/59
   ['a trailing slash', (url) => `${url}/`],
   ['no scheme', (url) => url.replace('https://', '')],
 ])('accepts kubernetes_host with %s', async (_, change) => {
@@ -183,12 +183,12 @@ test.each<[string, (url: string) => string]>([
   expect(await logIn()).toMatchObject(success);
 });
 
-// https://github.com/bank-vaults/bank-vaults/issues/588
+// Covers the problem described in https://github.com/bank-vaults/bank-vaults/issues/588
 test('rejects kubernetes_host with a control character when it is written', async () => {
   await expect(enableKubernetes({ kubernetes_host: `${plane.url}/\u001b[0m` })).rejects.toThrow('kubernetes_host must');
 });
 
-// https://github.com/ricoberger/vault-secrets-operator/issues/104
+// Covers the problem described in https://github.com/ricoberger/vault-secrets-operator/issues/104
 test("accepts a projected token's issuer by default, and validates it on request", async () => {
   const logIn = async (config: Fields) => await (await enableKubernetes(config)).logIn();
   expect(await logIn({})).toMatchObject(success);
@@ -196,7 +196,7 @@ test("accepts a projected token's issuer by default, and validates it on request
   expect(await logIn({ disable_iss_validation: false, issuer: plane.url })).toMatchObject(success);
 });
 
-// https://github.com/hashicorp/vault-secrets-operator/issues/379
+// Covers the problem described in https://github.com/hashicorp/vault-secrets-operator/issues/379
 test('logs that a token with a custom audience cannot review itself', async () => {
   const { logIn } = await enableKubernetes({ token_reviewer_jwt: '' });
   const jwt = await plane.createToken('shop', 'delegator', { audiences: ['vault'] });
@@ -204,7 +204,7 @@ test('logs that a token with a custom audience cannot review itself', async () =
   expect(node.logged).toContain('for another audience');
 });
 
-// https://github.com/coreos/vault-operator/issues/359
+// Covers the problem described in https://github.com/coreos/vault-operator/issues/359
 test('names the cluster role that a reviewer lacks', async () => {
   const { logIn } = await enableKubernetes({ token_reviewer_jwt: tokens.web });
   expect(await logIn()).toMatchObject(failure(503, 'system:auth-delegator'));
@@ -216,7 +216,7 @@ test("uses the client's token if there is no reviewer token", async () => {
   expect(await logIn()).toMatchObject(failure(403, 'system:auth-delegator'));
 });
 
-// https://github.com/openbao/openbao/issues/345
+// Covers the problem described in https://github.com/openbao/openbao/issues/345
 test('accepts a legacy token from a Secret, unless the role has an audience', async () => {
   const jwt = await createLegacyToken('web', 'web-token');
   const pem_keys = [createPublicKey(plane.readFile('service-account.key')).export({ type: 'spki', format: 'pem' })];
@@ -256,14 +256,14 @@ describe('a namespace selector', () => {
     expect(await logIn()).toMatchObject({ status });
   });
 
-  // https://github.com/hashicorp/vault/issues/29055
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/29055
   test('works without a reviewer token', async () => {
     const { logIn } = await enableKubernetes({ token_reviewer_jwt: '' }, selecting('{"matchLabels":{"team":"web"}}'));
     expect(await logIn(tokens.reviewer)).toMatchObject(success);
     expect(await logIn(tokens.delegator)).toMatchObject(failure(403, 'allow the service account to get namespaces'));
   });
 
-  // https://github.com/hashicorp/vault-helm/pull/1172
+  // Covers the problem described in https://github.com/hashicorp/vault-helm/pull/1172
   test('names the permission that the reviewer lacks', async () => {
     const { logIn } = await enableKubernetes(
       { token_reviewer_jwt: tokens.delegator },
@@ -282,7 +282,7 @@ describe('a namespace selector', () => {
   });
 });
 
-// https://github.com/openbao/openbao/issues/3287
+// Covers the problem described in https://github.com/openbao/openbao/issues/3287
 describe('use_annotations_as_alias_metadata', () => {
   const prefix = 'vault.hashicorp.com/alias-metadata-';
   const config = { use_annotations_as_alias_metadata: true };

@@ -14,7 +14,7 @@ import {
   startControlPlane,
 } from './control-plane.fixture.ts';
 
-/** The first build takes several minutes. Later ones use Go's build cache. */
+/** Timeout for building cert-manager. The first build takes several minutes, and later ones use Go's build cache. */
 const buildTimeoutMs = 20 * 60_000;
 vi.setConfig({ testTimeout: 2 * controlPlaneTimeoutMs, hookTimeout: buildTimeoutMs });
 const corePath = '/api/v1/namespaces/shop';
@@ -129,7 +129,10 @@ async function createCertificate(spec: KubernetesObject, issuer = 'lockstep'): P
   return name;
 }
 
-/** Waits for a revision, verifies the Secret's key and chain, and returns the leaf. Throws if issuance fails. */
+/**
+ * Waits until cert-manager has issued the given revision of a Certificate. Verifies the key and chain in its Secret,
+ * and returns the leaf. Throws if issuance fails.
+ */
 async function waitForCertificate(name: string, revision = 1): Promise<X509Certificate> {
   await plane.waitFor(`revision ${revision} of the certificate`, async () => {
     const { status } = await plane.request('GET', `${certManagerPath}/certificates/${name}`);
@@ -168,7 +171,7 @@ test.each([
     { dnsNames, ipAddresses: ['127.0.0.1'], usages: ['server auth', 'client auth'] },
     'DNS:shop.example.com, IP Address:127.0.0.1',
   ],
-  // https://github.com/cert-manager/istio-csr/issues/80
+  // Covers the problem described in https://github.com/cert-manager/istio-csr/issues/80
   [{ uris: ['spiffe://cluster.local/ns/shop/sa/web'] }, 'URI:spiffe://cluster.local/ns/shop/sa/web'],
 ])('issues %j', async (spec, names) => {
   expect((await waitForCertificate(await createCertificate(spec))).subjectAltName).toBe(names);
@@ -180,7 +183,7 @@ test('reports a name that the role does not allow', async () => {
   );
 });
 
-// https://github.com/cert-manager/cert-manager/issues/4965
+// Covers the problem described in https://github.com/cert-manager/cert-manager/issues/4965
 test('names require_cn if a Certificate lacks a required common name', async () => {
   await createIssuer('named', kubernetesAuth, 'pki/sign/named');
   await expect(waitForCertificate(await createCertificate({ dnsNames }, 'named'))).rejects.toThrow('require_cn');

@@ -155,7 +155,7 @@ export const folderRules: readonly FolderRule[] = [
 
 /** CLI files that may import server code, because they start a node or access its data directory or snapshots. */
 export const cliFilesAllowedToImportServer: readonly RegExp[] = [
-  // Uses only the tar encoder.
+  // The `debug` command imports only the server's tar encoder.
   /^packages\/cli\/src\/commands\/debug\.ts$/,
   /^packages\/cli\/src\/(.*\/)?(server|dev)(-command)?\.ts$/,
   /^packages\/cli\/src\/commands\/(break-glass|snapshot|cluster-bootstrap|cluster-recover)\.ts$/,

@@ -14,7 +14,10 @@ import { expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { pause } from '../support/wait.ts';
 
-/** Half of a TTL remains at each renewal. That half must cover an election on a busy machine. */
+/**
+ * TTL of the credentials. Each is renewed at half its TTL, and the remaining half must outlast an election on a busy
+ * machine.
+ */
 const ttlSeconds = 10;
 const lifetimeCount = 10;
 const patience = { timeout: 240_000, interval: 100 };
@@ -71,7 +74,7 @@ test('the example survives ten lifetimes, a CA rotation and a leader kill', { ti
   const load = new Load(`http://127.0.0.1:${ports.http}/`);
   resources.defer(() => load.stop());
   const waitForLifetimes = async (count: number): Promise<void> => {
-    // A certificate is replaced after half of its lifetime.
+    // Expect two certificates per lifetime, because each is replaced halfway through.
     const isReached = (): boolean => load.accounts.size > count && load.certificates.size > 2 * count;
     await expect.poll(() => load.failures.length > 0 || isReached(), patience).toBe(true);
     expect(load.failures, output).toEqual([]);

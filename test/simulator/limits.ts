@@ -28,7 +28,10 @@ export const clientWriteRetriesMax = 8;
 /** Maximum random seeds simulated to detect one mutant (a deliberately injected bug). */
 export const seedsPerMutantMax = 500;
 
-/** Minimum number of the 30 scored mutants (deliberately injected bugs) that the simulator must detect. */
+/**
+ * Minimum number of mutants (deliberately injected bugs) that the simulator must detect, out of the 30 that count
+ * toward its score.
+ */
 export const detectedMutantsMin = 28;
 
 /**

@@ -86,10 +86,7 @@ const rules: readonly Rule[] = [
   { urlFragment: 'node:_http', category: 'http listener', unlessCalledBy: ['client'] },
 ];
 
-/**
- * Returns the category to which a stack frame's CPU time is attributed, or undefined if no rule matches the frame or
- * its callers.
- */
+/** Returns the CPU time category of a stack frame, or undefined if no rule matches the frame or its callers. */
 export function categorizeFrame(
   frame: Runtime.CallFrame,
   callerCategory: ProfileCategory | undefined,

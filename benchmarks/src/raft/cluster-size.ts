@@ -18,7 +18,7 @@ export interface RaftClusterSizeOptions {
   readonly directory: string;
 }
 
-/** Commit rates to test, per second. These are the throughput targets of a three-node cluster. */
+/** Rates to test, in commits per second. They are the throughput targets of a three-node cluster. */
 const rates = [200, 9_000, 18_000] as const;
 const inFlightChoices = [1, 64, 256] as const;
 /** Rounds that reach less than this fraction of the requested rate are discarded. */

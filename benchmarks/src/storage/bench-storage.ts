@@ -29,9 +29,7 @@ const kinds: readonly WritePattern[] = [
   { entries: 512, bytes: 256 },
   { entries: 1, bytes: 16 * 1024 },
 ];
-/**
- * The write pattern whose result decides whether the benchmark passes. `gainMin` is the CPU saving that it must show.
- */
+/** The write pattern that decides whether the benchmark passes: the CPU saving on it must be at least `gainMin`. */
 const targetKind = formatPattern({ entries: 64, bytes: 256 });
 const gainMin = 0.3;
 

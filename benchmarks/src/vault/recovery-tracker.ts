@@ -1,7 +1,7 @@
 import { Histogram, roundToHundredths } from '@lockstep/test/support/histogram';
 import type { RequestObserver } from './clients.ts';
 
-/** Measures the time from a leader kill to each client's next successful request. */
+/** Measures the time from killing the leader to each client's next successful request. */
 export class FailoverRecoveryTracker {
   readonly #clients: number;
   readonly #waitsMs = new Map<number, number>();

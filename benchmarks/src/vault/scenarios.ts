@@ -195,7 +195,7 @@ async function setUpKubernetes(admin: AdminClient, reviews: TokenReviewServer): 
 
 type Single = Exclude<Scenario, 'mixed'>;
 
-/** Number of requests of each kind in every 20 of the mixed scenario. Most are reads, as in typical applications. */
+/** Request mix of the `mixed` scenario, as counts per 20 requests. Most are reads, as in typical applications. */
 const mixedWeights: readonly (readonly [Single, number])[] = [
   ['kv-read', 10],
   ['kv-write', 3],

@@ -3,9 +3,9 @@ import { type DatabaseOperation, EngineFaultHarness } from './test-servers/fault
 import { faultScenarios } from './test-servers/fault-scenarios.fixture.ts';
 import { type DatabaseTestServer, databaseTestServers } from './test-servers/real-databases.fixture.ts';
 
-// Injects a connection failure, database failure or request abort at each step of every operation. Afterwards, the
-// accounts must match the active leases and every stored password must work. All operations connect the same way, so
-// only the first is tested at every connection step.
+// Injects a connection failure, database failure or request abort at each message that an operation sends to the
+// database. Afterwards, the accounts must match the active leases and every stored password must work. All operations
+// connect the same way, so faults during connection setup are tested with the first operation only.
 
 let harness: EngineFaultHarness;
 
@@ -20,7 +20,7 @@ const changes: { readonly [what: string]: DatabaseOperation } = {
   "a static role's password is rotated": (engine) => engine.request('write', 'rotate-role/fixed'),
 };
 
-/** Upper bound on the protocol steps of any operation. */
+/** Upper bound on the number of messages that any operation sends to the database. */
 const stepsMax = 60;
 
 describe.each(Object.entries(databaseTestServers))('%s', (name, start) => {

@@ -9,7 +9,10 @@ export const namesPerListResponseMax = 100_000;
 export const roleStatementsMax = 100;
 /** Maximum characters per SQL statement, enough for a long PL/pgSQL block. */
 export const statementLengthMax: number = 64 * 1024;
-/** Maximum characters in one list of statements. Binding placeholders takes up to 0.5 µs for each, without yielding. */
+/**
+ * Maximum characters in one list of statements. Substituting placeholders blocks the event loop for up to 0.5 µs per
+ * character.
+ */
 export const statementListLengthMax: number = 128 * 1024;
 /** Maximum length of `connection_url`, enough for a URL with several hosts. */
 export const connectionUrlLengthMax = 4096;
@@ -43,11 +46,14 @@ export const idleConnectionTimeoutMs = 60_000;
 export const requestsWaitingForConnectionMax = 1_000;
 /** Delay before the leader resumes an unfinished rotation. Repeating a rotation is harmless. */
 export const rotationRetryDelayMs = 10_000;
-/** Timeout for the test logins that `static-creds` makes during an unfinished rotation, in case the database hangs. */
+/**
+ * Timeout for testing whether the current or the pending password works, when `static-creds` is read during an
+ * unfinished rotation.
+ */
 export const pendingPasswordTestTimeoutMs = 5_000;
 /**
- * Maximum times that a slow rotation sets the newest password again after overwriting it. It repeats only if yet
- * another rotation has finished in the meantime.
+ * A slow rotation can overwrite the password of a newer one, and must then restore that password. This limits the
+ * attempts. Another attempt is needed only if yet another rotation finishes meanwhile.
  */
 export const passwordRestoreAttemptsMax = 10;
 /** Time to wait for a catalog lock while disabling an account. The account's own session may hold that lock. */

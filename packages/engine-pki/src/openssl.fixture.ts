@@ -26,10 +26,10 @@ export function opensslRequest(subjectAndOptions: string): string {
 }
 
 export interface IssuanceRequest {
-  /** Defaults to `sign/web` with a CSR, and to `issue/web` without one. */
+  /** API path. Defaults to `sign/web` if `csr` is set, and to `issue/web` otherwise. */
   readonly path?: string;
   readonly role?: RawFields;
-  /** Argument for `opensslRequest`. */
+  /** Subject and options of the CSR to generate, as passed to `opensslRequest`. */
   readonly csr?: string;
   readonly body?: RawFields;
 }

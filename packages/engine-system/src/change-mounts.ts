@@ -169,8 +169,8 @@ export function tuneMount(call: Call, values: TuneMountOptions): Decision<System
 }
 
 /**
- * Restricts mount settings to those that every node supports. Before fact version 3, header lists are rejected
- * and `isHidden` is ignored. Older nodes would drop these settings, and their state would diverge.
+ * Restricts mount settings to those that every node supports. Until the cluster is upgraded to fact version 3, header
+ * lists are rejected and `isHidden` is ignored. Older nodes would drop these settings, and their state would diverge.
  */
 function gateCompatibilitySettings(
   call: Call,

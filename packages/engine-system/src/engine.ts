@@ -75,7 +75,8 @@ function listVisibleMounts(call: Call, engineClass: EngineClass): Promise<readon
  * Creates the system engine.
  *
  * @param available - Engines that can be mounted.
- * @param waitForUnmount - Awaited by a request that disables a mount.
+ * @param waitForUnmount - Waits until a disabled mount is removed. The request that disables the mount responds only
+ * then.
  */
 export function createSystemEngine(
   available: readonly AvailableEngine[],

@@ -50,7 +50,7 @@ export const versionHistoryEntriesMax = 200;
 export const mountHeadersMax = 16;
 /** Maximum number of request or response fields that a mount excludes from hashing. Keeps the mount table small. */
 export const auditNonHmacKeysMax = 64;
-/** Maximum length of a field name in those lists. */
+/** Maximum length of a field name in `audit_non_hmac_request_keys` or `audit_non_hmac_response_keys`. */
 export const auditNonHmacKeyLengthMax = 64;
 /** Maximum length of a name in a mount's header lists. */
 export const mountHeaderLengthMax = 64;

@@ -14,9 +14,10 @@ export const auditNonHmacKeysField: FieldSpec<readonly string[] | undefined> = l
 });
 
 /**
- * Returns a mount's audit settings after applying those in `config`.
+ * Returns a mount's lists of unhashed audit fields, updated from `config`.
  *
- * @throws {LockstepError} `invalid-input` if a listed field holds a secret, or `failed-precondition` before fact version 4.
+ * @throws {LockstepError} `invalid-input` if a listed field holds a secret, or `failed-precondition` if the cluster has
+ * not been upgraded to fact version 4.
  */
 export function updateAuditNonHmacKeys(
   call: Pick<Call, 'factVersion'>,

@@ -10,7 +10,10 @@ interface Traits {
   readonly number: number;
   /** Name reported for each version when the key is read. */
   readonly label: string;
-  /** Fact version that the cluster needs for this key type. Older nodes could store such a key but not use it. */
+  /**
+   * Minimum fact version (log format) required to create this key type. Older nodes could store such a key but not use
+   * it.
+   */
   readonly since?: number;
 }
 

@@ -78,7 +78,7 @@ export async function formatKeyMetadata(
       ? { key_size: settings.hmacKeyBytes }
       : { keys: await formatKeysByVersion(call, versions, formatVersion) }),
     ...(settings.isDerived ? { kdf: 'hkdf_sha256', convergent_encryption: settings.isConvergent } : {}),
-    // -1 means that each key version records its own convergent scheme version.
+    // As in Vault, a version of -1 means that each key version records its own convergent encryption scheme.
     ...(settings.isConvergent ? { convergent_encryption_version: -1 } : {}),
     ...(settings.isImported ? { imported_key_allow_rotation: settings.mayRotateImported } : {}),
     ...(settings.backup === undefined ? {} : { backup_info: formatBackupInfo(settings.backup) }),
@@ -128,7 +128,7 @@ export function derivePublicKey(version: KeyVersion, context: Buffer): string {
   return key.export({ format: 'der', type: 'spki' }).subarray(-32).toString('base64');
 }
 
-/** Length of the SubjectPublicKeyInfo header that precedes a raw ML-DSA key. */
+/** Length of the SubjectPublicKeyInfo header that precedes a raw ML-DSA public key. */
 const mlDsaHeadBytes = 22;
 
 /** Formats ECDSA and RSA public keys as newline-terminated PEM, and other types as raw bytes in base64. */

@@ -55,7 +55,7 @@ export function verifyDigest(work: SignatureJob, signature: Uint8Array): boolean
   return verifyPss(encoded, { ...getModulusSizes(key), hash, digest: input }, work.saltBytes);
 }
 
-// Do not require low-S ECDSA signatures, because other implementations also produce high-S ones.
+// Accept both forms of an ECDSA signature (low and high S value), because other implementations produce both.
 const digestOptions = { prehash: false, lowS: false } as const;
 
 function getSignatureFormat({ encoding }: SignatureJob): 'der' | 'compact' {
@@ -66,7 +66,10 @@ function getCurve(key: KeyObject) {
   return curves[key.asymmetricKeyDetails?.namedCurve as keyof typeof curves];
 }
 
-/** Returns the equivalent low-S signature. Verifiers built on libsecp256k1 reject high-S signatures. */
+/**
+ * Converts an ECDSA signature to its equivalent with a low S value. Verifiers built on libsecp256k1 reject the other
+ * form.
+ */
 export function normalizeLowS(work: SignatureJob, signature: Uint8Array): Uint8Array {
   const { Signature, Point } = getCurve(work.key);
   const parsed = Signature.fromBytes(signature, getSignatureFormat(work));

@@ -190,7 +190,7 @@ function runTestCase(
 ): PolicyTestResult {
   const { capability, expected, policies } = options;
   const isSudo = capability === 'sudo';
-  // Add the trailing slash that a node adds to list paths.
+  // Add a trailing slash to list paths, as the server does before it checks policies.
   const requestPath = isListOperation(capability) && !path.endsWith('/') ? `${path}/` : path;
   const explanation = explainAccess(
     { path: requestPath, anyOf: isSudo ? [] : [capability], needsSudo: isSudo, given: { parameters, wrapSeconds } },

@@ -14,13 +14,13 @@ export function buildSlowDsaPrivateKey(bytes: number): string {
   return encodePem('PRIVATE KEY', encode(sequence(integer(0), algorithm, octetString(buildLargeOddInteger(bytes)))));
 }
 
-/** The neutral element of Ed25519. */
+/** The identity point of the Ed25519 curve. */
 export const ed25519IdentityPoint: Buffer = Buffer.from('01'.padEnd(64, '0'), 'hex');
 export const ed25519IdentityPointSpki: Buffer = encode(
   sequence(sequence(oid('1.3.101.112')), bitString(ed25519IdentityPoint)),
 );
 
-/** Returns a private key in PEM that has the victim's public half and an unrelated private half. */
+/** Returns a forged PEM private key that combines the victim's public key with an unrelated private key. */
 export function forgePrivateKey(victim: KeyObject): string {
   if (victim.asymmetricKeyType === 'rsa') {
     const n = integerFromBytes(Buffer.from(victim.export({ format: 'jwk' }).n ?? '', 'base64url'));

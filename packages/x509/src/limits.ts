@@ -25,7 +25,10 @@ export const subjectAttributesMax = 64;
  */
 export const subjectValueLengthMax = 256;
 
-/** Minimum RSA key size (NIST SP 800-131A). The maximum below keeps RSA operations from blocking the event loop. */
+/**
+ * Minimum RSA key size (NIST SP 800-131A). The maximum size, defined next, keeps RSA operations from blocking the event
+ * loop.
+ */
 export const rsaBitsMin = 2048;
 export const rsaBitsMax = 8192;
 
@@ -64,10 +67,13 @@ export const rsaExponentMax: number = 2 ** 32 - 1;
 /** Maximum size of a DER key. The largest supported one, an expanded ML-DSA-87 private key, has about 5,000 bytes. */
 export const derKeyBytesMax = 8192;
 /**
- * Maximum blocks in one PEM field. Mozilla's root store has about 150, and OpenSSL parses each in under a millisecond.
+ * Maximum PEM blocks in one field. Mozilla's root store has about 150, and OpenSSL parses each in under a millisecond.
  */
 export const pemBlocksMax = 320;
-/** Maximum blocks in a TLS client's chain or key. It is parsed together with a CA bundle, which can take 100 ms. */
+/**
+ * Maximum PEM blocks in a TLS client's chain or key. The limit is low because they are parsed together with a CA
+ * bundle, which alone can take 100 ms.
+ */
 export const clientChainBlocksMax = 16;
 /** Maximum length of the PEM CA bundle for an outbound connection: more than twice that of Mozilla's root store. */
 export const caBundleLengthMax: number = 512 * 1024;

@@ -200,7 +200,7 @@ describe('a request is refused', () => {
       'the subject has more than',
     );
   });
-  // A lenient parser reads these as basicConstraints and commonName, although their bytes differ.
+  // These OIDs are non-canonical encodings of basicConstraints and commonName. A lenient parser would accept them.
   test('when an object identifier has padding', () => {
     const extensions = [sequence(Buffer.from('0604551d8013', 'hex'), octetString(sequence()))];
     const subject = sequence(buildSubjectAttribute(Buffer.from('060455048003', 'hex'), utf8String('x')));

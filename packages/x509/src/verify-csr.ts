@@ -213,7 +213,10 @@ function readOtherName(from: DerReader): OtherName {
   return { oid, oidDer, value };
 }
 
-/** Requires the canonical encoding. A padded OID would pass comparisons by bytes, and be copied into a certificate. */
+/**
+ * Reads an OID and requires its canonical encoding. A padded OID would evade byte-wise comparisons, and be copied into
+ * the certificate.
+ */
 function readOid(from: DerReader): { readonly der: Uint8Array; readonly dotted: string } {
   const der = from.next(0x06).whole;
   return { der, dotted: decodeOid(der) ?? from.refuse('an object identifier is malformed') };

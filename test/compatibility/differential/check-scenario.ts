@@ -7,7 +7,10 @@ import type { DifferentialTestServers } from './servers.ts';
 export interface ScenarioCheckOptions {
   readonly seed: number;
   readonly runs: number;
-  /** `shrink` stops at the first divergence and minimizes it. `survey` runs every sequence and reports each kind of divergence. */
+  /**
+   * `shrink` stops at the first difference from OpenBao and minimizes the failing request sequence. `survey` runs every
+   * sequence and reports each kind of difference.
+   */
   readonly mode: 'shrink' | 'survey';
 }
 
@@ -59,8 +62,8 @@ export async function checkScenario(
 }
 
 /**
- * Returns a generator of fast-check commands for an operation. The fast-check model only decides whether a command can
- * run. OpenBao provides the expected results.
+ * Returns a fast-check generator of test actions ("commands") for one scenario operation. The fast-check model only
+ * decides whether an action can run. OpenBao provides the expected results.
  */
 function generateCommand({
   name,
@@ -73,7 +76,7 @@ function generateCommand({
   }));
 }
 
-/** Returns the shortest example of each kind of divergence. */
+/** Returns the shortest example of each kind of difference between Lockstep and OpenBao. */
 function summarize(divergences: readonly DivergenceError[]): readonly string[] {
   const sorted = divergences.toSorted((a, b) => a.message.length - b.message.length);
   return [...Map.groupBy(sorted, ({ summary }) => summary).values()].map(

@@ -4,12 +4,15 @@ import { type ApiRequest, get, post } from './scenario.ts';
 const policies = ['reader', 'admin'];
 
 /**
- * Names of the scenario variables that hold tokens. The test checks each token's access after every command.
- * Limited-use tokens do not belong here, because each check would consume a use.
+ * Names of the scenario variables that hold tokens. After every test action, the test checks which secrets each of
+ * these tokens can read. Do not list limited-use tokens, because each check would consume a use.
  */
 export const tokenVariablesToProbe: readonly string[] = ['token', 'otherToken'];
 
-/** Read requests sent after every command, to compare each token's access on Lockstep and OpenBao. */
+/**
+ * Read requests that show which secrets each token can access. They are sent to Lockstep and OpenBao after every test
+ * action, and the results are compared.
+ */
 export const accessProbes: readonly ApiRequest[] = tokenVariablesToProbe.flatMap((variable) =>
   policies.map((name) => get(`probe/${name}`, { token: `$${variable}`, isIndependent: true })),
 );

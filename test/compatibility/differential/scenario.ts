@@ -24,8 +24,9 @@ export type Step = ApiRequest | { readonly issuer: Partial<FakeJwtIssuerState> }
 /**
  * A request to send to both Lockstep and OpenBao.
  *
- * Strings may contain `$name` variables. Each server has its own values. `$run` is a unique ID of the test sequence,
- * and `$command` is a unique ID of the current command. A command that uses an unset variable is skipped.
+ * Strings may contain `$name` variables, which have separate values for each server. `$run` is a unique ID of the
+ * random test sequence, and `$command` is a unique ID of the current action in that sequence. An action that uses an
+ * unset variable is skipped.
  */
 export interface ApiRequest {
   readonly method: 'GET' | 'POST' | 'DELETE';

@@ -24,8 +24,8 @@ export type OutcomeCounter = (operation: string, outcome: string) => void;
 type Responses = readonly [lockstep: AdminResponse, openBao: AdminResponse];
 
 /**
- * Runs one sequence of commands on Lockstep and OpenBao. Skips the remaining commands once the two servers' states
- * differ.
+ * Runs one random sequence of test actions, such as logins and revocations, on Lockstep and OpenBao. Skips the
+ * remaining actions once the two servers' states differ.
  */
 export class CommandSequenceRunner {
   readonly #servers: DifferentialTestServers;
@@ -63,7 +63,7 @@ export class CommandSequenceRunner {
   }
 
   /**
-   * Runs the steps of one command, then probes the tokens' access.
+   * Runs the steps of one test action on both servers, then compares which secrets each token can read.
    *
    * @throws {DivergenceError} if Lockstep grants more than OpenBao.
    */

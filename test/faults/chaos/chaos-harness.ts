@@ -103,7 +103,10 @@ export class ChaosHarness {
     writeFaultFile(node.configFile, { ...createHealthyFaultFile(endpoint.source), ...faults });
   }
 
-  /** Waits until the node is unsealed and intact. Another fault may deny it a leader. Throws on timeout. */
+  /**
+   * Waits until the node is unsealed and reports itself healthy. Does not require a leader, because another fault may
+   * still be active. Throws on timeout.
+   */
   async waitUntilReady(node: DevNode): Promise<void> {
     const isReady = await pollUntil(nodeReadyTimeoutMs, async () => {
       if (!node.process.isRunning) return false;

@@ -12,15 +12,15 @@ export interface MachineOptions {
   readonly env: NodeJS.ProcessEnv;
 }
 
-/** A folder that stands for one machine's file system, and the node's service on that machine. */
+/** A simulated machine: a folder that serves as its file system, and the Lockstep service that runs on it. */
 export class Machine {
   readonly name: string;
   readonly folder: string;
   readonly ports: MachineOptions['ports'];
   readonly address: string;
-  /** The folder that stands for /opt/lockstep. The service uses it from its next start. */
+  /** The test folder that replaces /opt/lockstep. A change takes effect when the service next starts. */
   installation = '';
-  /** Descriptions of the exits that were not requested, or that had a nonzero code after SIGTERM. */
+  /** Descriptions of unexpected exits: the service exited on its own, or with a nonzero code after SIGTERM. */
   readonly badExits: string[] = [];
   readonly #env: NodeJS.ProcessEnv;
   #child: ChildProcess | undefined;

@@ -30,7 +30,7 @@ interface OperationsOptions {
 
 interface Run extends Site {
   readonly load: WriteWorkload;
-  /** The installation of this build. */
+  /** Folder in which the current build is installed. */
   readonly current: string;
 }
 
@@ -87,8 +87,8 @@ export async function runOperations({ packages, directory, report }: OperationsO
 }
 
 /**
- * Installs the archive twice, and returns the folder of the unmodified copy. The machines start with the other copy,
- * whose fact version is lowered so that it stands for the previous release.
+ * Installs the release archive twice. One copy simulates the previous release by supporting an older fact version, and
+ * the machines start with it. Returns the folder of the other, unmodified copy.
  */
 async function install(site: Site, packages: string): Promise<string> {
   const [previous, current] = [join(site.directory, 'previous'), join(site.directory, 'current')];
@@ -105,7 +105,7 @@ async function install(site: Site, packages: string): Promise<string> {
   return current;
 }
 
-/** Starts three nodes from the example cluster file, and then the load. */
+/** Starts three nodes from the example cluster file, and then starts the write workload. */
 async function startFirstCluster(site: Site): Promise<WriteWorkload> {
   const [example = ''] = readCodeBlocks('cluster-file.md', 'Declarative configuration');
   const resources = example.replaceAll(/kubernetes\.default\.svc|db\.example\.com:5432/g, '127.0.0.1:1');
@@ -146,7 +146,10 @@ async function startCluster(site: Site, machines: readonly Machine[], resources:
   assert(await pollUntil(waitMs, isReady), 'the cluster did not start');
 }
 
-/** Overwrites the certificates. One node gets SIGHUP, and the others notice the change. No write may fail. */
+/**
+ * Replaces the nodes' TLS certificates, during which no write may fail. One node reloads on SIGHUP, and the others
+ * detect the changed files themselves.
+ */
 async function renewCertificates(run: Run): Promise<void> {
   const failures = new Map(run.load.failures);
   for (const machine of listRunning(run)) await issueCertificate(run, machine, 'renewed');
@@ -198,7 +201,7 @@ async function upgrade(run: Run): Promise<void> {
     await run.load.progress();
   }
   for (const one of run.machines) one.installation = run.current;
-  // This setting needs the newest fact version.
+  // This mount setting requires the newest fact version, so it must be rejected until the upgrade is finished.
   const tune = 'lockstep secrets tune -audit-non-hmac-request-keys=common_name pki';
   await assert.rejects(run.run(machine, tune), /needs a finished upgrade/);
   await run.run(machine, `${readCodeBlocks('upgrade.md', 'Finish').join('')}${tune}`);
@@ -215,7 +218,10 @@ async function recoverAdminPolicy(run: Run): Promise<void> {
   );
 }
 
-/** Saves a snapshot and later kills every node. Returns the writes from before and after the snapshot. */
+/**
+ * Simulates losing the cluster: saves a snapshot and later kills every node. Returns the writes from before and after
+ * the snapshot.
+ */
 async function loseCluster(run: Run): Promise<{ readonly [when in 'saved' | 'undone']: readonly AcknowledgedWrite[] }> {
   const { load } = run;
   const saved = [...load.acknowledged];
@@ -235,7 +241,8 @@ async function verifyAuditLog(site: Site, machine: Machine): Promise<void> {
 
 async function restoreOnNewNodes(run: Run): Promise<void> {
   await startCluster(run, run.machines.slice(4, 7), '');
-  // As the page says, listeners with their own certificates do not need the cluster CA.
+  // Remove the documented step that trusts the cluster CA. As the page says, it is not needed if the listeners have
+  // their own certificates.
   const script = readCodeBlocks('snapshots.md', 'With auto-unseal')
     .join('')
     .replace(/^export LOCKSTEP_CACERT=.*$/m, '');

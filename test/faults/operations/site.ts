@@ -15,7 +15,10 @@ const machineCount = 8;
 const commandTimeoutMs = 180_000;
 const passwords = { MIA_PASSWORD: 'change-me-soon', SHOP_PASSWORD: 'shop-password' };
 
-/** The environment of the clusters: machines node-1 to node-8, a load balancer, a CA and a key service. */
+/**
+ * The simulated infrastructure of the test: machines node-1 to node-8, a load balancer, a CA and a key service for
+ * auto-unseal.
+ */
 export interface Site {
   readonly directory: string;
   readonly machines: readonly Machine[];
@@ -30,14 +33,19 @@ export interface Site {
   readonly run: (machine: Machine, script: string) => Promise<string>;
 }
 
-/** Replaces the commands that act on other machines. `ssh` runs only `systemctl`. */
+/**
+ * Shell functions that simulate the commands that act on other machines. The simulated `ssh` can run only `systemctl`.
+ */
 const remoteCommands = `set -euo pipefail
 umask 077
 scp() { cp "$1" "$SITE/\${2%%.*}\${2#*:}"; }
 ssh() { curl -sSf "$MACHINES/$3/\${1%%.*}"; }
 `;
 
-/** Starts the load balancer and the key service, but no node. `resources` stops them and all nodes. */
+/**
+ * Starts the load balancer and the key service, but no node. Disposing `resources` stops both, and any nodes started
+ * later.
+ */
 export async function openSite(directory: string, resources: AsyncDisposableStack): Promise<Site> {
   const env = { PATH: '/usr/bin:/bin', HOME: directory, NODE_COMPILE_CACHE: join(directory, 'cache'), ...passwords };
   const kms = resources.adopt(await openRealNode(), (node) => node.close());
@@ -58,7 +66,8 @@ export async function openSite(directory: string, resources: AsyncDisposableStac
   const [address, caFile] = [`https://${haproxy.http}`, join(directory, 'ca.pem')];
   const run = async (machine: Machine, script: string): Promise<string> => {
     const local = machine
-      // `scp` resolves the paths on other machines.
+      // Add a slash to remote paths (`host:/etc/…`), so that `localize` skips them. The simulated `scp` resolves them
+      // instead.
       .localize(script.replaceAll(':/etc/', ':/etc//'))
       .replaceAll(/https:\/\/(node-\d)\.example\.com:8200/g, (_, name: string) => getMachine(name).address)
       .replaceAll('lockstep break-glass', `$& --node ${machine.name}`);

@@ -14,8 +14,8 @@ export type SyncRecord =
   | { readonly kind: 'directory'; readonly path: string; readonly names: DirectoryTree };
 
 /**
- * Parses the journal of fsync calls that unsynced.c writes. A `P` line marks the start of a new process. The last
- * record of a killed process may be incomplete.
+ * Parses the journal of fsync calls that unsynced.c writes. A line starting with `P` marks the start of a new process.
+ * The last record of a killed process may be incomplete.
  */
 export function readSyncJournal(text: string): readonly SyncRecord[] {
   const lines = text.split('\n').values();

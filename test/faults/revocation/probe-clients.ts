@@ -9,7 +9,7 @@ export interface ProbeClient {
   readonly close: () => void;
 }
 
-/** Longer than two elections, so that a paused or lagging node has time to respond. */
+/** Response timeout. It is longer than two elections, so that a paused or lagging node has time to respond. */
 const responseTimeoutMs = 15_000;
 
 /**

@@ -14,7 +14,8 @@ test('denies revoked access on every node, including paused and lagging ones, fo
     ['lagging', 9],
     ['lagging leader', 0],
   ]);
-  // A failure due to a missing leader is inconclusive, so require that nearly all probes were explicitly denied.
+  // A request that fails for lack of a leader proves nothing. Require that nearly all requests with revoked access were
+  // explicitly denied.
   const tallies = [...result.tallies.values()];
   const sum = (name: 'asked' | 'denied'): number => tallies.reduce((total, tally) => total + tally[name], 0);
   expect(sum('denied')).toBeGreaterThan(sum('asked') * 0.9);

@@ -21,7 +21,7 @@ export interface TrialCounts {
   trials: number;
   asked: number;
   denied: number;
-  /** Number of inconclusive probes (no leader, or timeout). */
+  /** Number of access checks that failed for an unrelated reason: no leader, or a timeout. */
   inconclusive: number;
   served: number;
 }
@@ -115,7 +115,9 @@ async function prepare(proxied: ProxiedCluster): Promise<AccessProbe> {
   }
 }
 
-/** Plans one test run. It takes the next revocation method and fault in turn, and picks nodes and timing at random. */
+/**
+ * Plans one revocation test. Cycles through the revocation methods and faults, and picks nodes and timing at random.
+ */
 function planTrial(
   proxied: ProxiedCluster,
   { trial, leader, random }: { readonly trial: number; readonly leader: DevNode; readonly random: () => number },

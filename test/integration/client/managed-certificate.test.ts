@@ -101,7 +101,7 @@ test.concurrent('moves https, tls and gRPC peers to a new root, and then distrus
   await expect.poll(async () => (await getPresented()).map(hasNewRoot), patience).toEqual([true, true, true]);
   expect(countCertificates(history.find(({ cert }) => hasNewRoot(cert))?.ca ?? '')).toBe(2);
 
-  // This client still has a certificate from the first root.
+  // This client still has a certificate from the old root CA, so it can connect only until that root is deleted.
   const staleOptions = { ...stale.tlsOptions(), ca: client.tlsOptions().ca };
   const staleAgent = stale.createAgent({ keepAlive: false, maxCachedSessions: 0 });
   Object.assign(staleAgent.options, staleOptions);
@@ -119,7 +119,7 @@ test.concurrent('gives peers time to trust a new issuer before it presents its c
   await cluster.write('delayed/root/rotate/internal', { ...rootFields, issuer_name: 'next' });
   let issueCount = 0;
   let issuedMs = 0;
-  // Replace the root right after the first certificate, and record when the next one arrives.
+  // Replace the root CA right after the first certificate is issued, and record the time of each issuance.
   const observed: Client['request'] = async (operation, path, ...rest) => {
     const outcome = await cluster.admin.request(operation, path, ...rest);
     if (path !== 'delayed/issue/web') return outcome;
@@ -131,7 +131,8 @@ test.concurrent('gives peers time to trust a new issuer before it presents its c
   const expiresMs = certificate.expiresAt.getTime();
   const delayMs = await new Promise<number>((resolve) => certificate.onChange(() => resolve(Date.now() - issuedMs)));
   await certificate.close();
-  // The delay is two trust bundle intervals of at least 250 ms, unless the first certificate is about to expire.
+  // The client must wait two trust bundle refresh intervals (at least 250 ms each) before it uses the new certificate,
+  // unless the old one is about to expire.
   expect(delayMs).toBeGreaterThan(Math.min(500, (expiresMs - issuedMs) / 2) - 20);
 });
 

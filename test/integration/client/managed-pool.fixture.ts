@@ -90,7 +90,8 @@ async function checkDraining<Pool extends DatabasePool>(target: PoolTestTarget<P
   });
   await checkedOut.promise;
   const queued = getUser();
-  // A login error causes an early renewal, which now grants less than the lease's first TTL.
+  // Make the pool replace its account: shorten the role's TTL, then simulate a login error. The error triggers a lease
+  // renewal, which now grants less than the original TTL.
   await target.cluster.write('database/roles/drained', { default_ttl: '30m' });
   await database.use(() => Promise.reject(Object.assign(new Error(), { code: '28P01' }))).catch(() => undefined);
   await waitFor(

@@ -47,7 +47,7 @@ test.concurrent('replaces a long lease when its token nears the maximum TTL', { 
     path "sys/leases/revoke/*" { capabilities = ["update"] }`;
   const client = await cluster.logIn('long', policy, { role: { token_ttl: 4, token_max_ttl: 4 } });
   let poolCount = 0;
-  // No query runs, so only the new login can cause the replacement.
+  // This test runs no query, so only the client's new login can make the pool replace its database account.
   const database = await managePool(client, {
     role: 'long',
     createPool: (credentials) => {
@@ -66,10 +66,11 @@ test.concurrent('leaves no lease if responses with credentials are lost', { time
   await cluster.write('database/roles/lost', { db_name: 'test', creation_statements: creationStatements });
   let reads = 0;
   const request: Client['request'] = async (...args) => {
-    // A refused renewal makes the pool replace its account.
+    // Refuse every lease renewal, which makes the pool replace its database account.
     if (args[1] === 'sys/leases/renew') return { kind: 'refused', code: 'invalid-input', message: 'lease not found' };
     if (args[1] !== path) return await cluster.admin.request(...args);
-    // The client repeats the first request and gives up on the second. The database rejects the third.
+    // Disrupt the credential requests: the first is sent twice, the second loses its response, and the third fails in
+    // the database.
     reads++;
     await cluster.write('database/roles/lost', {
       creation_statements: reads === 3 ? 'SELECT 1/0' : creationStatements,

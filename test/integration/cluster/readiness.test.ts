@@ -10,7 +10,7 @@ test('a node that waits to join honors uninitcode', { timeout: 180_000 }, async 
   const node = await cluster.createNode('waiting');
   const getStatus = (query: string): Promise<number | undefined> =>
     new Promise((resolve, reject) => {
-      // The node still has a self-signed certificate.
+      // Skip TLS verification, because the node has not joined a cluster and still has a self-signed certificate.
       get(`${node.address}/v1/sys/health?${query}`, { rejectUnauthorized: false }, (response) =>
         resolve(response.resume().statusCode),
       ).on('error', reject);

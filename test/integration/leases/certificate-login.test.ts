@@ -98,7 +98,7 @@ test('a client that supplies its intermediate CA logs in repeatedly, on one conn
   expect((await logIn(leaf, false, 'chain')).status).toBe(400);
   for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const)
     for (const keepAlive of [true, false]) {
-      // An agent resumes its TLS session if the server allows that.
+      // Use an HTTPS agent, so that the second login resumes the TLS session if the server allows it.
       const agent = new Agent({ maxVersion, keepAlive });
       onTestFinished(() => agent.destroy());
       const presented = { ...leaf, certificate: [leaf.certificate, certificate, root['certificate']].join('\n') };

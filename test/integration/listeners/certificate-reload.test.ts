@@ -116,7 +116,7 @@ test('a node renews its own certificate with the same key, names and CA, but not
     parsePemBlocks(readFileSync(join(identity, name), 'utf8'), name)[0]?.der ?? expect.unreachable();
   const ca = { certificate: readDer('ca.pem'), pkcs8: readDer('authority.key') };
   const { publicKey } = parseCertificate(readDer('node.pem'), 'node.pem');
-  // Create an invitation, which moves the CA key into the replicated state, where the other nodes find it.
+  // Creating an invitation copies the CA key into the replicated state, so the key file can then be deleted.
   await member.data('POST', 'sys/cluster/invite', {});
   rmSync(join(identity, 'authority.key'), { force: true });
   const hosts = ['node-1.example.com', '127.0.0.1', '::1'];
@@ -136,7 +136,8 @@ test('a node renews its own certificate with the same key, names and CA, but not
   expect((await fetchCertificate('http', member.address)).raw).toEqual(readDer('node.pem'));
   await member.data('GET', 'sys/mounts');
 
-  // Write access to the data directory must not be enough to get the CA's signature.
+  // An attacker who can write to the data directory plants a forged certificate. The cluster CA must not sign a renewal
+  // of it.
   const options = {
     name: 'node-1',
     hosts: ['bank.example.com'],

@@ -112,14 +112,17 @@ async function callRoute(rpc: Rpc, data: Fields, token: string): Promise<number>
   ).status;
 }
 
-/** Returns the audit lines written since the last call, without the parts that differ between any two requests. */
+/**
+ * Returns the audit lines written since the last call, without the fields that always differ, such as the request ID
+ * and transport.
+ */
 function readAuditLines({ route }: Rpc): readonly unknown[] {
   const lines = readFileSync(auditFile, 'utf8').split('\n').slice(0, -1);
   return lines.flatMap((line) => {
     const { type, auth, request } = JSON.parse(line);
     if (request?.transport === undefined) return [];
     const { id: _id, transport: _transport, data = {}, ...rest } = request;
-    // The values of an HTTP query are all strings, so only the names are comparable.
+    // For requests without a body, compare only the field names, because HTTP query values are always strings.
     const hasBody = route.operation === 'write' || route.operation === 'patch';
     return [{ type, auth, ...rest, data: hasBody ? data : Object.keys(data).toSorted() }];
   });
@@ -139,7 +142,7 @@ interface OpenApiOperation {
 function findRouteSchema(rpc: Rpc): OpenApiSchema {
   const verbs = { write: 'post', patch: 'patch', delete: 'delete', read: 'get', list: 'get', scan: 'get' };
   const verb = verbs[rpc.route.operation];
-  // The route of a mount also serves its `tune` path.
+  // Look up a mount's `tune` path as the mount's own path, because one route serves both.
   const target = `/${buildPath(rpc).replace(/\/tune$/, '')}`;
   const path = Object.keys(openApi)
     .filter((one) => new RegExp(`^${one.replaceAll(/\{\w+\}/g, '[^/]+')}$`).test(target))
@@ -151,7 +154,8 @@ function findRouteSchema(rpc: Rpc): OpenApiSchema {
 }
 
 function getJsonType(field: DescField): string {
-  // A list also accepts one string with commas, which `alt_names` uses as in Vault.
+  // `alt_names` is a comma-separated string in the proto, as in Vault, but a list in the route. List fields accept both
+  // forms.
   if (field.fieldKind === 'list' || field.name === 'alt_names') return 'array';
   if (field.fieldKind !== 'scalar' || field.name.endsWith('_json')) return 'object';
   if (field.scalar === ScalarType.BOOL) return 'boolean';
@@ -166,7 +170,7 @@ describe('protos and routes', () => {
     expect(Object.keys(rpcTable).toSorted()).toEqual(services.map(({ typeName }) => typeName).toSorted());
   });
 
-  // A node parses these two requests outside any route table, so the OpenAPI document lacks their fields.
+  // The OpenAPI document lacks the fields of these two RPCs, because the server handles them outside its route tables.
   const undocumented = ['ClusterService.Join', 'EventService.Subscribe'];
 
   test.each(rpcs.filter(({ name }) => !undocumented.includes(name)))('$name has the fields of its route', (rpc) => {
@@ -187,7 +191,7 @@ describe('protos and routes', () => {
       method.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS;
     const exceptions = rpcs.filter((rpc) => isMarked(rpc) !== ['read', 'list', 'scan'].includes(rpc.route.operation));
     expect(exceptions.map(({ name }) => name).toSorted()).toEqual([
-      // A read that creates a database user.
+      // This RPC maps to a read route but has a side effect: it creates a database user.
       'DatabaseService.GetCredentials',
       'LeaseService.LookupLease',
       ...['IssueCertificate', 'SignKey'].map((name) => `SshService.${name}`),
@@ -203,7 +207,10 @@ describe('protos and routes', () => {
 describe('authorization and auditing', { timeout: 60_000 }, () => {
   const tokensByRules = new Map<string, string>();
 
-  /** Returns a token with the given rules on every path. It is a batch token, which RevokeSelf cannot revoke. */
+  /**
+   * Returns a token with the given policy rules on every path. It is a batch token, so that it survives the test of
+   * `RevokeSelf`.
+   */
   async function getToken(rules: string): Promise<string> {
     if (!tokensByRules.has(rules)) {
       const name = `parity-${tokensByRules.size}`;
@@ -233,11 +240,12 @@ describe('authorization and auditing', { timeout: 60_000 }, () => {
     const sample = buildMessageSample({ fields: [...rpc.dataFields] });
     const isProtected = await compare(rpc, 'capabilities = ["deny"]', sample);
     await compare(rpc, `capabilities = [${capabilities}]`, sample);
-    // With sudo, this would seal the node.
+    // Do not call `Seal` with sudo, because it would seal the node.
     if (rpc.name === 'SysService.Seal') return;
     await compare(rpc, withSudo, sample);
     if (!isProtected || rpc.dataFields.length === 0 || rpc.route.bodyField !== undefined) return;
-    // protobufjs encodes default values, which other libraries omit.
+    // Also test fields that are sent with their default values. protobufjs encodes these, whereas other libraries omit
+    // them.
     const implicit = rpc.dataFields.filter(
       ({ fieldKind, presence }) => fieldKind === 'scalar' && presence === FeatureSet_FieldPresence.IMPLICIT,
     );
@@ -268,13 +276,16 @@ describe('authorization and auditing', { timeout: 60_000 }, () => {
 
 describe('invalid input', { timeout: 60_000 }, () => {
   beforeAll(async () => {
-    // These routes look up the role before they check their other fields.
+    // Create the roles, because their routes would otherwise report a missing role before validating the other fields.
     await node.call('POST', 'auth/approle/role/x', { body: {} });
     await node.call('POST', 'pki/roles/x', { body: {} });
     await node.call('POST', 'ssh/roles/x', { body: { key_type: 'ca', allow_user_certificates: true } });
   });
 
-  /** Returns the status of a call with the root token, and the field that its google.rpc.BadRequest names. */
+  /**
+   * Calls an RPC with the root token. Returns the gRPC status and the invalid field named in the error's
+   * google.rpc.BadRequest details.
+   */
   async function findViolation(rpc: Rpc, fields: Fields): Promise<string> {
     const error = await callRpc(rpc, fields, node.rootToken);
     const [details] = error?.metadata.get('grpc-status-details-bin') ?? [];
@@ -381,7 +392,7 @@ describe('invalid input', { timeout: 60_000 }, () => {
     });
   });
 
-  // A member refuses Join before it reads the fields.
+  // Skip `Join`, because a node that is already a cluster member refuses it without validating its fields.
   const validated = unaryRpcs.filter(({ name }) => name !== 'ClusterService.Join');
   const listRequired = (rpc: Rpc): readonly DescField[] =>
     rpc.method.input.fields.filter(({ name }) => isRequired(rpc, name) && !rpc.pathFields.includes(name));

@@ -73,7 +73,7 @@ async function recordIn(directory: string, target: { readonly folder: string; re
   if (saved === undefined) throw new Error('the scenario must restore a snapshot');
   await first.close();
 
-  // Restart in a new term, after adding and removing a learner.
+  // Add log entries that add and remove a learner, then restart the node so that it begins a new Raft term.
   const second = await openRecordedNode({ ...nodeOptions, image: appendMembershipChanges(image), startMs: endedMs });
   await second.send({ operation: 'write', path: 'secret/data/last', data: { data: { n: 2 } }, token: rootToken });
   const responses = await collectResponses(second, rootToken);

@@ -43,7 +43,7 @@ export async function useCredentials(admin: Admin, credentials: SingleUseCredent
   return Object.entries(responses).flatMap(([kind, { status }]) => (status === 200 ? [kind] : []));
 }
 
-/** Adds a learner that never starts. */
+/** Uses an invitation to add a learner to the cluster. No process is started for that learner. */
 async function join(admin: Admin, invitation: string): Promise<AdminResponse> {
   const { inviteId, secret, clusterId } = decodeJoinToken(invitation);
   const node = { node: 9, incarnation: 9, name: 'node-9' };

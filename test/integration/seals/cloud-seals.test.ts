@@ -203,7 +203,7 @@ test(
       for (const key of [newKeys[1], newKeys[2]])
         expect((await cluster.call(node, 'PUT', 'sys/unseal', { key })).status).toBe(200);
     }
-    // A node is ready only with an unsealed leader.
+    // Wait only after all nodes are unsealed, because a node is not ready until the leader is unsealed too.
     for (const node of cluster.nodes) await cluster.waitUntilReady(node);
     await cluster.waitForLeader();
     expect(await callOk('GET', 'secret/data/kept')).toMatchObject({ data: { data: { a: '1' } } });

@@ -47,7 +47,8 @@ test('the cluster CA survives a forced restore, a restart before the unseal and 
   expect(await readCaPin()).toBe(pin);
   expect(target.logged).not.toContain('state-corrupt');
 
-  // The file is not authenticated, so write access to the disk must not turn it into a log entry.
+  // Plant a forged CA in the file, as an attacker with disk access could. The file is not authenticated, so the node
+  // must not write its contents to the Raft log.
   await target.stop();
   const ca = await generateClusterCa({ clusterId: 'attacker', random: randomBytes, nowMs: Date.now() });
   const fact = systemFacts.encode({ type: 'clusterCaCreated', ...ca });

@@ -25,7 +25,10 @@ async function write(path: string, body: Fields = {}): Promise<Fields> {
 const listFailures = async (): Promise<readonly Fields[]> =>
   Object((await node.call('GET', 'sys/login-failures')).body['data']).failures;
 
-/** Attempts a login, and returns the client's errors with the operator's record. */
+/**
+ * Attempts a login that must fail. Returns the errors that the client received, merged with the entry from
+ * `sys/login-failures`.
+ */
 async function failLogin(path: string, body: Fields): Promise<Fields> {
   const response = await node.call('POST', `auth/${path}`, { body, token: '' });
   const failure = (await listFailures()).at(-1);
@@ -116,7 +119,7 @@ test('a flood of random credentials is logged within a limit, and does not hide 
     await node.call('POST', 'auth/approle/login', { body: { role_id: 'x', secret_id: 'x' }, token: '' });
   await failLogin('userpass/login/bob', { password: 'wrong' });
   const lines = node.logged.slice(before).match(/^.*login-failed.*$/gm) ?? [];
-  // The flood may span two windows.
+  // Allow twice the per-minute log limit, because the failed logins may span two one-minute windows.
   expect(lines.length).toBeLessThanOrEqual(2 * loginFailuresLoggedPerMinuteMax + 1);
   expect(lines.at(-1)).toContain('"user":"bob"');
 }, 60_000);

@@ -85,7 +85,7 @@ test('raises the fact version only when an operator finishes the upgrade', async
     const token = readRecording(folder).rootToken;
     const callUpgrade = async (operation: 'read' | 'write', data = {}): Promise<unknown> =>
       (await node.send({ operation, path: 'sys/cluster/upgrade', data, token })).data;
-    // The recorded log adds a member that is not running.
+    // The replayed log adds node 2, which is not running and therefore blocks the upgrade.
     await expect(callUpgrade('write')).rejects.toThrow('node 2 is unreachable: start it, or remove it');
     await node.send({ operation: 'write', path: 'sys/cluster/remove', data: { node: '2' }, token });
     expect(await callUpgrade('read')).toMatchObject({ fact_version: 1, next_fact_version: next, can_finish: true });

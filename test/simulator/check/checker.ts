@@ -33,7 +33,7 @@ export interface InvariantCheckerOptions {
 
 /**
  * Checks Raft's safety properties (Ongaro's thesis, figure 3.2) and implementation invariants across all nodes,
- * incrementally after every event. Rule numbers refer to the project's list of invariants.
+ * incrementally after every event.
  */
 export class InvariantChecker {
   readonly committed: CommittedHistory = new CommittedHistory();

@@ -52,7 +52,7 @@ export class LogView {
     return [...this.#changes.keys()].filter((at) => at > index);
   }
 
-  /** Returns true if the log has this entry or was compacted past it. */
+  /** Returns true if the log has this entry, or if compaction has removed the entry's index. */
   contains(index: number, term: number): boolean {
     return index < this.#begin || this.termAt(index) === term;
   }

@@ -15,7 +15,7 @@ export interface ObservedNodeState {
   readonly log: LogView;
   /** The part of the log that has been fsynced. */
   readonly durable: LogView;
-  /** `term/index` of the durable entries that were truncated since the node started. */
+  /** The durable entries that were truncated since the node started, each as `term/index`. */
   readonly truncated: Set<string>;
   readonly reads: ReadIndexChecker;
   readonly commitBound: FollowerCommitIndexChecker;
@@ -34,8 +34,10 @@ export interface ObservedNodeState {
   /** Time of the last heartbeat from a current leader, or undefined if there was none since startup. */
   lastHeartbeatMs: number | undefined;
   /**
-   * How the node's next election starts. `own`: by election timeout. `forced`: by the simulator. `done`: a forced
-   * election has started, and no heartbeat has arrived since.
+   * Cause of the node's next election:
+   * - `own`: its election timeout.
+   * - `forced`: the simulator.
+   * - `done`: the simulator has forced an election, and no heartbeat has arrived since.
    */
   campaign: 'own' | 'forced' | 'done';
   /** The leader's match index for each peer at the last check. */

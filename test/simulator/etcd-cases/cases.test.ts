@@ -129,7 +129,7 @@ describe('a file passes', () => {
     expect(runCaseFile(buildSingleNodeFile(first.replace('learners=(2 3)', 'learners=(2)')))).toMatchObject({
       kind: 'differs',
     });
-    // Configuration changes are not printed at log levels above INFO.
+    // etcd's test output omits configuration changes at log levels above INFO.
     const quiet = buildSingleNodeFile(first.slice(0, first.indexOf('INFO'))).replace(
       'log-level debug',
       'log-level warn',

@@ -9,7 +9,10 @@ export interface SourceEdit {
 /** A deliberate bug, injected at load time, that the simulator must detect. */
 export interface Mutant {
   readonly name: string;
-  /** Number of this mutant among the 30 that count toward the mutation test score. Absent if it does not count. */
+  /**
+   * Position of this mutant in the list of 30 that count toward the mutation test score. Absent if the mutant is not in
+   * that list.
+   */
   readonly listed?: number;
   readonly description: string;
   readonly edits: readonly SourceEdit[];

@@ -32,7 +32,7 @@ export function logIn(
   const presented = unspent ?? findSecretIdForRetriedLogin(call, credentials);
   const needsSecretId = found?.role.needsSecretId ?? true;
   if (needsSecretId && fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');
-  // Every failure performs this lookup, so that its duration does not depend on the reason.
+  // Check the secret ID's expiry on every failure, so that the response time does not reveal why the login failed.
   const refuse = (reason: string): LockstepError =>
     invalidCredentialsError(
       isSecretIdExpired(call, credentials) && needsSecretId ? 'the secret ID has expired' : reason,
@@ -120,8 +120,8 @@ function buildGrant(role: AppRole, login: AppRoleLogin): LoginGrant {
   return {
     alias: { name: role.roleId, metadata },
     groups: [],
-    // Allow login from outside the token's bound CIDRs, as OpenBao does. One host can then obtain a token for another
-    // host.
+    // As in OpenBao, allow a login from an address outside the token's bound CIDRs. One host can then obtain a token
+    // for another host.
     allowsAnyLoginAddress: true,
     displayName: '',
     metadata,

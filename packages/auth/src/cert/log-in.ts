@@ -81,7 +81,10 @@ function parsePresented(der: Uint8Array, issuers: readonly Uint8Array[], nowMs: 
   return { leaf, certificate, names: readCertificateNames(certificate, leaf.subject), intermediates, chains };
 }
 
-/** The result of checking a chain against a role. `expects` requires the role and the CRLs to be unchanged at commit. */
+/**
+ * The result of checking a certificate chain against a role. `expects` holds the preconditions that the role and the
+ * CRLs are unchanged at commit.
+ */
 type Verdict =
   | { readonly kind: 'accepted'; readonly expects: readonly Expectation[] }
   | { readonly kind: 'untrusted' | 'rejected'; readonly reason: string };

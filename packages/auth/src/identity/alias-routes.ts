@@ -107,8 +107,8 @@ interface MembershipChanges {
 }
 
 /**
- * Returns facts that remove the group memberships that a changed or deleted alias granted. If the new alias replaces a
- * group's old alias, they also delete the old alias. Apply them before the alias change.
+ * Returns the facts to apply before an alias is changed or deleted. They remove the group memberships that the alias
+ * granted. If a group gets a new alias, they also delete its old one.
  */
 function resetGroups(call: Call, before: Alias | undefined, after: Alias | undefined): MembershipChanges {
   if (before?.isGroupAlias === false) return leaveExternalGroups(call, before, after);

@@ -115,8 +115,8 @@ function storeAlias(state: WritableState, stored: Alias): undefined {
 }
 
 /**
- * Adds aliases to the case-insensitive name index. An alias that an older release stored is added when it or its entity
- * is next written.
+ * Adds aliases to the case-insensitive name index. Aliases stored by older releases are not indexed until they or their
+ * entity are next written.
  */
 function indexAliases(
   state: WritableState,

@@ -26,7 +26,8 @@ const clientNonce = textField({
   default: '',
   max: nameLengthMax,
 });
-// This field allows more characters than a JWT may have, so that the JWT parser rejects long tokens with its own error.
+// This field's length limit is deliberately above the JWT limit, so that the JWT parser reports oversized tokens with
+// its own error.
 const jwtField = trimmedField(textField({ description: 'Signed JWT', default: '', max: 2 * tokenLengthMax }));
 const authUrlFields = {
   role,

@@ -43,7 +43,7 @@ it('ignores whitespace around a token', async () => {
   expect((await mount.logIn(` ${validToken}\r\n`)).alias?.name).toBe('ann');
 });
 
-// The results are those of OpenBao 2.7.
+// The expected results match the behavior of OpenBao 2.7.
 it.each([
   [{ claim_mappings: { stage: 'stage' } }, { stage: null }, 'ann'],
   [{ claim_mappings: { '/a/0': 'a', '/b/c': 'b' } }, { a: [null], b: { c: null } }, 'ann'],

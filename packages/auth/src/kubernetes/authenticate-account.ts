@@ -134,7 +134,7 @@ function readAccountFromReview(
 ): ServiceAccount | InvalidToken {
   const { authenticated, user, audiences, error } = status;
   if (authenticated !== true || !isObject(user)) {
-    // The API server's error may quote its input.
+    // Redact the API server's error, because it may quote the submitted token.
     const detail = typeof error === 'string' ? `: ${redact(error, token.text.split('.'))}` : '';
     return { reason: `the TokenReview rejected the token${detail}` };
   }

@@ -15,7 +15,8 @@ const route = createRouteFactory<KubernetesFact>();
 const nameFields = { name: roleNameField };
 const loginFields = {
   role: textField({ description: 'Role name', default: '' }),
-  // This field allows more characters than a JWT may have, so that the JWT parser rejects long tokens as invalid.
+  // This field's length limit is deliberately above the JWT limit, so that the JWT parser reports oversized tokens as
+  // invalid.
   jwt: trimmedField(textField({ description: "The service account's token", default: '', max: 2 * tokenLengthMax })),
 };
 

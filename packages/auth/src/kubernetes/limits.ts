@@ -2,9 +2,12 @@
 export const boundNamesPerRoleMax = 256;
 /** Maximum length of a label selector, enough for a few dozen expressions. */
 export const labelSelectorLengthMax = 8192;
-/** Maximum YAML tokens in a label selector, including whitespace. Each malformed one costs about 25 µs to report. */
+/**
+ * Maximum lexemes (YAML tokens, including whitespace) in a label selector. Reporting each malformed lexeme takes about
+ * 25 µs.
+ */
 export const labelSelectorTokensMax = 2048;
-/** Maximum nesting depth of a label selector. A valid one needs 6. */
+/** Maximum nesting depth of a label selector. Valid selectors need at most 6 levels. */
 export const labelSelectorDepthMax = 16;
 /**
  * Maximum concurrent TokenReviews per mount and node. Further logins fail with a retryable error, so a slow API server

@@ -110,7 +110,10 @@ export async function renewLogin(call: Call, held: IssuedCredential): Promise<De
   return { expects: [found.unchanged], reply: {}, login: buildGrant(found.role, details, login) };
 }
 
-/** Repeats the login checks with the stored JWT, as OpenBao does. Throws `unavailable` if the API server fails. */
+/**
+ * Repeats the service account checks at token renewal, using the JWT stored at login, as OpenBao does. Throws
+ * `unavailable` if the API server fails.
+ */
 async function revalidateAccount(call: Call, role: KubernetesRole, login: KubernetesLogin): Promise<AccountDetails> {
   const cluster = await resolveKubernetesCluster(call);
   const account = await authenticateServiceAccount(call, cluster, login.jwt);

@@ -52,7 +52,10 @@ export function parseLabelSelector(field: string, text: string): Requirement {
   return (labels) => requirements.every((matches) => matches(labels));
 }
 
-/** Scans YAML in linear time. The cost of converting it to values grows much faster with its depth. */
+/**
+ * Reports whether YAML text is too long or too deeply nested to parse. This scan takes linear time, whereas full
+ * parsing gets much slower with depth.
+ */
 function isTooComplex(text: string): boolean {
   const parser = new Parser();
   let count = 0;

@@ -50,8 +50,8 @@ export async function createToken(
   const params = applyRoleSettings(requested, { role: mode.role, parent, address: call.from?.address ?? '' });
   requireAlias(request.entity_alias, mode.role);
   const isBatchWanted = params.type === 'batch';
-  // Resolving `entity_alias` may create an entity. To prevent that for an invalid request, the code below first calls
-  // `decide` only to validate the request.
+  // Resolving `entity_alias` may create an entity, which an invalid request must not do. The code below therefore calls
+  // `decide` once beforehand, only to validate the request.
   const decide = (aliasEntityId: string): Decision<TokenFact> =>
     isBatchWanted
       ? createBatch(call, params, { parent, mode, host, aliasEntityId })

@@ -766,7 +766,7 @@ describe('the sweeper', () => {
   });
 });
 
-// The expected values are those of OpenBao 2.7.2.
+// The expected values match the behavior of OpenBao 2.7.2.
 describe('a token role', () => {
   it.each([
     ['default-batch', {}, 'batch'],

@@ -67,7 +67,8 @@ async function resolveRenewalBounds(
   }
   const { periodSeconds, explicitMaxTtlSeconds } = token.role === '' ? token : revalidateRole(call, token);
   const { renewedMs } = token;
-  // As in Vault, a renewal without an increment repeats the TTL that was granted last.
+  // As in Vault, a renewal that requests no increment gets the same TTL as the previous renewal, or the original TTL if
+  // there was none.
   const ttlSeconds = renewedMs === 0 ? token.ttlSeconds : Math.round((token.expiresMs - renewedMs) / 1000);
   return { mount: call.mount, bounds: { ttlSeconds, periodSeconds, explicitMaxTtlSeconds } };
 }

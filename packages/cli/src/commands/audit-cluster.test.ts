@@ -49,7 +49,7 @@ test('searches every node, in pages ordered by time', { timeout }, async () => {
   const found: unknown[] = [];
   let after = '';
   do {
-    // Any node can continue a search.
+    // Send the first page's request to one node and the rest to another, because any node can continue a search.
     const { requests, next } = await (after === '' ? second : first).data('GET', `${query}&after=${after}`);
     found.push(...(requests as unknown[]));
     after = String(next);
@@ -83,7 +83,7 @@ test('verifies a log that spans a replaced data disk, and still detects tamperin
     return `${code} ${out}`;
   };
   expect(await verify([...before, ...after])).toMatch(/^0 \d+ lines, 2 runs of device file of node \d+, 0 problems/);
-  // The audit volume was replaced too.
+  // Verify only the newer audit lines, as if the node's audit volume had been replaced along with its data directory.
   expect(await verify(after)).toMatch(/^0 lines before \S+ are not in these files/);
   for (const truncated of [before, [...before.slice(0, -1), ...after], [...before, ...after.slice(0, -1)]])
     expect(await verify(truncated)).toMatch(/^2 .*more were written/);

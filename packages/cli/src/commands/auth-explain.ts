@@ -13,7 +13,7 @@ interface LoginFailureFilter {
   readonly client?: string;
 }
 
-/** Failed logins shown in a table. JSON output has all of them. */
+/** Maximum number of failed logins in table output. JSON output is not limited. */
 const tableRowsMax = 10;
 
 /** Builds the `lockstep auth explain` command. */
@@ -58,7 +58,8 @@ async function fetchLoginFailures({ api, terminal }: CommandSession): Promise<re
   const results = await Promise.allSettled(
     members.map((member) => api.at(formatValue(member['api_address'])).call('read', 'sys/login-failures')),
   );
-  // Behind a load balancer, the members' own addresses may be unreachable.
+  // If no member responded, fall back to the configured address. Behind a load balancer, the members' own addresses may
+  // be unreachable.
   const responses = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   if (responses.length === 0) responses.push(await api.call('read', 'sys/login-failures'));
   const missing = members.filter(({ name }) => !responses.some((response) => response.data?.['node'] === name));
@@ -74,7 +75,7 @@ async function fetchLoginFailures({ api, terminal }: CommandSession): Promise<re
 
 function formatFailure(failure: JsonObject): string {
   const names = ['reason', 'mount', 'role', 'user', 'client', 'time', 'node', 'request'];
-  // Names from certificates and tokens may contain terminal escape sequences.
+  // Sanitize names from certificates and tokens, because they may contain terminal escape sequences.
   const sanitize = (name: string): string => formatValue(failure[name]).replaceAll(/[\p{Cc}\p{Cf}]/gu, '?');
   return formatTable(names.filter((name) => failure[name] !== '').map((name) => [name, sanitize(name)]));
 }

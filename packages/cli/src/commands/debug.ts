@@ -21,7 +21,10 @@ interface Options {
   readonly metricsTokenFile?: string;
 }
 
-/** Without a quorum, every authenticated request may wait until its timeout. */
+/**
+ * Upper limit of the timeout per request. It is short, because without a quorum every authenticated request may wait
+ * until it times out.
+ */
 const requestTimeoutMsMax = 10_000;
 
 /** Builds the `lockstep debug` command, which writes a support bundle. */

@@ -22,7 +22,7 @@ export function buildMonitorCommand(connect: SessionFactory): Command {
       const printLines = async (chunk: Uint8Array): Promise<void> => {
         const lines = (partial + decoder.decode(chunk, { stream: true })).split('\n');
         partial = lines.pop() ?? '';
-        // Empty lines only keep the connection open.
+        // Skip empty lines. The server sends them only to keep the connection open.
         for (const line of lines) if (line !== '') terminal.print(`${line}\n`);
       };
       const query = { log_level: logLevel, log_format: logFormat ?? (format === 'json' ? 'json' : 'standard') };

@@ -52,7 +52,7 @@ function statusRows(seal: JsonObject, leader: JsonObject): readonly TableRow[] {
       ? ['Unseal Progress', `${formatValue(seal['progress'] ?? 0)}/${formatValue(seal['t'])}`]
       : undefined,
     ['Version', seal['build_version'] ?? seal['version']],
-    // `API Level` is the Vault version that the server reports. Clients use it to detect features.
+    // `API Level` is the Vault version that the server claims to be compatible with. Clients use it to detect features.
     'build_version' in seal ? ['API Level', seal['version']] : undefined,
     'storage_type' in seal ? ['Storage Type', seal['storage_type']] : undefined,
     'cluster_name' in seal ? ['Cluster Name', seal['cluster_name']] : undefined,

@@ -3,7 +3,10 @@ import { type ApiClient, isObject } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatJson, formatValue } from '../output.ts';
 
-/** An endpoint in the bundle. `select` reduces a response that may contain secrets or free text to its safe fields. */
+/**
+ * An API endpoint whose response goes into the support bundle. If the response may contain secrets or free text,
+ * `select` picks its safe fields.
+ */
 interface Source {
   readonly file: string;
   readonly path: string;
@@ -51,7 +54,7 @@ const nodeSources: readonly Source[] = [
   { file: 'log.jsonl', path: 'sys/monitor/recent' },
 ];
 
-/** Keeps every file name within the 100 characters of a tar header. */
+/** Maximum length of a node's folder name in the bundle. It keeps every path within tar's limit of 100 characters. */
 const folderLengthMax = 50;
 
 export interface SupportBundle {
@@ -63,10 +66,10 @@ export interface SupportBundle {
 }
 
 /**
- * Reads the cluster's status from `api`, and each node's status from that node. A failed request is recorded instead of
- * thrown, so the bundle has whatever a sealed or partitioned node still serves.
+ * Collects the support bundle: the cluster's status through `api`, and each node's status directly from that node.
+ * Failed requests are recorded instead of thrown, so a sealed or partitioned node still yields a partial bundle.
  *
- * @param options.addresses - Nodes to read in addition to the members, which are unknown without a quorum.
+ * @param options.addresses - Additional nodes to query. Without a quorum, the member list is unavailable.
  */
 export async function collectSupportBundle(
   api: ApiClient,

@@ -2,15 +2,18 @@ import type { JsonObject } from '@lockstep/client/client';
 import type { Json } from '@lockstep/contract/json';
 import { getObjectField, isObject } from '../api.ts';
 
-/** Settings whose text is not secret. All other text is replaced, so a new setting is hidden by default. */
+/**
+ * Matches the names of settings that are safe to include in a support bundle. All other text values are redacted, so
+ * new settings are hidden by default.
+ */
 const publicSetting =
   /^(?:name|type|data_dir|advertise|(?:peer_|grpc_|api_)?address|nodes|path|\w+_file|log_level|log_format|cluster_id|region|tls_min_version)$/;
-/** Characters of a plain name, path or address. A URL with credentials or a query, or inline PEM, has others. */
+/** Matches a plain name, path or address. It does not match inline PEM, or a URL with credentials or a query. */
 const plainText = /^[\w./:[\]-]*$/;
-/** Sections whose keys the operator chooses, such as HTTP headers. */
+/** Matches the configuration sections whose keys are chosen by the operator, such as HTTP headers. */
 const freeFormSetting = /^(?:headers|options)$/;
 
-/** Returns a node configuration with every value replaced, except for booleans, sizes and settings known to be public. */
+/** Returns a node configuration with all values redacted, except booleans, sizes and settings known to be public. */
 export function sanitizeNodeConfig(config: JsonObject): JsonObject {
   return Object.fromEntries(Object.entries(config).map(([name, value = null]) => [name, sanitizeSetting(name, value)]));
 }
@@ -37,7 +40,7 @@ export function listConfiguredAddresses(config: JsonObject): readonly string[] {
 
 /** Matches the start of a line of a node's log, in the JSON or the standard format. */
 const logLine = /^(?:\{"level":"[a-z]+","time":"[^"]+","node":"|\d{4}-\S+Z \[[A-Z]+\] +[a-z]+: [a-z-]+: node=)/;
-/** Enough for weeks of routine events. */
+/** Maximum log lines in a support bundle, enough for weeks of routine events. */
 const logLinesMax = 50_000;
 
 /** Returns the latest lines that a node's logger wrote. Other output, such as audit lines, is omitted. */

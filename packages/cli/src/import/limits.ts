@@ -26,8 +26,7 @@ export const switchoverWritePauseSeconds = 15;
  */
 export const writeJournalPollIntervalMs = 200;
 /**
- * Maximum number of changed paths to leave for the importer's final copy. Once this few remain, the importer pauses
- * client writes and copies them.
+ * The importer recopies changed paths until at most this many remain. It then pauses client writes and copies the rest.
  */
 export const pathsCopiedDuringSwitchMax = 64;
 /**

@@ -59,8 +59,8 @@ async function fetchPage(server: MigrationClient, path: string, after: string): 
 }
 
 /**
- * Returns the status of a secret that is not on this page of list results. On the last page, the status is `absent`.
- * Otherwise it is unknown (undefined).
+ * Returns the status of a secret that is missing from this page of list results: `absent` if the page is the last, and
+ * otherwise undefined (unknown).
  */
 function absentFrom(page: Page | undefined): 'absent' | undefined {
   return page !== undefined && page.names.length < secretListPageSize ? 'absent' : undefined;

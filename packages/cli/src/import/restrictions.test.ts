@@ -142,7 +142,7 @@ test('an unknown field or an unreadable restriction blocks every attempt until i
   await forwardMount('auth/newer', 'approle');
   await source.request('POST', 'auth/newer/role/a', { token_ttl: 60 });
   const mfa = 'identity/mfa/login-enforcement';
-  // Simulate a newer server, and a token that may not list MFA enforcements.
+  // Simulate a source server that returns an unknown role field, and that denies listing its MFA enforcements.
   const sendRequest: MigrationClient['request'] = async (method, path, ...rest) => {
     if (path === mfa) throw new ResponseError(403, 'permission denied');
     const data = await source.request(method, path, ...rest);

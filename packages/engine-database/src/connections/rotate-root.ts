@@ -68,7 +68,10 @@ function generateRootPassword(call: Call, connection: Connection): Uint8Array {
   return Buffer.from(hasEscapedLogin(connection) ? encodeURIComponent(password) : password);
 }
 
-/** Returns whether the username and password are stored percent-encoded, as `disable_escaping` declares for a URI. */
+/**
+ * Returns whether the stored username and password are already percent-encoded. This is the case for a URI with
+ * `disable_escaping`.
+ */
 function hasEscapedLogin(connection: Connection): boolean {
   const details = JSON.parse(connection.details);
   return (

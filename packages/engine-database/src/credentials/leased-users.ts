@@ -48,8 +48,9 @@ export async function renewLeasedUser(
 }
 
 /**
- * Drops a lease's account with the role's current statements, so that correcting them repairs failed revocations. Uses
- * the lease's copy if the role may no longer use the connection, or if either was deleted.
+ * Drops a lease's database account. Uses the role's current revocation statements, so that an operator can fix a
+ * failing revocation by editing the role. Falls back to the statements stored in the lease if the role or connection
+ * was deleted, or if the role may no longer use the connection.
  */
 export async function dropLeasedUser(call: Call, lease: IssuedCredential): Promise<Decision<DatabaseFact>> {
   const leased = leasedUserCodec.decode(lease.payload);

@@ -49,7 +49,7 @@ async function expectNoAccess(login: Login, session: Connection): Promise<void> 
 
 // The administrator `limited` cannot read mysql.user.
 describe.each(['lockstep', 'limited'])('with the administrator %s', (admin) => {
-  // https://github.com/hashicorp/vault/issues/10681
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/10681
   test.for([
     ['default statements', create(), ''],
     ['custom statements', create(), drop],
@@ -66,7 +66,7 @@ describe.each(['lockstep', 'limited'])('with the administrator %s', (admin) => {
     await expectDropped(login);
   });
 
-  // https://github.com/hashicorp/vault/issues/2618
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/2618
   test.for(['NONSENSE', drop])('removes access if "%s" fails, then uses corrected statements', async (revocation) => {
     const engine = await setUp(admin);
     const login = await engine.issue(create('127.0.0.1'), revocation);
@@ -78,7 +78,7 @@ describe.each(['lockstep', 'limited'])('with the administrator %s', (admin) => {
     await expectDropped(login);
   });
 
-  // https://github.com/hashicorp/vault/issues/6058
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/6058
   test('ends the lease of an account that is already dropped', async () => {
     const engine = await setUp(admin);
     const { user } = await engine.issue(create(), drop);
@@ -96,7 +96,7 @@ test.for(['', drop])('revokes a backup account that holds the global read lock, 
   await expectNoAccess(login, session);
 });
 
-// https://github.com/hashicorp/vault/issues/4602
+// Covers the problem described in https://github.com/hashicorp/vault/issues/4602
 test.for(['', drop])('ends the lease of a name that is too long for the server, with "%s"', async (revocation) => {
   const engine = await setUp('lockstep', { username_template: '{{random 150}}' });
   await expect(engine.issue(create(), revocation)).rejects.toThrow('too long');
@@ -104,7 +104,7 @@ test.for(['', drop])('ends the lease of a name that is too long for the server, 
   await engine.revokeAll();
 });
 
-// https://github.com/hashicorp/vault/issues/19489
+// Covers the problem described in https://github.com/hashicorp/vault/issues/19489
 test('grants on a quoted database with a hyphen, and drops the account if the name is not quoted', async () => {
   const engine = await setUp('lockstep', { username_template: 'hyphen_{{random 20}}' });
   await expect(engine.issue(`${create()}; GRANT SELECT ON a-core.* TO '{{name}}'@'%'`)).rejects.toThrow('1064');
@@ -112,13 +112,13 @@ test('grants on a quoted database with a hyphen, and drops the account if the na
   await connect(await engine.issue(`${create()}; GRANT SELECT ON \`a-core\`.* TO '{{name}}'@'%'`));
 });
 
-// https://github.com/hashicorp/vault/issues/2499
+// Covers the problem described in https://github.com/hashicorp/vault/issues/2499
 test("returns the server's error unchanged if it contains a percent sign", async () => {
   const engine = await setUp('limited');
   await expect(engine.issue(`${create()}; GRANT SELECT ON *.* TO '{{name}}'@'%'`)).rejects.toThrow(`'limited'@'%' (`);
 });
 
-// https://github.com/hashicorp/vault/issues/10476
+// Covers the problem described in https://github.com/hashicorp/vault/issues/10476
 test('generates distinct names of 16 characters for the legacy plugin, unless a template allows more', async () => {
   const engine = await setUp('lockstep', { plugin_name: 'mysql-legacy-database-plugin' });
   const [one, other] = [await engine.issue(create()), await engine.issue(create())];
@@ -127,7 +127,7 @@ test('generates distinct names of 16 characters for the legacy plugin, unless a 
   await connect(await engine.issue(create()));
 });
 
-// https://github.com/hashicorp/vault/issues/1386
+// Covers the problem described in https://github.com/hashicorp/vault/issues/1386
 test('revokes with only the CREATE USER privilege', async () => {
   await createAdmin('minimal', 'CREATE USER');
   const engine = await setUp('minimal');
@@ -153,7 +153,7 @@ test.for([
   ['locked', 'ACCOUNT LOCK', alter],
   ['certified', 'REQUIRE X509', alter],
   ['partial', '', `${alter}; NONSENSE`],
-  // https://github.com/hashicorp/vault/issues/7222
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/7222
   ['legacy', '', `SET PASSWORD FOR '{{name}}'@'%' = PASSWORD('{{password}}');`],
 ] as const)('rotates the %s account', async ([user, restriction, statements]) => {
   await server.query(`CREATE USER '${user}' IDENTIFIED BY 'old' ${restriction}`);
@@ -171,10 +171,10 @@ test.for([
 });
 
 test.for([
-  // https://github.com/hashicorp/vault/issues/6116
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/6116
   ['plain_root', '%', ''],
   ['local_root', '127.0.0.1', ''],
-  // https://github.com/hashicorp/vault/issues/4567
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/4567
   ['legacy_root', '%', `SET PASSWORD = PASSWORD('{{password}}')`],
   ['partial_root', '%', `${alter}; FLUSH PRIVILEGES`],
 ] as const)('rotates the administrator %s@%s', async ([user, host, statements]) => {

@@ -90,7 +90,7 @@ test('locks an account that cannot be dropped because it is the definer of a vie
   expect(await server.query(`SELECT 1 FROM mysql.user WHERE User = '${login.user}'`)).toEqual([]);
 });
 
-// https://github.com/hashicorp/vault/issues/2710
+// Covers the problem described in https://github.com/hashicorp/vault/issues/2710
 test('ends the lease of a name that is too long', async () => {
   const engine = await setUp({ username_template: '{{random 40}}' });
   await expect(engine.issue(create)).rejects.toThrow('too long');

@@ -33,7 +33,8 @@ export const mysql: DatabaseKind = {
   // those characters to recognize the accounts that it created.
   usernameTemplate:
     '{{ printf "v-%s-%s-%s" (.DisplayName | truncate 4) (.RoleName | truncate 4) (random 20) | truncate 32 }}',
-  // The server enforces its own limit, which is from 16 to 128 characters depending on its version.
+  // This limit is deliberately high. The server enforces its own, which is 16 to 128 characters depending on its
+  // version.
   usernameLengthMax: 255,
   findAccountHosts,
   open: (details, logStatement) => new MysqlDatabase(details, logStatement),
@@ -111,7 +112,8 @@ class MysqlDatabase implements Database {
   /** Locks the accounts and kills their sessions first, so that a failing statement leaves no access. */
   async dropUser({ username, statements, hosts = [] }: DropUserParams, signal: AbortSignal): Promise<void> {
     const accounts = await this.#sessions.use(signal, async (session) => {
-      // A session can block account changes, for example with FLUSH TABLES WITH READ LOCK.
+      // Kill the user's sessions first, because one could block account changes, for example with FLUSH TABLES WITH
+      // READ LOCK.
       await killSessions(session, username);
       const found = await listAccounts(session, username, [...hosts, ...findAccountHosts(statements)]);
       await lockAccounts(session, found);
@@ -126,7 +128,7 @@ class MysqlDatabase implements Database {
       // Succeed if the account does not exist. Trying to lock it detects that, even without access to mysql.user.
       if ((await this.#sessions.use(signal, (session) => lockAccounts(session, accounts))) === 'present') throw error;
     }
-    // An account that could not be locked may have connected again.
+    // Kill the user's sessions again. If the account could not be locked, the user may have reconnected.
     if ((await this.#sessions.use(signal, (session) => killSessions(session, username))) > 0)
       throw new LockstepError(
         'failed-precondition',

@@ -24,7 +24,10 @@ export async function openSession(
   }
 }
 
-/** Throws if the server is read-only. An administrator could still write to such a replica, and make it diverge. */
+/**
+ * Throws if the server is read-only. An administrator account can write even to a read-only replica, which would make
+ * it diverge from the primary.
+ */
 export async function requireWritable(session: SqlSession, signal: AbortSignal): Promise<void> {
   const sql = `SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only', 'innodb_read_only') AND Value <> 'OFF'`;
   if ((await untilAborted(session.query(sql), signal)).length > 0) throw new Error('the server is read-only');
@@ -49,8 +52,8 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
       host: serverName,
       stream,
       connectTimeout: connectTimeoutMs,
-      // Without TLS, MySQL 8's default authentication needs the server's RSA key. Go's driver requests it too. Such a
-      // connection already exposes every password that it sets.
+      // Without TLS, MySQL 8's default authentication needs the server's RSA public key, so allow fetching it, as Go's
+      // driver does. This adds little risk: a connection without TLS already exposes every password that Lockstep sets.
       allowPublicKeyRetrieval: true,
     });
     const connection = await untilAborted(connecting, signal);

@@ -52,7 +52,7 @@ test('sets session variables', async () => {
   expect(await server?.query('SELECT zone FROM settings.seen')).toEqual([{ zone: '+09:00' }]);
 });
 
-// https://github.com/hashicorp/vault/pull/9729
+// Covers the problem described in https://github.com/hashicorp/vault/pull/9729
 test.each(['true', 'skip-verify'])('does not fall back to plaintext with tls=%s', async (mode) => {
   await expect(configure(`${base}?tls=${mode}`)).rejects.toThrow('does not support secure connection');
 });
@@ -63,12 +63,12 @@ test.each(['skip-verify', 'preferred', 'false'])('verifies the server against tl
   await expect(configure(address, { tls_ca: (await createTestCa()).certificate })).rejects.toThrow('certificate');
 });
 
-// https://github.com/hashicorp/vault/issues/12306
+// Covers the problem described in https://github.com/hashicorp/vault/issues/12306
 test('rejects a file name as tls_ca', async () => {
   await expect(configure(base, { tls_ca: '/vault/userconfig/ca.pem' })).rejects.toMatchObject({ field: 'tls_ca' });
 });
 
-// https://github.com/hashicorp/vault/issues/29125
+// Covers the problem described in https://github.com/hashicorp/vault/issues/29125
 test('issues and rotates on the next host when its server becomes read-only', async () => {
   const engine = await configure(`tcp(127.0.0.1:PORT,127.0.0.1:${tlsServer?.port})/`);
   await checkLifecycle(engine, logIn);
@@ -87,18 +87,18 @@ test.each([
   `${create}; CREATE DATABASE work_{{name}}; GRANT ALL ON work_{{name}}.* TO {{name}}@'%'; -- done`,
   `CREATE USER '{{name}}'@'%' /*!50000 IDENTIFIED BY '{{password}}' */`,
   `SET @s = "${create}"; PREPARE s FROM @s; EXECUTE s`,
-  // https://github.com/hashicorp/vault/issues/2940
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/2940
   btoa(`${create}; GRANT ALL ON \`shop\\_%\`.* TO '{{name}}'@'%';`),
-  // https://github.com/hashicorp/vault/pull/3619
+  // Covers the problem described in https://github.com/hashicorp/vault/pull/3619
   `USE mysql; ${create}`,
 ])('runs %s', async (statements) => {
   await checkLifecycle(await configure(base, { password_policy: '!#^&*%$;-?' }, statements), logIn);
 });
 
 test.each([
-  // https://github.com/hashicorp/vault/issues/29377
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/29377
   { username: 'admin@tenant#cluster', password: 'a@b', disable_escaping: true },
-  // https://github.com/hashicorp/vault/issues/7834
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/7834
   { username: 'master', password: 'abc!', plugin_name: 'mysql-rds-database-plugin' },
 ])("accepts the administrator's credentials %j", async (fields) => {
   await server?.query(`GRANT ALL ON *.* TO '${fields.username}'@'%' IDENTIFIED BY '${fields.password}'`);

@@ -66,8 +66,8 @@ const findRoleSql = `
     ARRAY(SELECT pg_catalog.pg_get_userbyid(roleid)::text FROM pg_catalog.pg_auth_members
       WHERE member = r.oid AND pg_catalog.pg_has_role(roleid, CURRENT_USER, 'MEMBER')) AS circular_groups
   FROM pg_catalog.pg_roles r WHERE rolname = $1`;
-// Switch to the role for this statement only. Before PostgreSQL 16, a NOINHERIT administrator needs that to end its
-// sessions.
+// Terminates a role's sessions. If needed, the statement temporarily switches to that role: before PostgreSQL 16, a
+// NOINHERIT administrator cannot otherwise terminate them.
 const terminateSessionsSql = `
   SELECT CASE WHEN NOT pg_catalog.pg_has_role(usesysid, 'USAGE') AND NOT pg_catalog.pg_has_role('pg_signal_backend', 'USAGE')
       THEN pg_catalog.set_config('role', usename::text, true) END,

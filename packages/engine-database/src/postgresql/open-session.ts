@@ -47,7 +47,8 @@ export async function requireTargetSessionAttrs(
   signal: AbortSignal,
 ): Promise<void> {
   if (target === 'any') return;
-  // Use no operator, because the database's owner could replace it through the search path.
+  // Avoid SQL operators such as `=` in this query, because the database's owner could override them through the search
+  // path.
   const condition =
     target === 'primary' ? 'pg_is_in_recovery()' : `current_setting('transaction_read_only')::pg_catalog.bool`;
   const { rows } = await untilAborted(session.query(`SELECT 1 WHERE pg_catalog.${condition}`, []), signal);

@@ -55,7 +55,7 @@ test.for([
     admin: 'super',
     creation: `CREATE USER "{{name}}" PASSWORD '{{password}}'; GRANT super TO "{{name}}"`,
   },
-  // https://github.com/hashicorp/vault/pull/8668
+  // Covers the problem described in https://github.com/hashicorp/vault/pull/8668
   { name: 'assumed another role', creation: setRole, revocation: 'DROP ROLE IF EXISTS "{{name}}"' },
   { name: 'has a NOINHERIT administrator', admin: 'noinherit', creation: setRole },
   {
@@ -63,9 +63,9 @@ test.for([
     admin: 'super',
     creation: `${create}; ALTER DEFAULT PRIVILEGES FOR ROLE "{{name}}" GRANT SELECT ON TABLES TO staff`,
   },
-  // https://github.com/hashicorp/vault/issues/1535
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/1535
   { name: 'may use a sequence', creation: `${create}; GRANT USAGE ON orders_id_seq TO "{{name}}"` },
-  // https://github.com/hashicorp/vault/issues/1994
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/1994
   { name: 'has privileges only through a group', creation: `${create} IN ROLE staff` },
   { name: 'may connect to another database', creation: `${create}; GRANT CONNECT ON DATABASE other TO "{{name}}"` },
   { name: 'has a temporary table', sql: 'CREATE TEMP TABLE scratch ()' },
@@ -142,14 +142,14 @@ test('ends the lease of an account whose creation failed', async () => {
   await engine.revokeAll();
 });
 
-// https://github.com/hashicorp/vault/issues/9018
+// Covers the problem described in https://github.com/hashicorp/vault/issues/9018
 test.for(['', reassign])('ends the lease of an account that was dropped manually, with "%s"', async (revocation) => {
   const engine = await setUp();
   await server.query(`DROP ROLE "${(await engine.issue(create, revocation)).user}"`);
   await expect(engine.revokeAll()).resolves.toBeUndefined();
 });
 
-// https://github.com/hashicorp/vault/issues/4846
+// Covers the problem described in https://github.com/hashicorp/vault/issues/4846
 test.for(['delete', 'write'] as const)(
   "uses the lease's statements after a %s removes the role from the connection",
   async (operation) => {
@@ -182,7 +182,8 @@ test.for([
   },
 );
 
-// PostgreSQL prefers a function or operator with exact argument types to that of pg_catalog (CVE-2018-1058).
+// PostgreSQL prefers a user-defined function or operator to the built-in one if its argument types match more exactly
+// (CVE-2018-1058).
 test("does not run an account's functions as the administrator", async () => {
   const engine = await setUp('super');
   const login = await engine.issue(create);
@@ -198,7 +199,7 @@ test("does not run an account's functions as the administrator", async () => {
   await expect(engine.revokeAll()).rejects.toThrow('owns objects');
 });
 
-// https://github.com/hashicorp/vault/issues/9420
+// Covers the problem described in https://github.com/hashicorp/vault/issues/9420
 test('retains a deleted connection only to revoke its leases', async () => {
   const engine = await setUp();
   const logins = [await engine.issue(create), await engine.issue(create)];

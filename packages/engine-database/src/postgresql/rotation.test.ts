@@ -111,7 +111,7 @@ test.for([
   proxy.arm({ at: 1, containing: 'ALTER ROLE', when: 'request', run: overtake });
   await engine.request('write', path);
   await expectWorkingPassword(engine);
-  // Writing the configuration tests the administrator's password.
+  // Writing the configuration makes the engine log in, which tests the administrator's stored password.
   await engine.request('write', 'config/db');
 });
 
@@ -159,7 +159,7 @@ test('sets the current password through the connection that a role moves to', as
   expect(await expectWorkingPassword(engine)).toEqual(before);
 });
 
-// https://github.com/hashicorp/vault/issues/31918
+// Covers the problem described in https://github.com/hashicorp/vault/issues/31918
 test('reports a TTL of 0 until a scheduled rotation has changed the password', async () => {
   const engine = await setUp('scheduled');
   await engine.writeStaticRole('scheduled', { rotation_period: 0, rotation_schedule: '0 * * * *' });

@@ -89,8 +89,8 @@ function parseHosts(parameters: ReadonlyMap<string, string>): readonly ServerHos
 }
 
 /**
- * Parses `target_session_attrs`. Only a primary can change accounts, so a list of hosts always selects the primary, and
- * requiring a standby is an error.
+ * Parses `target_session_attrs`. Only a primary can change accounts, so Lockstep always picks the primary from a list
+ * of hosts, and rejects a value that requires a standby.
  */
 function parseTarget(parameters: ReadonlyMap<string, string>, hostCount: number): ServerAddress['target'] {
   const target = readChoice(parameters, 'target_session_attrs', ['any', 'primary', 'read-write', 'prefer-standby']);
@@ -134,8 +134,8 @@ const tuningParameters: ReadonlySet<string> = new Set([
 ]);
 
 const unsupportedParameters: readonly (readonly [name: RegExp, advice: string])[] = [
-  // This also catches a misspelled sslmode. The server would reject it too, but only after a login over an unverified
-  // connection.
+  // This pattern also catches a misspelled `sslmode`. The server would reject the parameter too, but only after a login
+  // over an unverified connection.
   [/^(ssl|tls)/i, 'use sslmode, and put PEM data in the fields tls_ca, tls_certificate and private_key'],
   [/^(passfile|service|servicefile)$/, "a connection cannot read the node's files, so give the values directly"],
   [/^pool_/, 'use the fields max_open_connections, max_idle_connections and max_connection_lifetime'],

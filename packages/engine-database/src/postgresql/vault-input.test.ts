@@ -73,9 +73,9 @@ test.each([
   { max_open_connections: -1, max_idle_connections: -1, max_connection_lifetime: '-1s' },
   { max_open_connections: 2_147_483_647 },
   { rotation_period: 0, rotation_schedule: '', rotation_window: 0 },
-  // https://github.com/hashicorp/vault/pull/18051
+  // Covers the problem described in https://github.com/hashicorp/vault/pull/18051
   { plugin_version: 'v1.12.0+builtin.vault' },
-  // https://github.com/hashicorp/vault/issues/326
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/326
   { username_template: 'v-{{random 70}}' },
   { username_template: 'v-{{random 60}}ø' },
   { auth_type: '', self_managed: false, service_account_json: '' },
@@ -107,12 +107,12 @@ test.each([
   [`DO 'BEGIN ${create.replaceAll("'", "''")}; END'`, punctuation],
   ['CREATE ROLE {{name}} LOGIN PASSWORD $${{password}}$$', quotes],
   [`/* a /* nested */ comment's end */ SELECT 1 AS a$b$; ${create}`, quotes],
-  // https://github.com/hashicorp/vault/issues/9662
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/9662
   [
     `${create}; DO $do$ BEGIN EXECUTE format($$ ALTER ROLE "{{name}}" SET search_path = %I $$, 'a'); END; $do$;`,
     quotes,
   ],
-  // https://github.com/hashicorp/vault/issues/6098
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/6098
   [`DO $$ BEGIN IF to_regrole('team') IS NULL THEN CREATE ROLE team; END IF; END $$; ${create} IN ROLE team`, quotes],
 ])('runs %j with a password of %s', async (statements, password_policy) => {
   await checkLifecycle(await configure(base, { password_policy }, statements), server.logIn);
@@ -129,11 +129,11 @@ test.each(['u{{random 20 | lowercase}}', 'a"; --{{random 20}}'])(
 );
 
 test.each([
-  // https://github.com/hashicorp/vault/issues/6092
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/6092
   ['braces', 'a*{b}c'],
-  // https://github.com/hashicorp/vault/issues/6752
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/6752
   ['hash', 'root#'],
-  // https://github.com/hashicorp/vault/issues/21610
+  // Covers the problem described in https://github.com/hashicorp/vault/issues/21610
   ['reserved', 'a@b/c%41'],
 ])('accepts the administrator %s with the password %s', async (username, password) => {
   await server.query(`CREATE ROLE ${username} LOGIN CREATEROLE PASSWORD '${password}'`);
@@ -151,7 +151,7 @@ test.each([
   await checkLifecycle(engine, server.logIn);
 });
 
-// https://github.com/hashicorp/terraform-provider-vault/issues/1629
+// Covers the problem described in https://github.com/hashicorp/terraform-provider-vault/issues/1629
 test('keeps the rotated password if an update repeats the initial one', async () => {
   await server.query(`CREATE ROLE terraform LOGIN CREATEROLE PASSWORD 'initial'`);
   const engine = await configure(base, { username: 'terraform', password: 'initial' });
@@ -161,7 +161,7 @@ test('keeps the rotated password if an update repeats the initial one', async ()
   await checkLifecycle(engine, server.logIn);
 });
 
-// https://github.com/openbao/openbao/issues/3991
+// Covers the problem described in https://github.com/openbao/openbao/issues/3991
 test('rotates a password in a DO block', async () => {
   await server.query('CREATE ROLE reports LOGIN ADMIN lockstep');
   const engine = await configure(base);

@@ -84,7 +84,8 @@ function bindWord(word: string, { values, dialect }: Binding): string {
   const name = onlyPlaceholder.exec(word)?.[1];
   if (name === 'name' || name === 'username') return quoteIdentifier(bound, dialect);
   if (name !== undefined) return quoteLiteral(bound, dialect);
-  // Lower-case the word for PostgreSQL. Vault leaves it unquoted, which makes PostgreSQL do the same.
+  // For PostgreSQL, lower-case the word before quoting it. Vault leaves the word unquoted, so PostgreSQL would
+  // lower-case it.
   const isFolded = dialect === 'postgresql' && /^[\w$]+$/.test(bound);
   return quoteIdentifier(isFolded ? bound.toLowerCase() : bound, dialect);
 }

@@ -49,7 +49,8 @@ async function finishFirstRotation(call: Call, name: string): Promise<Decision<D
   try {
     return await finishStaticRoleRotation(call, name);
   } catch (error) {
-    // Keep the role if the outcome is unknown, because it may hold the only copy of the account's new password.
+    // If it is unknown whether the database changed the password, keep the role: it may hold the only copy of the new
+    // password.
     if (!(error instanceof LockstepError) || error.code === 'unavailable')
       throw prefixErrorMessage(error, 'the role was created, but its first rotation is incomplete and will be retried');
     const refusal = new LockstepError(error.code, `error setting credentials: ${error.message}`);

@@ -18,7 +18,7 @@ export async function selectCredential(
 ): Promise<{ readonly credential: StaticCredential; readonly warnings?: readonly string[] }> {
   const { current, next } = role;
   if (current !== undefined && current.username !== next?.username) return { credential: current };
-  // Concurrent reads share one test, so that they cannot exhaust the database's connections.
+  // Concurrent reads share one test login, so that they cannot exhaust the database's connections.
   const inFlight = call.keep('login-tests', () => new Map<string, Promise<StaticCredential | undefined>>());
   const key = `${role.name}/${next?.rotation}/${next?.sinceMs}`;
   const test = inFlight.get(key) ?? findWorkingCredential(call, role).finally(() => inFlight.delete(key));

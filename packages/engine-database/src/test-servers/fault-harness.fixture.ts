@@ -23,7 +23,7 @@ export class EngineFaultHarness {
   readonly #engine: EngineHarness;
   /** Credentials issued to clients and not yet revoked, by lease ID. */
   readonly #issued = new Map<string, Reply>();
-  /** Number of TCP chunks that the client sends to connect and log in. */
+  /** Number of writes to the socket (TCP chunks) that the database client needs to connect and log in. */
   connectingSteps = 0;
   #signal: AbortSignal | undefined;
 
@@ -33,7 +33,8 @@ export class EngineFaultHarness {
     const connection = { ...server.connection(harness.#proxy.port), allowed_roles: '*', max_open_connections: 1 };
     await harness.#engine.request('write', 'config/db', connection);
     harness.#proxy.arm({ at: Number.POSITIVE_INFINITY, when: 'request', run: async (piece) => piece });
-    // Count the chunks needed to connect. This request logs in and then sends one query, which is subtracted below.
+    // Count the socket writes needed to connect. This request logs in and then sends one query, which is subtracted
+    // below.
     await harness.#engine.request('write', 'config/db');
     harness.connectingSteps = harness.#proxy.clientChunkCount - 1;
     harness.#proxy.disarm();
@@ -60,8 +61,8 @@ export class EngineFaultHarness {
   }
 
   /**
-   * Runs an operation on a new connection and injects a fault at the client's TCP chunk number `at`. Returns whether
-   * the fault was triggered.
+   * Runs an operation on a new database connection, and injects a fault when the client sends data for the `at`th time,
+   * counting from 1. Returns whether the fault was triggered.
    */
   async runWithFault(operation: DatabaseOperation, scenario: FaultScenario, at: number): Promise<boolean> {
     const lease = await this.#issue();

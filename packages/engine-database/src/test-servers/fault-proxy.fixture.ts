@@ -1,13 +1,15 @@
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 
-/** A network fault that the proxy injects once, when the client sends its TCP chunk number `at`. */
+/** A network fault that the proxy injects once: when the client sends data for the `at`th time, counting from 1. */
 export interface ProxyFault {
   readonly at: number;
-  /** Delays the fault until a chunk contains this text. */
+  /** If set, the fault waits until the client sends data that contains this text. */
   readonly containing?: string;
   /** When to inject the fault: before the request reaches the server, or before the response reaches the client. */
   readonly when: 'request' | 'response';
-  /** Injects the fault. Returns the data to forward instead of the chunk, or undefined to drop it. */
+  /**
+   * Injects the fault into one chunk of data. Returns the data to forward in its place, or undefined to drop the chunk.
+   */
   readonly run: (piece: Buffer, disconnect: () => void) => Promise<Buffer | undefined>;
 }
 
@@ -42,7 +44,7 @@ export class FaultInjectingProxy {
     this.#fault = fault;
   }
 
-  /** Number of chunks sent to the server since the last `arm` call. */
+  /** Number of times that the client has sent data since the last `arm` call. */
   get clientChunkCount(): number {
     return this.#clientChunkCount;
   }

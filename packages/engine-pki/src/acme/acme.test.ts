@@ -442,6 +442,6 @@ test('deletes expired orders, authorizations and nonces', async () => {
   await client.post('new-order', dnsNames('a.example.com', 'b.example.com'));
   mount.advance(4 * 24 * 3600_000);
   while ((await mount.runDue()).length > 0);
-  // Only the account and its key thumbprint remain.
+  // After the orders expire, only two new storage entries remain: the account and its key thumbprint.
   expect(mount.state.size).toBe(size + 2);
 });

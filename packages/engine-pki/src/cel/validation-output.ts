@@ -64,7 +64,7 @@ export function toLeafRequest(output: ValidationOutput): CelLeafRequest {
       ips: (template.IPAddresses ?? []).map(({ IP }) => decodeIp(IP ?? '')),
       uris: (template.URIs ?? []).map(formatUrl),
       others: [],
-      // The program lists all SANs explicitly, so do not add the common name as a SAN.
+      // The CEL program lists all SANs explicitly, so do not add the common name as a SAN.
       excludesCommonName: true,
     },
     serialNumber: template.Subject?.SerialNumber,

@@ -58,9 +58,10 @@ export function getOmittedCsrFieldWarnings(
 }
 
 /**
- * Returns warnings for names in the request fields that were ignored in favor of `selected`, the CSR's names.
+ * Returns a warning for each name in the request fields that was ignored because the CSR's names (`selected`) were used
+ * instead.
  *
- * @param reason - Explanation for the client. Defaults to the role's settings.
+ * @param reason - Explanation for the client. By default, it refers to the role's settings.
  */
 export function getIgnoredNameWarnings(requested: RequestedNames, selected: Names, reason?: string): readonly string[] {
   const warnings: string[] = [];
@@ -85,7 +86,7 @@ const listAlternativeNames = ({ names, ips, uris, others }: Names): readonly str
   ...others.map(({ oid, value }) => `${oid};UTF8:${value}`),
 ];
 
-/** Returns the otherNames of `requested` that the CSR lacks. */
+/** Returns the otherName SANs that the request asks for but the CSR lacks. */
 export function findOtherNamesMissingFromCsr(requested: RequestedNames, csr: VerifiedCsr): RequestedNames['others'] {
   return requested.others.filter(({ oid, value }) => !csr.others.some((one) => one.oid === oid && one.value === value));
 }

@@ -1,5 +1,5 @@
-// Handles `issuer_ref` in a request body, which Terraform sends. It cannot select an issuer, because that would bypass
-// policies on the `issuer/NAME/…` paths.
+// Handles `issuer_ref` in a request body, which Terraform sends. The field is only checked against the issuer in use.
+// Letting it select an issuer would bypass policies on the `issuer/NAME/…` paths.
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';

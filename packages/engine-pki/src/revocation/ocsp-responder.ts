@@ -39,8 +39,8 @@ export async function handleOcspGet(call: Call, { req }: OcspPathParams): Promis
 }
 
 /**
- * Returns every way to reinsert one lost slash into a base64 string. OCSP GET requests carry base64 in the URL path,
- * where normalization removes doubled and trailing slashes.
+ * Returns the candidate repairs of a base64 string that may have lost one slash. OCSP GET requests carry base64 in the
+ * URL path, and path normalization removes doubled and trailing slashes.
  */
 function listSlashRepairs(base64: string): readonly string[] {
   if (base64.length % 4 !== 3) return [];

@@ -22,8 +22,8 @@ export const revokeWithKeyFields: { readonly [K in keyof RevokeWithKeyParams]: F
 };
 
 /**
- * Revokes a certificate if the caller presents its private key. Access can therefore be granted more widely than for
- * `revoke`.
+ * Revokes a certificate if the caller presents its private key. Operators can therefore grant this endpoint to more
+ * clients than `revoke`.
  */
 export async function revokeWithKey(call: Call, values: RevokeWithKeyParams): Promise<Decision<PkiFact>> {
   const revoked = await resolveRevocationRequest(call, values);

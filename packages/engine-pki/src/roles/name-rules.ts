@@ -44,7 +44,7 @@ export interface RequestedNames {
   readonly uris: readonly string[];
   readonly others: readonly OtherName[];
   readonly excludesCommonName: boolean;
-  /** The names that come from the CSR. Errors about them name the field `csr`. */
+  /** Marks which names come from the CSR. Errors about those names are reported against the `csr` field. */
   readonly fromCsr?: { readonly commonName: boolean; readonly alternatives: boolean };
 }
 
@@ -181,7 +181,10 @@ function checkSan(name: string, rules: NameRules): ParsedHostOrEmail {
   return parsed;
 }
 
-/** Parses a DNS name that is not a hostname, if the role permits its form. The caller must still check the domain. */
+/**
+ * Parses a DNS name that is not a valid hostname, such as one with an underscore or an IP address, if the role permits
+ * such names. The caller must still check it against the allowed domains.
+ */
 function parseIrregularSan(name: string, rules: NameRules): ParsedHostOrEmail | undefined {
   if (isForbiddenAddress(name, rules)) return undefined;
   return !rules.role.enforce_hostnames || parseIpAddress(name) !== undefined ? parseDnsName(name) : undefined;

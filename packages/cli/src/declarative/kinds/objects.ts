@@ -62,7 +62,7 @@ const fieldsOmittedIfEmpty = new Set([
   'username_template',
 ]);
 
-/** Extends a read response with the names under which a write request takes the same fields. */
+/** Adds the write request's field names to a read response, for fields that the two name or nest differently. */
 function toRequestFields(response: JsonObject): JsonObject {
   const { connection_details: details, root_credentials_rotate_statements: statements } = response;
   if (!isObject(details)) return withLegacyFieldNames(response);

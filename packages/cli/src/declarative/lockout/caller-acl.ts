@@ -17,7 +17,10 @@ export interface ApplyingCaller {
   readonly read: PlannedStateReader;
 }
 
-/** Predicts the ACL of the caller's token after the given steps, or the ACL of a token from a new login. */
+/**
+ * Predicts the caller's ACL after the given plan steps, either for its current token or for the token of its next
+ * login.
+ */
 export async function predictAclAfterApply(
   caller: ApplyingCaller,
   applied: readonly PlanStep[],
@@ -45,7 +48,8 @@ export async function predictAclAfterApply(
 /**
  * Returns the caller's entity, followed by its direct and inherited groups.
  *
- * @param named - Plan steps. Groups that they name are included even if the caller may not read groups by id.
+ * @param named - Plan steps. The groups in these steps are considered even if the caller lacks permission to read
+ * groups by ID.
  */
 async function predictIdentity(
   { entityPath, token, logins, read }: ApplyingCaller,
@@ -90,8 +94,8 @@ async function predictLoginPolicies(
     const isOwn = logins.some(({ resources }) => resources.some((own) => isSameResource(own, path)));
     if (!isOwn && !logins.some(({ mount }) => path.startsWith(`${mount}/groups/`))) continue;
     const current = (await read(path, [])) ?? {};
-    // Only the LDAP server knows a group's members. Assume that the caller is a member if it has one of the group's
-    // policies.
+    // Group membership is known only to the LDAP server. Assume that the caller is a member if the caller has one of
+    // the group's policies.
     if (!isOwn && !listPolicies(current).some((name) => held.includes(name))) continue;
     before.push(current);
     after.push((await read(path, applied)) ?? {});

@@ -13,7 +13,10 @@ export interface CallerLogin {
   readonly resources: readonly string[];
 }
 
-/** Returns the login that issued a token. For a child token, returns its token role and the logins of its entity. */
+/**
+ * Returns the auth methods through which the caller logs in. For a token from a login, this is the method that issued
+ * it. For a child token, these are its entity's methods and its token role.
+ */
 export function listCallerLogins(token: JsonObject, entity: JsonObject | undefined): readonly CallerLogin[] {
   const path = formatValue(token['path']);
   const [, role] = /^auth\/token\/create\/([^/]+)/.exec(path) ?? [];
@@ -48,7 +51,7 @@ function isHarmless({ field, wanted }: FieldDifference): boolean {
   return /^((token_)?policies|display_name)$/.test(field);
 }
 
-/** Describes how a step may prevent a login, or returns undefined if it cannot. */
+/** Describes how a plan step may prevent the caller from logging in, or returns undefined if it cannot. */
 export function findLoginLockoutReason(step: PlanStep, { mount, resources }: CallerLogin): string | undefined {
   if (step.kind === 'delete' && step.path === `sys/${mount}`) return 'removes the auth method that you log in with';
   // Also match paths below a resource, because AppRole has an endpoint for each field of a role.
@@ -59,7 +62,10 @@ export function findLoginLockoutReason(step: PlanStep, { mount, resources }: Cal
   return fields.length === 0 ? undefined : `may prevent your next login (${fields.join(', ')})`;
 }
 
-/** Returns true if the step deletes, renames or reassigns an alias that links one of the logins to an entity or group. */
+/**
+ * Returns true if the plan step deletes, renames or reassigns an alias that links one of the caller's logins to an
+ * entity or group.
+ */
 export function removesCallerAlias(step: PlanStep, owner: JsonObject, logins: readonly CallerLogin[]): boolean {
   const prefix = `identity/${'type' in owner ? 'group' : 'entity'}/name/`;
   const desired = getObjectField(getWrittenFields(step), 'aliases');

@@ -68,7 +68,7 @@ async function findLostAccess(caller: ApplyingCaller, steps: readonly PlanStep[]
   return loss && `the new policies of your user, role or group remove your access: your next login would lack ${loss}`;
 }
 
-/** Returns the capabilities on a path that `apply` needs to restore it. */
+/** Returns the caller's capabilities on a path, limited to those that `apply` would need to undo a change there. */
 function listCapabilities(acl: Acl, path: string): readonly string[] {
   const needed = new Set(['read', 'create', 'update', ...(path.startsWith('sys/auth/') ? ['sudo'] : [])]);
   return acl.capabilities(path).filter((name) => needed.has(name));

@@ -5,7 +5,10 @@ import { formatValue } from '../../output.ts';
 import { readIfExists } from '../kinds/resource-handler.ts';
 import type { PlanStep } from '../plan.ts';
 
-/** Reads a resource as it will be after the given steps. Returns undefined if it is absent or hidden from the caller. */
+/**
+ * Reads a resource as it will be after the given plan steps. Returns undefined if it does not exist or the caller may
+ * not read it.
+ */
 export type PlannedStateReader = (path: string, applied: readonly PlanStep[]) => Promise<JsonObject | undefined>;
 
 /** Creates a reader that requests each path once. It throws if the caller cannot read a resource that `plan` changes. */
