@@ -7,13 +7,13 @@ const policies = ['reader', 'admin'];
  * Names of the scenario variables that hold tokens. After every test action, the test checks which secrets each of
  * these tokens can read. Do not list limited-use tokens, because each check would consume a use.
  */
-export const tokenVariablesToProbe: readonly string[] = ['token', 'otherToken'];
+export const tokenNamesForAccessChecks: readonly string[] = ['token', 'otherToken'];
 
 /**
  * Read requests that show which secrets each token can access. They are sent to Lockstep and OpenBao after every test
  * action, and the results are compared.
  */
-export const accessProbes: readonly ApiRequest[] = tokenVariablesToProbe.flatMap((variable) =>
+export const accessProbes: readonly ApiRequest[] = tokenNamesForAccessChecks.flatMap((variable) =>
   policies.map((name) => get(`probe/${name}`, { token: `$${variable}`, isIndependent: true })),
 );
 

@@ -6,7 +6,7 @@ export const labelSelectorLengthMax = 8192;
  * Maximum lexemes (YAML tokens, including whitespace) in a label selector. Reporting each malformed lexeme takes about
  * 25 µs.
  */
-export const labelSelectorTokensMax = 2048;
+export const labelSelectorLexemesMax = 2048;
 /** Maximum nesting depth of a label selector. Valid selectors need at most 6 levels. */
 export const labelSelectorDepthMax = 16;
 /**

@@ -1,7 +1,7 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { Lexer, parse, Parser } from 'yaml';
-import { labelSelectorDepthMax, labelSelectorTokensMax } from './limits.ts';
+import { labelSelectorDepthMax, labelSelectorLexemesMax } from './limits.ts';
 
 export interface Labels {
   readonly [key: string]: unknown;
@@ -61,7 +61,7 @@ function isTooComplex(text: string): boolean {
   let count = 0;
   for (const token of new Lexer().lex(text)) {
     Array.from(parser.next(token));
-    if (++count > labelSelectorTokensMax || parser.stack.length > labelSelectorDepthMax) return true;
+    if (++count > labelSelectorLexemesMax || parser.stack.length > labelSelectorDepthMax) return true;
   }
   return false;
 }

@@ -1,5 +1,5 @@
 // Requests and values that several scenarios use.
-import { tokenVariablesToProbe } from '../probes.ts';
+import { tokenNamesForAccessChecks } from '../probes.ts';
 import { type ApiRequest, type Fields, get, type Operation, defineOperation, post } from '../scenario.ts';
 
 /** bcrypt hashes of the passwords `first` and `second`, at OpenBao's minimum cost, which keeps logins fast. */
@@ -71,7 +71,7 @@ export function defineTokenRenewalOperation(
   weight: number,
   options: Pick<ApiRequest, 'isIndependent'> = { isIndependent: true },
 ): Operation {
-  const requests = tokenVariablesToProbe.flatMap((variable) => [
+  const requests = tokenNamesForAccessChecks.flatMap((variable) => [
     post('auth/token/renew-self', {}, { token: `$${variable}`, ...options }),
     post('auth/token/renew', { token: `$${variable}`, increment: '3h' }, options),
     post('auth/token/renew-accessor', { accessor: `$${variable}Accessor` }, options),

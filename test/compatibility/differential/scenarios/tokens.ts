@@ -1,4 +1,4 @@
-import { tokenVariablesToProbe, policyResetRequests } from '../probes.ts';
+import { tokenNamesForAccessChecks, policyResetRequests } from '../probes.ts';
 import { type ApiRequest, get, defineOperation, post, remove, type Scenario } from '../scenario.ts';
 import {
   createDelegateTokenRequest,
@@ -41,10 +41,10 @@ export const tokensScenario: Scenario = {
         ),
     ),
     defineTokenRenewalOperation(3),
-    defineOperation('revoke', 1, [['revoke', 'revoke-orphan'], tokenVariablesToProbe], (path, variable) =>
+    defineOperation('revoke', 1, [['revoke', 'revoke-orphan'], tokenNamesForAccessChecks], (path, variable) =>
       post(`auth/token/${path}`, { token: `$${variable}` }),
     ),
-    defineOperation('revoke self', 1, [tokenVariablesToProbe], (variable) =>
+    defineOperation('revoke self', 1, [tokenNamesForAccessChecks], (variable) =>
       post('auth/token/revoke-self', {}, { token: `$${variable}` }),
     ),
     defineOperation('delete policy', 1, [['admin', 'Admin', 'reader']], (name) => remove(`sys/policies/acl/${name}`)),
@@ -81,7 +81,7 @@ export const tokenRolesScenario: Scenario = {
   name: 'token-roles',
   setup: [allowCreation, createDelegateTokenRequest, post(role, initialRole), createWithRole('token', ['admin'])],
   operations: [
-    defineOperation('create', 6, [tokenVariablesToProbe, samplePolicyLists], createWithRole),
+    defineOperation('create', 6, [tokenNamesForAccessChecks, samplePolicyLists], createWithRole),
     defineOperation(
       'restrict policies',
       2,

@@ -17,7 +17,7 @@ export interface CallerLogin {
  * Returns the auth methods through which the caller logs in. For a token from a login, this is the method that issued
  * it. For a child token, these are its entity's methods and its token role.
  */
-export function listCallerLogins(token: JsonObject, entity: JsonObject | undefined): readonly CallerLogin[] {
+export function listCallerLoginMethods(token: JsonObject, entity: JsonObject | undefined): readonly CallerLogin[] {
   const path = formatValue(token['path']);
   const [, role] = /^auth\/token\/create\/([^/]+)/.exec(path) ?? [];
   const [, mount] = /^(auth\/.+?)\/(?:login|oidc\/(?:callback|poll))(?:\/|$)/.exec(path) ?? [];

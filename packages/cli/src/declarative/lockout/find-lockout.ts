@@ -4,7 +4,7 @@ import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import type { PlanStep } from '../plan.ts';
 import { type ApplyingCaller, predictAclAfterApply } from './caller-acl.ts';
-import { findLoginLockoutReason, listCallerLogins } from './caller-login.ts';
+import { findLoginLockoutReason, listCallerLoginMethods } from './caller-login.ts';
 import { createPlannedStateReader, parseNames } from './planned-state.ts';
 
 const accessControlPath = /^(auth|identity|sys\/(auth|policy|policies\/acl))\//;
@@ -23,7 +23,7 @@ export async function findLockout(api: ApiClient, plan: readonly PlanStep[]): Pr
     if (parseNames(token['policies']).includes('root')) return undefined;
     const read = createPlannedStateReader(api, steps);
     const entityPath = await findEntityPath({ token, read }, steps);
-    const logins = listCallerLogins(token, entityPath === undefined ? undefined : await read(entityPath, []));
+    const logins = listCallerLoginMethods(token, entityPath === undefined ? undefined : await read(entityPath, []));
     return await findLostAccess({ token, entityPath, logins, read }, steps);
   } catch (error) {
     if (!(error instanceof LockstepError || (error instanceof CliError && error.status === 403))) throw error;
