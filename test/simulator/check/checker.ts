@@ -33,7 +33,8 @@ export interface InvariantCheckerOptions {
 
 /**
  * Checks Raft's safety properties (Ongaro's thesis, figure 3.2) and implementation invariants across all nodes,
- * incrementally after every event.
+ * incrementally after every event. Each check's name starts with the number of its invariant, as in `1 one leader in a
+ * term`.
  */
 export class InvariantChecker {
   readonly committed: CommittedHistory = new CommittedHistory();
