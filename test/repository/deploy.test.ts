@@ -126,12 +126,25 @@ describe('the chart', () => {
       extraEnvironmentVars: { ACCOUNT: 123_456_789_012 },
       extraSecretEnvironmentVars: [{ envName: 'KEY', secretName: '1', secretKey: '2' }],
     };
-    expect(render(context, { server }, 'StatefulSet').template.spec.containers[0].env.slice(-2)).toEqual([
-      { name: 'ACCOUNT', value: '123456789012' },
-      { name: 'KEY', valueFrom: { secretKeyRef: { name: '1', key: '2' } } },
-    ]);
+    expect(render(context, { server }, 'StatefulSet').template.spec.containers[0].env).toEqual(
+      expect.arrayContaining([
+        { name: 'ACCOUNT', value: '123456789012' },
+        { name: 'KEY', valueFrom: { secretKeyRef: { name: '1', key: '2' } } },
+      ]),
+    );
     const namespaces = run(context, `${template} -n 2024`).stdout.match(/(?<=namespace: )\S+/g);
     expect(new Set(namespaces)).toEqual(new Set(['"2024"']));
+  });
+
+  it("replaces the chart's own environment variables, because server-side apply rejects duplicates", (context) => {
+    const variables = {
+      extraEnvironmentVars: { LOCKSTEP_CACERT: '/ca.pem' },
+      extraSecretEnvironmentVars: [{ envName: 'HOME', secretName: 'settings', secretKey: 'home' }],
+    };
+    const values = JSON.stringify({ server: variables, snapshots: { enabled: true, ...variables } });
+    const { stdout } = run(context, `${template} -f -`, values);
+    expect(stdout.match(/(?<=LOCKSTEP_CACERT"?, value: )\S+/g)).toEqual(['"/ca.pem"', '"/ca.pem"']);
+    expect(stdout.match(/\bHOME\b/g)).toHaveLength(2);
   });
 
   it('accepts null for an empty list or map', (context) => {

@@ -40,13 +40,17 @@ imagePullSecrets:
   {{- end }}
 {{- end -}}
 {{- end -}}
-{{- /* The entries of `env` for .Values.server or .Values.snapshots. */ -}}
-{{- define "lockstep.extraEnv" -}}
-{{- range $name, $value := .extraEnvironmentVars }}
+{{- /* (list VALUES DEFAULTS): the entries of `env` for .Values.server or .Values.snapshots. Server-side apply rejects a repeated name. */ -}}
+{{- define "lockstep.env" -}}
+{{- $given := first . -}}
+{{- $variables := last . -}}
+{{- range $name, $value := $given.extraEnvironmentVars }}{{ $_ := set $variables $name $value }}{{ end -}}
+{{- range $given.extraSecretEnvironmentVars }}{{ $_ := unset $variables .envName }}{{ end -}}
+{{- range $name, $value := $variables }}
 {{- /* Helm reads numbers as floats, which `quote` alone would print with an exponent. */}}
 - { name: {{ $name | quote }}, value: {{ kindIs "float64" $value | ternary (toJson $value) $value | quote }} }
 {{- end }}
-{{- range .extraSecretEnvironmentVars }}
+{{- range $given.extraSecretEnvironmentVars }}
 - name: {{ .envName | quote }}
   valueFrom: { secretKeyRef: { name: {{ .secretName | quote }}, key: {{ .secretKey | quote }} } }
 {{- end }}

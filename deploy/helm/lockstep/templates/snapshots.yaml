@@ -64,12 +64,14 @@ spec:
                 - snapshot
               args: {{ concat (list (printf "-last=%d" (int $job.keep))) $job.extraArgs (list ($job.location | default "/snapshots")) | toJson }}
               env:
-                - { name: LOCKSTEP_ADDR, value: "https://{{ include "lockstep.serviceHost" . }}:{{ .Values.server.service.port }}" }
-                - { name: LOCKSTEP_CACERT, value: /run/login/ca.crt }
-                - { name: AUTH_PATH, value: {{ $job.authPath | quote }} }
-                - { name: ROLE, value: {{ $job.role | quote }} }
-                - { name: HOME, value: /tmp }
-                {{- include "lockstep.extraEnv" $job | nindent 16 }}
+                {{- $defaults := dict
+                  "AUTH_PATH" $job.authPath
+                  "HOME" "/tmp"
+                  "LOCKSTEP_ADDR" (printf "https://%s:%d" (include "lockstep.serviceHost" .) (int .Values.server.service.port))
+                  "LOCKSTEP_CACERT" "/run/login/ca.crt"
+                  "ROLE" $job.role
+                }}
+                {{- include "lockstep.env" (list $job $defaults) | trim | nindent 16 }}
               {{- include "lockstep.field" (list $ "securityContext" $security.container) | nindent 14 }}
               resources: {{- toYaml $job.resources | nindent 16 }}
               volumeMounts:

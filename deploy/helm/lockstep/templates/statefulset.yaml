@@ -50,13 +50,15 @@ spec:
             - { name: grpc, containerPort: 8202 }
             {{- include "lockstep.yaml" (list $ .Values.server.extraPorts) | nindent 12 }}
           env:
-            - { name: LOCKSTEP_ADDR, value: "https://127.0.0.1:8200" }
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: LOCKSTEP_TLS_SERVER_NAME, value: {{ include "lockstep.serviceHost" . }} }
-            - { name: LOCKSTEP_CACERT, value: {{ empty .Values.server.tlsSecretName | ternary "/var/lib/lockstep/identity/ca.pem" "/run/tls/ca.crt" }} }
-            # `lockstep login` saves its token here.
-            - { name: HOME, value: /tmp }
-            {{- include "lockstep.extraEnv" .Values.server | nindent 12 }}
+            {{- /* `lockstep login` saves its token in HOME. */}}
+            {{- $defaults := dict
+              "HOME" "/tmp"
+              "LOCKSTEP_ADDR" "https://127.0.0.1:8200"
+              "LOCKSTEP_CACERT" (empty .Values.server.tlsSecretName | ternary "/var/lib/lockstep/identity/ca.pem" "/run/tls/ca.crt")
+              "LOCKSTEP_TLS_SERVER_NAME" (include "lockstep.serviceHost" .)
+            }}
+            {{- include "lockstep.env" (list .Values.server $defaults) | trim | nindent 12 }}
           {{- include "lockstep.field" (list $ "securityContext" .Values.server.statefulSet.securityContext.container) | nindent 10 }}
           {{- if .Values.server.readinessProbe.enabled }}
           readinessProbe: {{- include "lockstep.probe" (list .Values.server.readinessProbe 474) | nindent 12 }}
