@@ -19,10 +19,10 @@ export interface VerifiedHashChain {
   readonly lost: number;
 }
 
-/** The newest line of a hash chain, as recorded in the cluster's state. */
+/** The last line of an audit log's hash chain, as recorded in the cluster's state. */
 export interface RecordedChainHead {
   readonly node: string;
-  /** Name of the node. Absent if the head was recorded before fact version 4. */
+  /** Name of the node. Absent from records written before fact version 4. */
   readonly node_name?: string;
   readonly device: string;
   readonly run: string;
@@ -40,8 +40,8 @@ export interface AuditTrailReport {
    */
   readonly of?: Pick<RecordedChainHead, 'node' | 'device'> | undefined;
   /**
-   * Timestamp of the first line, if the device is known to have written earlier lines. Retention or the loss of a disk
-   * explains their absence, so it is not a problem.
+   * Timestamp of the first line in the files, set if the device is known to have written earlier lines. The missing
+   * lines are not reported as a problem, because retention limits or a lost disk can remove them.
    */
   readonly startsAt?: string | undefined;
   /** The problems found, limited to the first `auditVerifyProblemsMax`. */
@@ -165,7 +165,7 @@ class Verifier {
 
   /**
    * Detects truncated audit files by comparing them with the latest line hashes that the cluster recorded. Returns the
-   * heads of the device that wrote the files, oldest first.
+   * recorded hashes of the device that wrote the files, oldest first.
    */
   #requireHeads(heads: readonly RecordedChainHead[]): readonly RecordedChainHead[] {
     const [found] = [...this.#runs.keys()].flatMap((run) => this.#headsByRun.get(run) ?? []);
@@ -223,8 +223,9 @@ class Verifier {
 }
 
 /**
- * Returns the heads of the device that wrote `member`, oldest first. A node that rejoins with a new data directory has a
- * new id but continues its audit log, so the result covers every node id that had the same name.
+ * Returns the recorded last line of each hash chain that was written by the same device as `member`, oldest first.
+ * Nodes are matched by name, because a node that rejoins with a new data directory gets a new id but continues its
+ * audit log.
  */
 function listDeviceHeads(heads: readonly RecordedChainHead[], member: RecordedChainHead): readonly RecordedChainHead[] {
   const names = new Map(

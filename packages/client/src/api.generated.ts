@@ -1815,7 +1815,7 @@ export interface PkiGenerateRootResponse {
   readonly warnings: readonly string[];
 }
 
-/** Settings of a PKI role. An empty list selects the default, unless `empty_fields` names it. */
+/** Settings of a PKI role. An empty list field gets its default value, unless the field is named in `empty_fields`. */
 export interface PkiPutRoleRequest {
   readonly mount?: string | undefined;
   readonly name: string;
@@ -2463,7 +2463,7 @@ export interface EventSubscribeRequest {
   readonly event_types: string;
   /** Only events at or below this path. */
   readonly path?: string | undefined;
-  /** A position to resume from. Without it the stream starts now. */
+  /** Stream position to resume after. If empty, only new events are streamed. */
   readonly after?: string | undefined;
 }
 
@@ -2926,7 +2926,7 @@ export interface TransitEncryptRequest {
   readonly mount?: string | undefined;
   /** Name of the key. */
   readonly name: string;
-  /** It may be empty. */
+  /** Data to encrypt, which may be empty. */
   readonly plaintext: Uint8Array | string;
   /** Key derivation context. A derived key requires it. */
   readonly context?: Uint8Array | string | undefined;
@@ -3170,8 +3170,8 @@ export interface TransitCreateKeyResponse {
   readonly supports_signing: boolean;
   readonly supports_derivation: boolean;
   /**
-   * The versions by number: the creation time in Unix seconds, or for an asymmetric key an object with public_key and
-   * creation_time.
+   * JSON object keyed by version number. Each value is the creation time in Unix seconds or, for an asymmetric key, an
+   * object with public_key and creation_time.
    */
   readonly keys: JsonObject;
   readonly warnings: readonly string[];
@@ -3207,8 +3207,8 @@ export interface TransitGetKeyResponse {
   readonly supports_signing: boolean;
   readonly supports_derivation: boolean;
   /**
-   * The versions by number: the creation time in Unix seconds, or for an asymmetric key an object with public_key and
-   * creation_time.
+   * JSON object keyed by version number. Each value is the creation time in Unix seconds or, for an asymmetric key, an
+   * object with public_key and creation_time.
    */
   readonly keys: JsonObject;
   readonly warnings: readonly string[];
@@ -3266,8 +3266,8 @@ export interface TransitConfigureKeyResponse {
   readonly supports_signing: boolean;
   readonly supports_derivation: boolean;
   /**
-   * The versions by number: the creation time in Unix seconds, or for an asymmetric key an object with public_key and
-   * creation_time.
+   * JSON object keyed by version number. Each value is the creation time in Unix seconds or, for an asymmetric key, an
+   * object with public_key and creation_time.
    */
   readonly keys: JsonObject;
   readonly warnings: readonly string[];
@@ -3301,8 +3301,8 @@ export interface TransitRotateKeyResponse {
   readonly supports_signing: boolean;
   readonly supports_derivation: boolean;
   /**
-   * The versions by number: the creation time in Unix seconds, or for an asymmetric key an object with public_key and
-   * creation_time.
+   * JSON object keyed by version number. Each value is the creation time in Unix seconds or, for an asymmetric key, an
+   * object with public_key and creation_time.
    */
   readonly keys: JsonObject;
   readonly warnings: readonly string[];

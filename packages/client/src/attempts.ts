@@ -75,7 +75,7 @@ export class RequestRetrier {
     requestOptions: RequestOptions,
     send: SendAttempt<Data>,
   ): Promise<Outcome<Data>> {
-    // A read with a key may create a lease, so it is retried and reported like a write.
+    // A read with an idempotency key may create a lease, so it is retried and reported like a write.
     const isRead =
       (operation === 'read' || operation === 'list' || operation === 'scan') &&
       requestOptions.idempotencyKey === undefined;
@@ -110,7 +110,8 @@ export class RequestRetrier {
           : remainingMs;
       last = await send({ address, timeoutMs, token, idempotencyKey, wrapSeconds, signal });
       if (last.kind === 'applied') return last;
-      // A node refuses a key for a credential that it does not store. Drop the key, unless the caller chose it.
+      // A node refuses an idempotency key if the request issues a credential that is not stored, such as a batch token.
+      // Retry without the key, unless the caller chose it.
       const isKeyOptional = requestOptions.idempotencyKey === undefined && unknownMessage === undefined;
       if (last.kind === 'refused' && last.field === 'idempotency-key' && isKeyOptional) {
         idempotencyKey = undefined;

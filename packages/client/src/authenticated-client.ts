@@ -80,7 +80,10 @@ class Session {
     this.#token = token;
   }
 
-  /** Sends a request with the session's token, unless `options` has one. Logs in again once if it is no longer valid. */
+  /**
+   * Sends a request with the session's token, unless `options` has one. If the session's token is no longer valid, logs
+   * in again and retries once.
+   */
   async withToken<Data>(options: CallOptions, send: (token: string) => Promise<Outcome<Data>>): Promise<Outcome<Data>> {
     if (options.token !== undefined) return await send(options.token);
     const token = await this.#getToken(options);
@@ -91,7 +94,9 @@ class Session {
     return typeof next === 'string' ? await send(next) : next;
   }
 
-  /** Streams events with the session's token. When that expires, logs in again and resumes from the last position. */
+  /**
+   * Streams events with the session's token. When the token expires, logs in again and resumes from the last position.
+   */
   async *subscribe(
     events: EventService,
     request: EventSubscribeRequest,
@@ -99,7 +104,7 @@ class Session {
   ): AsyncGenerator<EventSubscribeResponse> {
     if (options.token !== undefined) return yield* events.subscribe(request, options);
     let { after } = request;
-    // A second denial without any message in between is final.
+    // After a denial, log in again and resubscribe. Give up on a second denial if no message arrived in between.
     for (let denials = 0; ; denials++) {
       const token = await this.#getToken(options);
       if (options.signal?.aborted === true) return;
@@ -125,7 +130,8 @@ class Session {
   /** Discards the token and returns true if `outcome` is a denial because the token has expired or was revoked. */
   async #discardIfInvalid(token: string, outcome: Outcome<unknown>, { signal }: CallOptions): Promise<boolean> {
     if (!isDenied(outcome)) return false;
-    // A token that only lacks a permission can still look itself up.
+    // Look up the token to find out why it was denied. The lookup succeeds if the token is valid and only lacks a
+    // permission.
     if (!isDenied(await this.#client.request('read', 'auth/token/lookup-self', {}, { token, signal }))) return false;
     this.#token.invalidate(token);
     return true;

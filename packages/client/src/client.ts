@@ -41,7 +41,7 @@ export type ErrorCode =
   | 'unsupported-media-type'
   | 'too-large'
   | 'rate-limited'
-  /** The caller has seen a newer state than the cluster has. */
+  /** The cluster's state is older than a state that this caller has already seen. */
   | 'state-behind'
   | 'not-initialized'
   | 'sealed'
@@ -75,7 +75,7 @@ export interface UnknownOutcome {
   readonly message: string;
 }
 
-/** Options of a typed method. */
+/** Per-request options of the generated RPC methods, such as `client.kv.get`. */
 export interface CallOptions {
   /** Cancels the request. The outcome is then `refused` with the code `cancelled`, or `unknown` if a write was sent. */
   readonly signal?: AbortSignal | undefined;
@@ -87,8 +87,9 @@ export interface CallOptions {
    */
   readonly idempotencyKey?: string;
   /**
-   * Overrides the client's setting. `none` saves a round trip for credentials that are not stored, such as batch tokens
-   * and certificates of a `no_store` role: a node refuses a key for them, and the client then repeats the write without.
+   * Overrides the client's `idempotencyKeys` setting. Pass `none` when requesting a credential that is not stored, such
+   * as a batch token or a certificate of a `no_store` role. Otherwise the node refuses the idempotency key, and the
+   * client needs a second round trip to repeat the write without it.
    */
   readonly idempotencyKeys?: 'each-write' | 'none';
   /** Overrides the client's token. */

@@ -95,7 +95,7 @@ class GrpcTransport {
     const tls = loadTlsMaterial(options);
     const addresses = options.addresses.map((text) => parseAddress(text, defaultPort));
     this.#nodes = addresses.map((address) => ({ address: address.text, channel: openChannel(address, tls) }));
-    // Each subscription listens to this signal.
+    // Remove the listener limit, because every event subscription adds a listener to this signal.
     setMaxListeners(0, this.#closing.signal);
   }
 
@@ -161,7 +161,7 @@ class GrpcTransport {
   }
 }
 
-/** Returns the lease and the warnings of a response message, which every outcome reports in the same fields. */
+/** Extracts the lease and the warnings from a gRPC response message. */
 function decodeEnvelope(message: Message): Pick<AppliedOutcome, 'lease' | 'warnings'> {
   const { lease_id: id, lease_duration: seconds = 0, renewable, warnings } = message;
   const hasLease = typeof id === 'string' && id !== '';

@@ -27,7 +27,10 @@ export function compileCodec(name: string): MessageCodec {
   return { serialize: definition.serialize, deserialize: (bytes) => ({ ...definition.deserialize(bytes) }) };
 }
 
-/** Returns protobufjs's JSON descriptor of a message. As in protoc, a oneof gives an `optional` field its presence. */
+/**
+ * Returns protobufjs's JSON descriptor of a message. As in protoc, each `optional` field is put in its own oneof, so
+ * that an unset field can be distinguished from a zero value.
+ */
 function describeMessage(schema: MessageSchema): object {
   const fields = Object.entries(schema);
   const optional = fields.filter(([, [, , label]]) => label === 'optional');

@@ -1,7 +1,7 @@
 // The types of the tables in schema.generated.ts.
 
 export interface RpcSchema {
-  /** Names of the typed method, as in `client.kv.get`. */
+  /** Service and method names in the client's API, such as `kv` and `get` in `client.kv.get`. */
   readonly service: string;
   readonly method: string;
   /** A `read` has no side effects, so it is retried without an idempotency key. */

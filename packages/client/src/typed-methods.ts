@@ -5,7 +5,10 @@ import type { RpcSchema } from './schema.ts';
 
 export type UnaryMethod = (request?: object, options?: CallOptions) => Promise<Outcome<object>>;
 
-/** Builds the typed methods from one implementation per unary RPC, and one of the event subscription. */
+/**
+ * Builds the client's methods, such as `client.kv.get`, from the given implementations of unary RPCs and event
+ * subscriptions.
+ */
 export function buildTypedMethods(
   createMethod: (rpc: RpcSchema) => UnaryMethod,
   subscribe: EventService['subscribe'],
@@ -13,7 +16,7 @@ export function buildTypedMethods(
   const services: { [service: string]: { [method: string]: unknown } } = {};
   for (const rpc of rpcSchemas)
     (services[rpc.service] ??= {})[rpc.method] = rpc.kind === 'stream' ? subscribe : createMethod(rpc);
-  // `rpcSchemas` and `TypedMethods` are generated from the same RPCs.
+  // The cast is safe, because `rpcSchemas` and `TypedMethods` are generated from the same RPCs.
   return services as object as TypedMethods;
 }
 

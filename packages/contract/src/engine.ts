@@ -253,7 +253,10 @@ export interface Call {
   readonly supersedes: readonly (JsonObject | undefined)[] | undefined;
   /** The request's origin. Undefined for internal calls, such as lease expiry or scheduled work. */
   readonly from: CallOrigin | undefined;
-  /** Names the role or user of a login, for the record that operators see if it fails. Later calls add to earlier ones. */
+  /**
+   * Records the role or user that is logging in, so that operators can see it if the login fails. Later calls add to
+   * earlier ones.
+   */
   readonly noteLogin: (subject: LoginSubject) => void;
   /** The raw request body, for routes that accept non-JSON bodies. */
   readonly body: Uint8Array | undefined;

@@ -12,7 +12,7 @@ export const errorTable = {
   'not-found': { grpc: 'NOT_FOUND', http: 404, exit: 2, refused: true },
   'unsupported-operation': { grpc: 'UNIMPLEMENTED', http: 405, exit: 2, refused: true },
   'outcome-unknown': { grpc: 'UNKNOWN', http: 409, exit: 2, refused: false },
-  /** The client has already seen a newer state than the one that this cluster has. */
+  /** The cluster's state is older than a state that the client has already seen. */
   'state-behind': { grpc: 'FAILED_PRECONDITION', http: 412, exit: 2, refused: true },
   'too-large': { grpc: 'RESOURCE_EXHAUSTED', http: 413, exit: 2, refused: true },
   'unsupported-media-type': { grpc: 'INVALID_ARGUMENT', http: 415, exit: 2, refused: true },

@@ -1,8 +1,8 @@
 import { type ErrorCode, LockstepError } from './errors.ts';
 
 /**
- * The subject of a login, as passed to `Call.noteLogin`. Set a name only after finding it in the state, a directory or
- * a verified credential. An unknown name may be a password in the wrong field.
+ * The role and user of a login attempt, as passed to `Call.noteLogin`. Set a name only after finding it in the state, a
+ * directory or a verified credential, because an unknown name may be a password typed into the wrong field.
  */
 export interface LoginSubject {
   readonly role?: string | undefined;

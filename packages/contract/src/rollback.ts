@@ -12,7 +12,10 @@ export interface StateRollback {
    * Time of the rollback, in milliseconds since the Unix epoch. Every later request has this timestamp or a later one.
    */
   readonly timeMs: number;
-  /** Storage version at the time of the rollback. A value with a higher version was written after the rollback. */
+  /**
+   * The highest value version (see `ReadableState.version`) that predates the rollback. A value with a higher version
+   * was written afterwards.
+   */
   readonly version: number;
 }
 

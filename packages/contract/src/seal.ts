@@ -31,7 +31,10 @@ const codes: { readonly [fault in SealFault]: ErrorCode } = {
   'invalid-response': 'unavailable',
 };
 
-/** A failed seal operation, which left the cluster unchanged. The message names the seal and contains no secret. */
+/**
+ * A failed call to an auto-unseal provider, such as a KMS. The cluster is unchanged. The message names the seal and
+ * contains no secret.
+ */
 export class SealError extends LockstepError {
   readonly fault: SealFault;
 

@@ -6,7 +6,7 @@ const jwtSecretName = /^(?:code|device_code|user_code|state|nonce|client_nonce|a
 
 /** Further secret fields, by mount type. */
 const secretNameByType: ReadonlyMap<string, RegExp> = new Map([
-  // Plugins define their own connection settings, so the pattern is broad.
+  // The pattern for database mounts is broad, because plugins define their own connection settings.
   ['database', /password(?!_policy$|_authentication$)|secret|private|token|key$|^pem_|_json$|_url$/i],
   ['jwt', jwtSecretName],
   ['oidc', jwtSecretName],

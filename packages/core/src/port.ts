@@ -73,8 +73,8 @@ export interface Consensus {
    */
   readonly callLeaderHost: (request: Uint8Array, done: (outcome: ApplicationRequestOutcome) => void) => void;
   /**
-   * Like `callLeaderHost`, but for any other member. A sealed member refuses the request. Builds before fact version 4
-   * treat it as a forged message.
+   * Like `callLeaderHost`, but sends the request to any other member. A sealed member refuses it. A member whose
+   * software predates fact version 4 rejects it as forged.
    */
   readonly callMember: (request: MemberRequest, done: (outcome: ApplicationRequestOutcome) => void) => void;
   /**

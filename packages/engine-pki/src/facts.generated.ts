@@ -838,7 +838,7 @@ export const certificateCodec: wire.MessageCodec<Certificate> = wire.message({
 /** CRL configuration, stored at `config/crl`. */
 export interface CrlConfig {
   readonly expirySeconds: number;
-  /** Counts CRL changes that are not revocations. This counter makes the CRL number increase for those changes too. */
+  /** Number of CRL changes other than revocations. It makes the CRL number increase for those changes too. */
   readonly generation: number;
   readonly changedAtMs: number;
   readonly settings: CrlSettings | undefined;

@@ -116,7 +116,7 @@ export interface MountTuned {
   readonly isHidden: boolean;
   readonly requestHeaders: readonly string[];
   readonly responseHeaders: readonly string[];
-  /** Fields 15 and 16 require fact version 4. */
+  /** Request and response fields that the audit log does not hash. Fields 15 and 16 require fact version 4. */
   readonly auditRequestKeys: readonly string[];
   readonly auditResponseKeys: readonly string[];
 }

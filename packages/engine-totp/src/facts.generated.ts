@@ -95,10 +95,10 @@ export const usedCodesCodec: wire.MessageCodec<UsedCodes> = wire.message({
   counters: wire.repeatedUint(1),
 });
 
-/** The stored count of wrong codes since a key's last valid one. */
+/** State record of the number of wrong codes submitted for a key since its last valid code. */
 export interface Failures {
   readonly count: number;
-  /** No code is validated before this time, in milliseconds since the Unix epoch. */
+  /** Validation of codes is refused until this time, in milliseconds since the Unix epoch. */
   readonly lockedUntilMs: number;
 }
 export const failuresCodec: wire.MessageCodec<Failures> = wire.message({

@@ -125,7 +125,7 @@ const idleConnectionsMax = 256;
 const idleMsMax = 4_000;
 
 interface Connection {
-  /** Requests share a connection only if they have the same origin, source address and trust anchors. */
+  /** Pool key. Requests share a connection only if they have the same origin, source address and trusted CAs. */
   readonly key: string;
   readonly client: Client;
   readonly destroy: () => void;
@@ -133,8 +133,8 @@ interface Connection {
 }
 
 /**
- * Loads undici's `Client` on first use. The package's main module would block the event loop three times as long, and
- * would install its own dispatcher for the global `fetch`.
+ * Loads only undici's `Client`, on first use. Importing the whole package would block the event loop three times as
+ * long, and would replace the dispatcher of the global `fetch`.
  */
 function loadClient(): typeof Client {
   return requireClient('undici/lib/dispatcher/client.js');

@@ -11,7 +11,8 @@ export function parseIp(text: string): ipaddr.IPv4 | ipaddr.IPv6 | undefined {
   const version = isIP(text);
   if (version === 0 || text.includes('%')) return undefined;
   if (version === 4) return ipaddr.IPv4.parse(text);
-  // ipaddr.js would read ::1.2.3.4 as ::ffff:1.2.3.4. The URL parser rewrites the dotted part in hexadecimal.
+  // Convert an embedded IPv4 address to hexadecimal with the URL parser first. Otherwise ipaddr.js would read ::1.2.3.4
+  // as ::ffff:1.2.3.4.
   const address = ipaddr.IPv6.parse(text.includes('.') ? new URL(`http://[${text}]`).hostname.slice(1, -1) : text);
   return address.isIPv4MappedAddress() ? address.toIPv4Address() : address;
 }

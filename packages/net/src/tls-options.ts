@@ -52,8 +52,8 @@ function formatBlock(label: string, der: Buffer): string {
 const cachedContextsMax = 64;
 
 /**
- * An LRU cache of TLS client contexts. Parsing a large CA bundle blocks the event loop for tens of milliseconds, and an
- * unauthenticated login can open a new connection.
+ * An LRU cache of TLS client contexts. It is needed because parsing a large CA bundle blocks the event loop for tens of
+ * milliseconds, and any unauthenticated login can trigger an outbound connection.
  */
 export class SecureContextCache {
   readonly #contexts = new Map<string, SecureContext>();

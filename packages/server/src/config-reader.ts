@@ -9,7 +9,7 @@ import { z } from 'zod';
  * @throws {LockstepError} `invalid-input`, naming the file, the key and the rule. Values are not quoted, because they may be secret.
  */
 export function parseConfig<T>(schema: z.ZodType<T>, content: unknown, file: string): T {
-  // A schema runs once per process, so compiling it would only delay startup.
+  // Disable zod's schema compilation. Each schema is used once per process, so compiling it would only delay startup.
   const result = schema.safeParse(content, { jitless: true });
   if (result.success) return result.data;
   throw new LockstepError('invalid-input', `${resolve(file)}: ${formatIssues(result.error.issues, [])}`);

@@ -191,7 +191,10 @@ export const auditSearchPageSizeDefault = 50;
 export const queuedAuditSearchesMax = 8;
 /** Timeout for a search of audit files. Shorter than the request deadline. */
 export const auditSearchTimeoutMs = 20_000;
-/** Timeout for another node's page of an audit search. It leaves that node time to report its own timeout. */
+/**
+ * Timeout for another node's response to an audit search. It exceeds `auditSearchTimeoutMs`, so that the other node can
+ * report its own timeout.
+ */
 export const memberAuditSearchTimeoutMs = 22_000;
 /** Interval at which an audit search checks that the node it waits for is still reachable. */
 export const memberAuditSearchCheckIntervalMs = 500;
@@ -201,9 +204,14 @@ export const auditSearchPageCharsMax = 500_000;
 export const auditSearchTextLengthMax = 8_192;
 /** Interval between measurements of the free space on the audit volumes. */
 export const auditSpaceCheckIntervalMs = 10_000;
-/** An audit volume is low on space if it has less than this fraction free, and also less than the size below. */
+/**
+ * An audit volume is low on space if its free space is below both this fraction of its size and
+ * `auditSpaceWarnBytesMax`.
+ */
 export const auditSpaceWarnRatio = 0.2;
-/** Free space that is enough on an audit volume of any size: eight files of the default size. */
+/**
+ * An audit volume with this much free space is never reported as low. It fits eight audit files of the default size.
+ */
 export const auditSpaceWarnBytesMax: number = 2 * 1024 ** 3;
 
 /**
@@ -233,15 +241,30 @@ export const requestPathSegmentsMax = 64;
 export const recoveryHistoryEntriesMax = 16;
 /** Interval between the linearizable reads that confirm a node's readiness. */
 export const readinessCheckIntervalMs = 500;
-/** Time for which one confirmation counts. Covers an election, during which requests wait instead of failing. */
+/**
+ * How long a node stays ready after its last successful linearizable read. Long enough to cover an election, during
+ * which requests wait instead of failing.
+ */
 export const readinessGraceMs = 3_000;
-/** Maximum time that `sys/health` waits for a confirmation. Below the default probe timeout of Kubernetes, 1 s. */
+/**
+ * Maximum time that `sys/health` waits for the node to become ready. It is below Kubernetes' default probe timeout of 1
+ * s.
+ */
 export const readinessWaitMs = 500;
-/** Interval at which the leader rewrites the CA's ConfigMap. Bounds the delay after a change to either side. */
+/**
+ * Interval at which the leader rewrites the Kubernetes ConfigMap that publishes the CA certificate. The ConfigMap is
+ * out of date for at most this long.
+ */
 export const caPublishIntervalMs = 30_000;
-/** Interval at which a node checks whether it should write the CA's ConfigMap, and retries after a failure. */
+/**
+ * Interval at which a node checks whether to write the CA certificate to its Kubernetes ConfigMap. It is also the retry
+ * delay.
+ */
 export const caPublishRetryMs = 2_000;
-/** Timeout for writing the CA's ConfigMap. Shorter than the interval, so that writes do not overlap. */
+/**
+ * Timeout for writing the CA certificate to its Kubernetes ConfigMap. Shorter than `caPublishIntervalMs`, so that
+ * writes do not overlap.
+ */
 export const caPublishTimeoutMs = 10_000;
 /** Maximum number of configured names in a node's certificate, which is sent in every TLS handshake. */
 export const nodeCertificateNamesMax = 64;

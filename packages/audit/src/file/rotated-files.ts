@@ -81,7 +81,10 @@ export async function cleanUpRotatedFiles(
   }
 }
 
-/** `index` is the number of newer rotated files, and `totalBytes` is their size plus that of this file. */
+/**
+ * Returns the retention limit that a rotated file exceeds, if any. `index` is the number of newer rotated files, and
+ * `totalBytes` is their size plus that of this file.
+ */
 function findExceededLimit(
   { keepFiles = Infinity, keepMs, keepBytes = Infinity }: AuditRetentionRules,
   file: { readonly index: number; readonly totalBytes: number; readonly stamp: string },

@@ -15,8 +15,8 @@ export interface DatabaseCredentials {
 }
 
 /**
- * A driver's pool for one database account, and the work that uses it. Both drivers fail or abandon queued queries
- * when a pool ends, so `drain` first waits for that work.
+ * A connection pool for one database account. It tracks the work in flight so that `drain` can wait for it, because
+ * `pg` and `mysql2` fail or abandon queued queries when a pool is closed.
  */
 export class LeasedPool<Pool extends DatabasePool> {
   readonly #pool: Pool;
@@ -37,8 +37,9 @@ export class LeasedPool<Pool extends DatabasePool> {
       throw this.#redact(error);
     }
     if (!(this.#pool instanceof EventEmitter)) return;
-    // pg emits `error` on the pool for an idle connection, and on a checked-out connection itself. Either ends the
-    // process if there is no listener. The holder of a checked-out connection sees its next query fail.
+    // Listen for errors on both the pool and each connection, because an `error` event without a listener ends the
+    // process. pg emits it on the pool for an idle connection, and on the connection itself while that is in use. In
+    // the second case, the application's next query also fails.
     this.#pool.on('connect', (connection: EventEmitter) => connection.on('error', () => undefined));
     this.#pool.on('error', (error) => {
       if (!this.#isEnded) onIdleError(this.#redact(error));
@@ -75,7 +76,7 @@ export class LeasedPool<Pool extends DatabasePool> {
     const deadline = performance.now() + timeoutMs;
     const isDrained = await finishesWithin(timeoutMs, Promise.allSettled(this.#inFlight), signal);
     this.#isEnded = true;
-    // Ending fails only for broken connections, and revoking the lease closes any that remain.
+    // Ignore errors: `end` fails only for broken connections, and revoking the lease closes any that remain.
     const ended = this.#pool.end().catch(() => undefined);
     return isDrained && (await finishesWithin(deadline - performance.now(), ended, signal));
   }
@@ -89,7 +90,7 @@ export class LeasedPool<Pool extends DatabasePool> {
   }
 }
 
-/** SQLSTATEs of PostgreSQL, and error names of MySQL and MariaDB, that follow the revocation of an account. */
+/** Error codes that PostgreSQL (SQLSTATE), MySQL and MariaDB return after an account has been revoked. */
 const revokedAccountCodes: ReadonlySet<string> = new Set([
   '28000', // invalid_authorization_specification
   '28P01', // invalid_password
@@ -102,7 +103,7 @@ const revokedAccountCodes: ReadonlySet<string> = new Set([
 
 /** Returns true if a driver's error may mean that the account was revoked. */
 export function suggestsRevocation(error: unknown): boolean {
-  // ORMs wrap the driver's error.
+  // Check the cause too, because ORMs wrap the driver's error.
   return [error, error instanceof Error ? error.cause : undefined].some((one) =>
     revokedAccountCodes.has(getErrorCode(one)),
   );

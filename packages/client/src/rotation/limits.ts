@@ -19,7 +19,10 @@ export const trustRefreshesPerLifetimeMin = 10;
 export const drainTimeoutMsDefault = 30_000;
 /** Time limit for the first query with new credentials. pg has no connection timeout by default. */
 export const poolCheckTimeoutMs = 10_000;
-/** Delays between attempts of that query. A new account takes a moment to reach a read replica. */
+/**
+ * Delays between attempts of the first query with new credentials. A new account takes a moment to reach a read
+ * replica.
+ */
 export const poolCheckRetryDelaysMs: readonly number[] = [100, 400, 1_500];
 /** Delay before a lease is checked after the database rejected its account. Limits the checks to one a second. */
 export const leaseCheckDelayMs = 1_000;

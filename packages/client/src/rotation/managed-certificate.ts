@@ -91,7 +91,7 @@ export class ManagedCertificate {
   readonly #trustRefresh: RefreshLoop;
   #identity: Identity;
   #trustBundle: string;
-  /** Start of the read that last changed the bundle, on the `performance.now` clock. */
+  /** Start time of the request that last changed the trust bundle, on the `performance.now` clock. */
   #trustChangedMs = 0;
 
   constructor(source: CertificateSource, identity: Identity, trustBundle: string) {
@@ -166,12 +166,12 @@ export class ManagedCertificate {
   }
 
   async #renew(signal: AbortSignal): Promise<number> {
-    // A timer cannot wait for months, so it may fire early.
+    // Timer delays are capped, so the timer of a long-lived certificate may fire before its renewal is due.
     if (Date.now() < this.#identity.renewAtMs) return this.#identity.renewAtMs - Date.now();
     const next = await this.#source.issue({ signal });
     if (next.issuer !== this.#identity.issuer) {
       await this.#refreshTrust(signal);
-      // Peers reject a certificate from a new root until they have also read the trust bundle again.
+      // Wait before using a certificate from a new issuer. Peers may reject it until they refresh their trust bundles.
       const waitMs = Math.min(2 * this.#getTrustRefreshIntervalMs(), (this.#identity.expiresMs - Date.now()) / 2);
       await sleep(Math.max(0, waitMs), undefined, { signal, ref: false });
     }
@@ -183,7 +183,8 @@ export class ManagedCertificate {
   async #refreshTrust(signal: AbortSignal): Promise<number> {
     const startedMs = performance.now();
     const bundle = await this.#source.readTrustBundle({ signal });
-    // Both loops read the bundle. An earlier read must not overwrite the result of a later one.
+    // Certificate renewal and the periodic refresh both fetch the trust bundle. An earlier request must not overwrite
+    // the result of a later one.
     if (bundle !== this.#trustBundle && startedMs > this.#trustChangedMs) {
       this.#trustChangedMs = startedMs;
       this.#trustBundle = bundle;

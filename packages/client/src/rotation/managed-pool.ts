@@ -72,12 +72,15 @@ class PoolRotator<Pool extends DatabasePool> {
   readonly #client: LeaseClient;
   readonly #options: ManagedPoolOptions<Pool>;
   readonly #path: string;
-  /** Pending retirements of previous accounts. */
+  /** One promise for each replaced account whose pool is still closing or whose lease is still being revoked. */
   readonly #retirements = new Set<Promise<void>>();
   /** Aborts when `close` stops waiting for work in flight. */
   readonly #drainTimeout = new AbortController();
   readonly #wake = (): void => this.#renewal?.wake();
-  /** Key of the next request for credentials. A request that repeats a key revokes the lease of the earlier one. */
+  /**
+   * Idempotency key of the next request for credentials. If a request is repeated with the same key, the server revokes
+   * the lease that the earlier attempt created.
+   */
   #idempotencyKey = randomUUID();
   #current: Account<Pool> | undefined;
   #renewal: RefreshLoop | undefined;
@@ -147,14 +150,15 @@ class PoolRotator<Pool extends DatabasePool> {
     this.#current = account;
     account.tokenSignal?.addEventListener('abort', this.#wake);
     if (account.tokenSignal?.aborted === true) return 0;
-    // The TTL has been running while the pool connected.
+    // Subtract the time spent connecting, which counts against the lease's TTL.
     return pickRenewalDelayMs(account.ttlSeconds * 1_000 - 2 * (performance.now() - startedMs));
   }
 
   async #openAccount(): Promise<Account<Pool>> {
     const tokenSignal = this.#client.getTokenSignal?.();
     const outcome = await this.#client.request('read', this.#path, {}, { idempotencyKey: this.#idempotencyKey });
-    // After a failure the key is kept, because this or an earlier attempt may have created a lease.
+    // If the request failed, keep the idempotency key for the retry, so that the server revokes any lease that a failed
+    // attempt created.
     const { data, lease } = requireAppliedOutcome(outcome);
     this.#idempotencyKey = randomUUID();
     if (lease === undefined) throw new Error(`${this.#path} returned no lease; use a dynamic database role`);
@@ -174,7 +178,7 @@ class PoolRotator<Pool extends DatabasePool> {
     }
   }
 
-  /** Detects a revocation without waiting for the next renewal. */
+  /** Schedules an early lease check if a query error suggests that the database account was revoked. */
   #checkLeaseAfter(error: unknown): void {
     if (suggestsRevocation(error)) this.#renewal?.wake(leaseCheckDelayMs);
   }
@@ -191,14 +195,14 @@ class PoolRotator<Pool extends DatabasePool> {
   }
 
   async #retire({ pool, leaseId, ttlSeconds }: Account<Pool>): Promise<void> {
-    // The lease is no longer renewed, so it expires within one TTL.
+    // Wait at most one TTL for running queries. The lease is no longer renewed, so it has expired by then.
     if (!(await pool.drain(ttlSeconds * 1_000, this.#drainTimeout.signal)))
       reportError(this.#options, `drain a pool for ${this.#path}`, 'connections are still in use; revoking its lease');
     await this.#revokeLease(leaseId);
   }
 
   async #revokeLease(leaseId: string): Promise<void> {
-    // With the ID in the path, a policy can limit the service to the leases of its own role.
+    // Put the lease ID in the path, so that a policy can allow the service to revoke only the leases of its own role.
     const outcome = await this.#client.request('write', `sys/leases/revoke/${leaseId}`, { sync: true });
     if (outcome.kind !== 'applied')
       reportError(this.#options, `revoke a lease from ${this.#path}`, new RequestError(outcome));

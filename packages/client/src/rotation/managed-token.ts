@@ -36,7 +36,9 @@ export class ManagedToken {
   readonly #login: LoginConfig;
   readonly #schedule: ScheduleTimer | undefined;
   #current: Token | undefined;
-  /** Replaced tokens, with an upper bound of their expiry on the `performance.now` clock. */
+  /**
+   * Tokens that a later login has replaced, each with the latest time at which it can expire (`performance.now` clock).
+   */
   #previous: readonly { readonly id: string; readonly expiresMs: number }[] = [];
   #pendingLogin: Promise<string | FailedOutcome> | undefined;
   #renewal: RefreshLoop | undefined;
@@ -49,7 +51,10 @@ export class ManagedToken {
     this.#schedule = schedule;
   }
 
-  /** Aborts when the current token, or else the token of the next login, is replaced or found to be invalid. */
+  /**
+   * Aborts when the current token is replaced or found to be invalid. If there is no token yet, the signal applies to
+   * the token of the next login.
+   */
   get replacedSignal(): AbortSignal {
     return this.#replaced.signal;
   }
@@ -79,7 +84,7 @@ export class ManagedToken {
     await Promise.all(
       tokens.map(async ({ id }) => {
         const outcome = await this.#client.request('write', 'auth/token/revoke-self', {}, { token: id });
-        // An expired token is denied.
+        // Treat a denial as success, because it means that the token has already expired.
         if (outcome.kind === 'applied' || (outcome.kind === 'refused' && outcome.code === 'denied')) return;
         reportError(this.#login, 'revoke the token', new RequestError(outcome));
       }),

@@ -20,7 +20,7 @@ export interface BackgroundOptions {
 export type ScheduleTimer = (ms: number, work: () => void) => () => void;
 
 interface RefreshTask extends BackgroundOptions {
-  /** Completes the error message "cannot …". */
+  /** Description of the task for error messages, which have the form "cannot <action>". */
   readonly action: string;
   /** Returns the delay before the next run, in milliseconds. `signal` aborts when the loop stops. */
   readonly run: (signal: AbortSignal) => Promise<number>;
@@ -42,7 +42,10 @@ export class RefreshLoop {
     this.#cancelTimer = this.#setTimer(firstDelayMs);
   }
 
-  /** Runs the task early. Calls during the delay share one run. A run in progress does not count. */
+  /**
+   * Schedules an early run of the task after `delayMs`. Further calls during the delay have no effect. A run that is
+   * already in progress does not satisfy the request.
+   */
   wake(delayMs = 0): void {
     this.#cancelWakeTimer ??= this.#setTimer(delayMs);
   }
@@ -87,7 +90,7 @@ export class RefreshLoop {
       return delayMs;
     } catch (error) {
       if (!this.#stopped.signal.aborted) reportError(this.#task, this.#task.action, error);
-      // A subscription that fails after a long time starts a new series of failures.
+      // Reset the backoff if the task ran for a long time before it failed, as an event subscription does.
       const longestMs = performance.now() - startedMs > retryDelayMsMax ? retryDelayMsInitial : this.#retryDelayMs;
       this.#retryDelayMs = Math.min(longestMs * 2, retryDelayMsMax);
       return pickBetween(longestMs / 2, longestMs);
@@ -113,7 +116,7 @@ export function callGuarded(callback: () => unknown, onFailure: (error: unknown)
   new Promise((resolve) => resolve(callback())).catch(onFailure);
 }
 
-/** Renewals alone do not keep the process alive. */
+/** Starts a timer that does not keep the process alive, and returns a function that cancels it. */
 function scheduleUnreferenced(ms: number, work: () => void): () => void {
   const timer = setTimeout(work, ms).unref();
   return () => clearTimeout(timer);

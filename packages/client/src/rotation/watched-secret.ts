@@ -38,7 +38,10 @@ export async function watchSecret(client: SecretClient, options: WatchedSecretOp
   return new WatchedSecret(client, { ...options, mount }, data);
 }
 
-/** A secret that follows its changes. Create it with {@link watchSecret}. It keeps the process alive until it is closed. */
+/**
+ * A KV secret whose value is kept up to date. Create it with {@link watchSecret}. It keeps the process alive until it
+ * is closed.
+ */
 export class WatchedSecret {
   readonly #client: SecretClient;
   readonly #options: WatchedSecretOptions & { readonly mount: string };
@@ -89,7 +92,8 @@ export class WatchedSecret {
     const events = this.#client.event.subscribe({ event_types: 'kv-v2/*', path: this.#dataPath }, { signal });
     let isFirst = true;
     for await (const { event } of events) {
-      // The first message confirms the subscription. Reading after it finds any change that preceded it.
+      // Also read the secret after the first message, which confirms the subscription, to detect changes made before
+      // then.
       if (isFirst || event?.data_path === this.#dataPath) this.#reader.wake();
       isFirst = false;
     }

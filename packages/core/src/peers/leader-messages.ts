@@ -22,7 +22,10 @@ export type LeaderRequest =
   | { readonly kind: 'autopilot' }
   /** Carries an opaque request to the application layer on the leader. */
   | { readonly kind: 'host'; readonly data: Uint8Array }
-  /** Carries an opaque request to the application layer on the recipient, whatever its role. The response is `host`. */
+  /**
+   * Carries an opaque request to the application layer on any member, not only the leader. The response has the kind
+   * `host`.
+   */
   | { readonly kind: 'member'; readonly data: Uint8Array };
 
 export type LeaderResponse =

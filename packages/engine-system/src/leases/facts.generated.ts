@@ -72,7 +72,10 @@ export const leasesDeletedCodec: wire.MessageCodec<LeasesDeleted> = wire.message
 });
 
 export type LeaseFact =
-  /** A lease is recorded before its credential is created, so that no external credential exists without a lease. */
+  /**
+   * Creates a lease. It is recorded before its credential is created, so that no external credential exists without a
+   * lease.
+   */
   | ({ readonly type: 'leaseCreated' } & Lease)
   | ({ readonly type: 'leaseRenewed' } & LeaseRenewed)
   | ({ readonly type: 'leaseRevocationsStarted' } & LeaseRevocationsStarted)

@@ -33,7 +33,7 @@ export const gcpckms: AutoSealDefinition = defineSeal<GcpKmsSettings>({
     };
   },
   open: async (settings, { random, wallMs }) => {
-    // Report a missing package now, not at the first unseal.
+    // Load the optional package now, so that its absence is reported at startup instead of at the first unseal.
     if (settings.account.kind === 'key') await loadGoogleAuth();
     return createEnvelopeSeal(createGcpKmsService(settings, { wallMs }), random);
   },

@@ -90,7 +90,7 @@ export class NodeStateMachine implements StateMachine {
       const { bootstrap, restore, recovery } = decodeControlEntry(control);
       return bootstrap.length > 0 && restore === undefined && recovery === undefined;
     } catch {
-      // A peer may send malformed bytes.
+      // Treat a malformed entry, which a peer may have sent, as not initializing the cluster.
       return false;
     }
   };
@@ -102,7 +102,7 @@ export class NodeStateMachine implements StateMachine {
   readonly control = (entry: CommittedEntry): void => {
     if (entry.index <= this.#state.controlIndex) return;
     const { seal, restore, recovery } = decodeControlEntry(entry.data);
-    // Raft has already changed the membership for a forced recovery. `#applyRecovery` updates the state later.
+    // For a forced recovery, Raft has already changed the membership, and `#applyRecovery` updates the state later.
     if (recovery !== undefined) return this.#pendingWrites.committed(entry.index, entry.term);
     if (restore !== undefined) {
       // Start the snapshot restore, but do not mark its log entry as processed yet. If the node crashes during the

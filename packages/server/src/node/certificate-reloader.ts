@@ -57,8 +57,8 @@ export class CertificateReloader implements Disposable {
     this.#pending ??= this.#load()
       .catch((error: unknown) => (error instanceof Error ? error.message : String(error)))
       .then((problem) => {
-        // Report a problem only if two checks in a row see it, because the certificate and key are often replaced
-        // separately.
+        // Report a problem only if two consecutive polls find it, because the certificate and key files are often
+        // replaced one after the other.
         const isConfirmed = problem === undefined || problem === this.#lastProblem;
         this.#lastProblem = problem;
         this.#pending = undefined;

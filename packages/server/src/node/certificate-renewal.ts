@@ -43,11 +43,12 @@ async function renewIfDue({ config, sealController, stateCorruption, host, log, 
   const nowMs = wallMs();
   const missing = listMissingNames(certificatePem, config.certificateNames ?? []);
   if (missing.length === 0 && !isRenewalDue(current, issuer, nowMs)) return;
-  // Clients trust ca.pem, so no other CA may sign the certificate.
+  // Sign only with the CA whose certificate is in ca.pem, because that is the CA that clients trust.
   const ca = [readClusterCa(host.state(host.mounts.system)), createBootstrapCaReader(config)()].find(
     (candidate) => candidate !== undefined && Buffer.compare(candidate.certificate, issuer.der) === 0,
   );
-  // The key and names come from the disk. Without the signature check, write access to it would obtain any certificate.
+  // Renew only a certificate that the cluster CA signed. The new certificate copies the old one's key and names, so an
+  // attacker who can write to the disk could otherwise obtain a certificate for any name.
   if (ca === undefined || !isIssuedBy(current, issuer)) {
     const problem = ca === undefined ? 'the cluster has no key for ca.pem' : 'the cluster CA did not issue node.pem';
     log.error('certificate-renewal-failed', { reason: `${problem}; remove this node and add it again` });

@@ -58,7 +58,7 @@ export async function startListeners(
   closing.push(grpc.close);
   // On shutdown, before the listeners drain, limit how long requests may wait for Raft.
   opened.defer(() => pendingWrites.waits.shorten(shutdownRequestWaitMs));
-  // Monitors never finish by themselves, so end them before the listeners drain.
+  // End the `sys/monitor` log streams before the listeners drain, because those streams never finish by themselves.
   opened.defer(() => {
     for (const monitor of node.monitors) monitor.end('the node is stopping');
   });
@@ -69,7 +69,8 @@ export async function startListeners(
     await renewIfDue();
     await Promise.all(reloaders.map((reloader) => reloader.reload()));
   };
-  // A node that has just joined needs the replicated CA to add the configured names to its certificate.
+  // Renew and reload the certificates once the node has caught up. A newly joined node needs the replicated CA key to
+  // add its configured names to its certificate.
   opened.use(node.readiness.start(reloadCertificates));
   startCaPublisher(node, opened);
   return { http, grpc, reloadCertificates };

@@ -43,7 +43,8 @@ export async function handleMonitor(node: NodeContext, request: ApiRequest): Pro
   request.signal.addEventListener('abort', close, { once: true });
   const supervise = async (): Promise<void> => {
     while (!monitor.hasEnded) {
-      // A failure is tolerated until `logMonitorUnconfirmedMsMax` has passed.
+      // Confirm with a quorum that the state is current, so that a revoked token is noticed. The log stream survives
+      // failed confirmations for up to `logMonitorUnconfirmedMsMax`.
       const clusterMs = await node.host
         .confirmRead(performance.now() + logMonitorCheckIntervalMs)
         .catch(() => undefined);

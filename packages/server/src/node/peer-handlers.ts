@@ -7,7 +7,7 @@ export interface PeerRequestHandlers {
   readonly auditSearcher: NodeAuditSearcher;
 }
 
-/** Creates the handlers of other nodes' requests. They refuse requests until the node's services have started. */
+/** Creates the handlers for requests from other nodes. They refuse requests until this node's services have started. */
 export function createPeerRequestHandlers(log: RootLogger): PeerRequestHandlers {
   return {
     ceremonyHandler: new CeremonyRequestHandler((error) =>

@@ -10,8 +10,8 @@ import { getHealthCondition, type NodeContext } from './node-context.ts';
 import { createBootstrapCaReader } from './open-members.ts';
 
 /**
- * Keeps the CA certificate in the configured Kubernetes ConfigMap, until `opened` is disposed. Only a ready leader
- * writes, so a pod with the disk of a former cluster cannot replace the certificate.
+ * Keeps the CA certificate in the configured Kubernetes ConfigMap, until `opened` is disposed. Only a leader that has
+ * confirmed its quorum writes it, so a pod that starts with an old cluster's disk cannot replace the certificate.
  */
 export function startCaPublisher(node: NodeContext, opened: AsyncDisposableStack): void {
   const { config, log } = node;
@@ -68,7 +68,10 @@ async function publishCa(node: NodeContext, { name, caFile }: CaConfigMap, signa
     );
 }
 
-/** Prefers the replicated CA to `ca.pem`, because write access to one disk must not change which CA clients trust. */
+/**
+ * Returns the cluster CA's certificate. Prefers the replicated copy to `ca.pem`, so that an attacker who can write to
+ * one node's disk cannot change which CA clients trust.
+ */
 function getClusterCaCertificate({ host, config }: NodeContext): Uint8Array {
   const ca = readClusterCa(host.state(host.mounts.system)) ?? createBootstrapCaReader(config)();
   if (ca === undefined) throw new LockstepError('failed-precondition', 'the cluster has no CA; set ca_file');

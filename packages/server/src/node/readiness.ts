@@ -14,7 +14,9 @@ export class ReadinessMonitor implements Disposable {
   #timer: NodeJS.Timeout | undefined;
   #prepare: (() => Promise<void>) | undefined;
   #pending: Promise<void> | undefined;
-  /** Start of the last completed read. The state includes every write acknowledged before this time. */
+  /**
+   * Start time of the last successful linearizable read. The state includes every write acknowledged before this time.
+   */
   #confirmedMs = Number.NEGATIVE_INFINITY;
 
   constructor(host: Pick<Host, 'confirmRead'>, sealController: Pick<SealController, 'isSealed'>) {
@@ -26,7 +28,9 @@ export class ReadinessMonitor implements Disposable {
     return performance.now() - this.#confirmedMs < readinessGraceMs;
   }
 
-  /** Starts the periodic reads. `prepare` runs once, after the node has caught up and before it reports so. */
+  /**
+   * Starts the periodic reads. `prepare` runs once, after the node has caught up and before it is reported as ready.
+   */
   start(prepare: () => Promise<void>): this {
     this.#prepare = prepare;
     this.#timer = setInterval(() => void this.#confirm(), readinessCheckIntervalMs).unref();
@@ -51,7 +55,7 @@ export class ReadinessMonitor implements Disposable {
   async #confirm(): Promise<void> {
     if (this.#timer === undefined || this.#sealController.isSealed) return;
     this.#pending ??= this.#read()
-      // A failed read leaves the last confirmation to expire.
+      // Ignore a failed read. The node stops being ready if no read succeeds for `readinessGraceMs`.
       .catch(() => undefined)
       .finally(() => {
         this.#pending = undefined;

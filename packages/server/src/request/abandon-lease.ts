@@ -17,7 +17,7 @@ export async function revokeUndeliveredLease(host: Host, lease: Lease): Promise<
     try {
       return await recordAbandoned(host, lease, deadline);
     } catch (error) {
-      // A node that was paused may not know the leader yet.
+      // Retry until the deadline. If the process was paused, this node may not know the current leader yet.
       if (!(error instanceof LockstepError) || performance.now() > deadline) throw error;
       await setTimeout(leaseRevocationRetryDelayMs, undefined, { ref: false });
     }

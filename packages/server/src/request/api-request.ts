@@ -50,8 +50,8 @@ export interface ApiRequest {
    */
   readonly body?: AsyncIterable<Uint8Array>;
   /**
-   * The mount that a typed RPC addresses, with a trailing slash, and the kinds of engine that it is for. This stops the
-   * RPC's `mount` field from selecting a route of another engine.
+   * The mount path that a gRPC method addresses, with a trailing slash, and the engine kinds that the method supports.
+   * This stops a client from using the request's `mount` field to reach a route of another engine.
    */
   readonly expectedMount?: { readonly path: string; readonly kinds: readonly string[] };
   /** Whether the request arrived on a WebSocket upgrade or gRPC stream that can carry events. */

@@ -49,7 +49,8 @@ export function describeLoginFailure(
 function getReason(error: unknown, inputs: readonly unknown[]): string {
   if (error instanceof LoginFailedError) return error.reason;
   if (!(error instanceof LockstepError)) return 'internal error';
-  // A message may quote a field to the client that sent it, such as an unknown role name.
+  // Remove quoted request values, such as an unknown role name, from the error message. A mistyped value could be a
+  // password.
   const message = inputs.reduce<string>(
     (text, input) => (typeof input === 'string' ? text.replaceAll(`"${input}"`, '"…"') : text),
     error.message,
@@ -59,8 +60,8 @@ function getReason(error: unknown, inputs: readonly unknown[]): string {
 }
 
 /**
- * Logs a node's failed logins and keeps the latest in memory. Failures that name an existing role or user have their
- * own limits, so that a flood of random credentials cannot displace them.
+ * Logs a node's failed logins and keeps the latest in memory. Failures that name an existing role or user are limited
+ * separately, so that a flood of logins with random names cannot push them out.
  */
 export class LoginFailureLog {
   readonly #log: Logger;

@@ -257,7 +257,7 @@ function selectNonHmacKeys(
   part: 'request' | 'response' | 'list',
 ): NonHmacKeys | undefined {
   const keys = mount?.view.auditNonHmacKeys?.[part === 'request' ? 'request' : 'response'] ?? [];
-  // In KV version 1, the whole body is the secret.
+  // Always hash the data of a KV version 1 mount, except in list responses, because every field belongs to the secret.
   if (mount === undefined || keys.length === 0 || (mount.engine.kind === 'kv-v1' && part !== 'list')) return undefined;
   return { mountType: mount.engine.kind, keys };
 }

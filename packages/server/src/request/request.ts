@@ -86,7 +86,7 @@ export async function handleRequest(host: Host, request: ApiRequest, trace?: Req
       () => refusal,
       (cause: unknown) => host.toErrorResponse(cause, request),
     );
-    // Log after responding, so that the response time does not show whether the role or user exists.
+    // Log the failed login after responding, so that the response time does not reveal whether the role or user exists.
     if (login !== undefined) setImmediate(() => host.loginFailures.record(login));
     return response;
   }

@@ -48,7 +48,7 @@ export async function runEffectSteps(
   for (let step = 1; decision.effect !== undefined; step++) {
     if (step > stepsPerExternalOperationMax)
       throw new Error(`an effect of ${mount} has more than ${stepsPerExternalOperationMax} steps`);
-    // The process may have been paused past the deadline.
+    // Check the deadline before each step, because it may have passed while the process was paused.
     if (performance.now() > context.deadline)
       throw new LockstepError('deadline-exceeded', 'the request timed out; anything it created is being revoked');
     decision = await decision.effect(context.call);

@@ -1,7 +1,7 @@
 import type { LogFields, Logger } from './log.ts';
 import type { LogLevel } from './log-levels.ts';
 
-/** Levels of the events that `core` reports. All others are routine, and are logged at `info`. */
+/** Log levels of the consensus layer's events. Events that are not listed are routine, and are logged at `info`. */
 const levelsByEvent: ReadonlyMap<string, LogLevel> = new Map([
   ['disk-mismatch', 'error'],
   ['excluded', 'error'],
@@ -19,12 +19,16 @@ const levelsByEvent: ReadonlyMap<string, LogLevel> = new Map([
   ['peer-refused', 'warn'],
   ['refused-by-member', 'warn'],
   ['state-refetch', 'warn'],
-  // Nodes briefly have different keys during a forced restore.
+  // Only a warning, because nodes briefly have different keys during a forced restore and cannot verify each other's
+  // messages.
   ['unproven-refusal', 'warn'],
   ['unproven-request', 'warn'],
 ]);
 
-/** Logs an event of `core` at its level. The field `node` becomes `peer`, because `node` names the logging node. */
+/**
+ * Logs an event from the consensus layer. Its `node` field is renamed to `peer`, because in log lines `node` identifies
+ * the node that wrote the line.
+ */
 export function logConsensusEvent(log: Logger, event: string, { node: peer, ...fields }: LogFields): void {
   log[getLevel(event, fields)](event, { peer, ...fields });
 }

@@ -1,37 +1,56 @@
-/** Characters of recent log lines that a node keeps in memory for support bundles: several thousand lines. */
+/** Maximum characters of recent log lines that a node keeps in memory for support bundles: several thousand lines. */
 export const recentLogCharactersMax: number = 1024 * 1024;
 
-/** Interval between checks for a leader. */
+/** Interval at which a node checks whether it knows a leader, in order to log a loss of quorum. */
 export const quorumCheckIntervalMs = 1_000;
-/** Consecutive checks without a leader before quorum counts as lost. An election takes a few seconds at most. */
+/**
+ * Number of consecutive checks that must find no leader before a loss of quorum is logged. An election takes a few
+ * seconds at most.
+ */
 export const quorumLossChecks = 10;
-/** The same for a node that has not seen a leader since it started, because its peers may not be started yet. */
+/**
+ * Replaces `quorumLossChecks` until a node has seen its first leader. It is higher because the node's peers may still
+ * be starting.
+ */
 export const quorumLossChecksAtStart = 300;
-/** Checks between reminders that there is still no leader. */
+/**
+ * While the cluster has no leader, the warning is logged again after this many checks (see `quorumCheckIntervalMs`).
+ */
 export const quorumReminderChecks = 60;
 
-/** Requests logged per second at debug level. Any client can send requests, so their log lines need a limit. */
+/** Maximum number of requests logged per second at debug level, so that clients cannot flood the log. */
 export const requestsLoggedPerSecondMax = 100;
 
-/** Failed logins logged per minute, once for known roles and users and once for the rest. Any client can cause them. */
+/**
+ * Maximum number of failed logins logged per minute, so that clients cannot flood the log. Logins with a known role or
+ * user are counted separately from the rest.
+ */
 export const loginFailuresLoggedPerMinuteMax = 60;
-/** Failed logins kept in memory, for each of the same two groups. */
+/**
+ * Maximum number of failed logins kept in memory. Logins with a known role or user are counted separately from the
+ * rest.
+ */
 export const loginFailuresKeptMax = 500;
 /** Maximum length of the role, user and reason of a failed login. */
 export const loginFailureTextLengthMax = 256;
 
-/** Open `sys/monitor` streams per node. Each formats every line and has its own queue. */
+/** Maximum number of open `sys/monitor` log streams per node. Each stream formats every line and has its own queue. */
 export const logMonitorsMax = 16;
-/** Characters queued for a monitor that reads too slowly. Further lines are dropped and counted. */
+/**
+ * Maximum characters queued for a `sys/monitor` client that reads too slowly. Further lines are dropped and counted.
+ */
 export const logMonitorQueueCharactersMax: number = 256 * 1024;
-/** Interval between checks of a monitor's token. */
+/** Interval at which the token of a `sys/monitor` client is checked again. */
 export const logMonitorCheckIntervalMs = 1_000;
 /**
- * Time that a monitor continues while no quorum confirms its token. It is long enough to show `quorum-lost`, and bounds
- * the use of a revoked token on a partitioned node.
+ * How long a `sys/monitor` log stream stays open while the node cannot reach a quorum to check the client's token. This
+ * is long enough to deliver the `quorum-lost` log line, and limits the use of a revoked token on a partitioned node.
  */
 export const logMonitorUnconfirmedMsMax = 30_000;
-/** Silence after which a monitor receives an empty line. It is below the usual idle timeouts of load balancers. */
+/**
+ * Idle time after which a `sys/monitor` client is sent an empty line. It is below the usual idle timeouts of load
+ * balancers.
+ */
 export const logMonitorKeepAliveMs = 30_000;
-/** Time after which a monitor that does not read is closed. */
+/** Time after which a `sys/monitor` log stream is closed if its client has stopped reading. */
 export const logMonitorStallMsMax = 30_000;

@@ -1,7 +1,7 @@
 export const logFormats = ['json', 'standard'] as const;
 export type LogFormat = (typeof logFormats)[number];
 
-/** Parses a format in any case. Returns undefined for an unknown format. */
+/** Parses the name of a log format, ignoring case. Returns undefined for an unknown format. */
 export function parseLogFormat(text: string): LogFormat | undefined {
   return logFormats.find((format) => format === text.trim().toLowerCase());
 }
@@ -19,6 +19,7 @@ export function formatLogLine(jsonLine: string, format: LogFormat): string {
 
 function formatValue(value: unknown): string {
   if (typeof value === 'string' && /^[\w./:@,+-]+$/.test(value)) return value;
-  // JSON leaves C1 controls, line separators and bidirectional overrides unescaped.
+  // Also escape C1 control characters, line separators and bidirectional overrides, which `JSON.stringify` leaves as
+  // they are.
   return JSON.stringify(value).replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (text) => encodeURIComponent(text));
 }

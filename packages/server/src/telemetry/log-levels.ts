@@ -12,7 +12,9 @@ const levelAliases: ReadonlyMap<string, LogLevel> = new Map([
   ['err', 'error'],
 ]);
 
-/** Parses a level in any case, including Vault's aliases. Returns undefined for an unknown level. */
+/**
+ * Parses the name of a log level, ignoring case and accepting Vault's aliases. Returns undefined for an unknown level.
+ */
 export function parseLogLevel(text: string): LogLevel | undefined {
   const name = text.trim().toLowerCase();
   return logLevels.find((level) => level === name) ?? levelAliases.get(name);

@@ -32,7 +32,7 @@ export class LogMonitor {
     return this.#endReason !== undefined;
   }
 
-  /** Yields whole lines. The last line gives the reason why the monitor ended. */
+  /** Yields whole log lines. The last line gives the reason why the stream ended. */
   async *read(): AsyncGenerator<Uint8Array> {
     for (;;) {
       if (this.#queued === '' && !this.hasEnded)
@@ -50,7 +50,10 @@ export class LogMonitor {
     yield Buffer.from(this.#formatNotice('monitor-ended', { reason: this.#endReason }));
   }
 
-  /** Ends the monitor if its reader has lost access or stalled, and keeps an idle connection open. Call periodically. */
+  /**
+   * Ends the log stream if its client has lost access or stopped reading. Sends an empty line if the stream is idle.
+   * Call periodically.
+   */
   check(nowMs: number): void {
     this.#checkAccess();
     const silentMs = nowMs - this.#lastReadMs;

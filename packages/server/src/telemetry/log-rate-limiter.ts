@@ -14,8 +14,8 @@ export class LogRateLimiter {
   }
 
   /**
-   * Returns undefined if the event must not be logged. Otherwise returns fields to add to it, with the number of events
-   * suppressed since the previous line.
+   * Returns undefined if the event exceeds the rate limit and must not be logged. Otherwise returns extra fields for
+   * its log line, which give the number of events suppressed since the previous line.
    *
    * @param nowMs - Monotonic time.
    */

@@ -7,8 +7,8 @@ interface LogSubscriber {
 }
 
 /**
- * Keeps the latest log lines of level `info` and above, and passes new lines to subscribers. Neither depends on the
- * level of the node's output.
+ * Keeps the latest log lines of level `info` and above, and passes new lines to subscribers. Both work regardless of
+ * the node's configured log level.
  */
 export class LogTail {
   readonly #subscribers = new Set<LogSubscriber>();

@@ -17,11 +17,11 @@ export interface Logger {
   readonly warn: LogMethod;
   /** Logs a routine change, such as a new leader. */
   readonly info: LogMethod;
-  /** Logs single requests and background tasks. */
+  /** Logs details of individual requests and background tasks. */
   readonly debug: LogMethod;
   /** Logs periodic activity. */
   readonly trace: LogMethod;
-  /** Returns whether an event of this level would reach the output or a monitor. */
+  /** Returns whether an event of this level would reach the log output or a `sys/monitor` client. */
   readonly isEnabled: (level: LogLevel) => boolean;
   /** Returns the logger of a subsystem. */
   readonly named: (name: LoggerName) => Logger;
@@ -78,7 +78,9 @@ export function createLogger(options: {
   return { ...named('core'), levels, format, tail };
 }
 
-/** Errors that elections, restarts, restores and sealing cause. */
+/**
+ * Codes of the temporary errors that are expected during an election, restart or restore, or while the node is sealed.
+ */
 const transientCodes: ReadonlySet<ErrorCode> = new Set([
   'contended',
   'deadline-exceeded',

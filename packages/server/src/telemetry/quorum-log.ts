@@ -12,8 +12,8 @@ export interface QuorumStatus {
 }
 
 /**
- * Logs leader changes and the loss of quorum. It counts checks instead of time, so that a paused process does not
- * report a loss before it has read its peers' messages.
+ * Logs leader changes and the loss of quorum. It measures an outage in calls to `check` instead of elapsed time, so
+ * that a paused process does not report one before it has read its peers' messages.
  */
 export class QuorumLog {
   readonly #log: Logger;
@@ -24,7 +24,7 @@ export class QuorumLog {
     this.#log = log;
   }
 
-  /** Call every `quorumCheckIntervalMs`. */
+  /** Logs any change of leader or quorum. Call every `quorumCheckIntervalMs`. */
   check({ leader, term, voters, isParticipating }: QuorumStatus): void {
     if (leader !== undefined) {
       if (this.#checksWithoutLeader >= quorumLossChecks) this.#log.info('quorum-restored', { leader, term });

@@ -90,7 +90,8 @@ function readRotation(given: z.output<typeof rotationSettingsSchema>): AuditRota
       rejectConfigValue([], 'must have no other keys if enabled is false');
     return 'disabled';
   }
-  // The default size limit must not shorten a retention that the operator has configured.
+  // Apply the default size limit only if the operator has set no retention, because the limit could delete files
+  // earlier than configured.
   const hasRetention = given.keep_files !== undefined || given.keep_for !== undefined;
   const totalBytes = given.max_total_bytes ?? (hasRetention ? 0 : Math.max(auditFilesTotalBytesDefault, 2 * maxBytes));
   if (totalBytes !== 0 && totalBytes < 2 * maxBytes)
@@ -101,7 +102,7 @@ function readRotation(given: z.output<typeof rotationSettingsSchema>): AuditRota
     compress: given.compress ?? true,
     keepFiles: given.keep_files,
     keepMs: given.keep_for,
-    // Reserve room for the current file.
+    // The total size limit includes the current audit file, so subtract that file's maximum size.
     keepBytes: totalBytes === 0 ? undefined : totalBytes - maxBytes,
   };
 }

@@ -28,13 +28,13 @@ export type ClusterAuditSearch = (
 type Peers = Pick<Consensus, 'status' | 'callMember'>;
 
 interface Target extends Pick<Member, 'node' | 'name'> {
-  /** The member's own cursor. */
+  /** Pagination cursor within this member's audit log. Undefined for the first page. */
   readonly after: string | undefined;
 }
 
 /** Creates the function that searches the audit logs of all members over the peer connections. */
 export function createClusterAuditSearch(peers: Peers, local: Pick<NodeAuditSearcher, 'search'>): ClusterAuditSearch {
-  // One search at a time, so that searches leave room for other requests to peers.
+  // Run one audit search at a time, so that searches do not use up the limit on pending requests to peers.
   const queue = new AuditSearchQueue();
   return async (call, request) => {
     const targets = listTargets(peers.status().members, request);

@@ -17,8 +17,8 @@ export interface AuditChainHeadPublisherOptions {
 }
 
 /**
- * Records the hash chain head of each of this node's audit devices in the Raft log, so that `lockstep audit verify`
- * detects truncated or rewritten files. Records nothing while there are no new lines.
+ * Records the hash of each audit device's latest line in the Raft log, so that `lockstep audit verify` can detect
+ * truncated or rewritten files. Records nothing while there are no new lines.
  */
 export class AuditChainHeadPublisher {
   readonly #options: AuditChainHeadPublisherOptions;

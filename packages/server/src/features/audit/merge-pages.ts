@@ -2,15 +2,15 @@ import type { AuditActionsPage } from '@lockstep/audit/newest-actions';
 import type { AuditedAction } from '@lockstep/audit/query-trail';
 
 export interface MergedPage<Node> {
-  /** Newest first. Each node's actions keep the order of its log. */
+  /** Matching audited requests, newest first. Those of one node stay in the order of its log. */
   readonly actions: readonly { readonly node: Node; readonly action: AuditedAction }[];
-  /** The cursor of each node that may have more matches. */
+  /** The pagination cursor of each node that may have more matches. */
   readonly next: readonly { readonly node: Node; readonly cursor: string }[];
 }
 
 /**
- * Merges the nodes' pages by time, up to `limit` actions. Stops early at the point where a node's search stopped,
- * because that node's next page may have newer actions than the rest of the other pages.
+ * Merges the nodes' audit search results, newest first, up to `limit` results. The page ends early at the time where
+ * any node's search stopped, because that node may have more matches that belong before the remaining results.
  */
 export function mergeAuditPages<Node>(
   pages: readonly { readonly node: Node; readonly page: AuditActionsPage }[],

@@ -214,7 +214,7 @@ class DeviceOpener {
     const onDeleted = (file: DeletedAuditFile): void => {
       this.deletedFileCount++;
       log.warn('audit-file-deleted', { device: name, file: file.name, limit: file.limit });
-      // The trail reports its own write failures.
+      // Ignore the error here, because `AuditTrail` reports its own write failures.
       trail.record('response', formatDeletion(name, file)).catch(() => undefined);
     };
     const sink = await prepared.open({ wallMs, rotation, onFailure, onDeleted });
@@ -229,7 +229,7 @@ class DeviceOpener {
   }
 }
 
-/** Formats the audit line that records the deletion of a rotated file in the device's own hash chain. */
+/** Formats the audit line that records the deletion of a rotated audit file. The line is written to the same device. */
 function formatDeletion(device: string, { name, limit }: DeletedAuditFile): string {
   const path = `sys/audit/${device}/${name}`;
   const request = { id: randomUUID(), operation: 'delete', namespace: { id: 'root' }, path, data: { limit } };

@@ -12,9 +12,9 @@ import { AuditSearchQueue } from './search-queue.ts';
 
 /** A search of one node's audit log. Nodes exchange it as JSON. */
 export interface NodeSearchRequest {
-  /** Name of a file device, or undefined for the node's first. */
+  /** Name of the file audit device to search. If undefined, the node's first file device is searched. */
   readonly device: string | undefined;
-  /** The filters. `accessor` may be plain or hashed. */
+  /** Search filters. The token accessor may be given in plain text or as its HMAC. */
   readonly query: AuditSearch['query'];
 }
 

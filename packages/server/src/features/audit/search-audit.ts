@@ -27,7 +27,7 @@ export async function searchAudit({ path, query }: AuditSearch): Promise<AuditSe
   }
 }
 
-/** Truncates long paths and errors, and moves the actions that exceed the size limit to the next page. */
+/** Truncates long paths and errors, and moves the results that exceed the page's size limit to the next page. */
 function limitPageSize(page: AuditActionsPage): AuditActionsPage {
   const actions = page.actions.map((action) => ({
     ...action,

@@ -31,7 +31,10 @@ export class AuditSpaceMonitor {
     this.#options = options;
   }
 
-  /** The volume that is closest to its threshold, or undefined if the node writes no audit file. */
+  /**
+   * Free space on the audit volume that is closest to its warning threshold, or undefined if the node writes no audit
+   * file.
+   */
   get space(): AuditVolumeSpace | undefined {
     return this.#space;
   }
@@ -59,7 +62,7 @@ export class AuditSpaceMonitor {
   }
 
   async #measureVolume(directory: string): Promise<readonly AuditVolumeSpace[]> {
-    // The device reports a missing or failing directory when it writes.
+    // Skip a directory that cannot be measured. The audit device reports that error when it next writes.
     const measured = await (this.#options.statfs ?? statfs)(directory).catch(() => undefined);
     if (measured === undefined) return [];
     const { bsize, blocks, bavail } = measured;

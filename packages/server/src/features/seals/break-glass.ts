@@ -44,7 +44,7 @@ export async function handleBreakGlass(
   if (seal === undefined) throw new LockstepError('failed-precondition', `seal "${name}" is not active on this node`);
   const token = generateToken(randomBytes);
   try {
-    // Encrypt first, so that a failing seal leaves no token behind.
+    // Encrypt the token before storing it, so that no root token is created if the seal fails.
     const encrypted = await seal.wrap(token, buildSealContext(key), AbortSignal.timeout(unsealTimeoutMs));
     const settings = { token, displayName: 'break-glass', ttlSeconds: breakGlassTokenTtlSeconds };
     (await recordRootToken(host, nowMs, settings)).wipe();

@@ -162,7 +162,7 @@ interface ListenerContext {
 type SuccessResponse = Parameters<typeof toGenericCallResponse>[0];
 interface Method {
   readonly nameInvalidField: (reply: ErrorReply, message: GrpcMessage) => ErrorReply;
-  /** Whether the response has a field for a wrapping token, which would otherwise be lost. */
+  /** Whether the response message has a field for a wrapping token. Without one, a wrapped response would be lost. */
   readonly canWrap: boolean;
   readonly target: (message: GrpcMessage) => RouteRequest;
   readonly response: (result: SuccessResponse, requestId: string) => GrpcMessage;
@@ -249,7 +249,7 @@ async function serve(
   const abortController = new AbortController();
   let target: RouteRequest | undefined;
   let hasResponded = false;
-  // This event also fires when the deadline passes, and when the stream of a completed call closes.
+  // grpc-js also emits `cancelled` when the deadline passes, and when a call completes normally and its stream closes.
   call.once('cancelled', () => {
     if (!hasResponded) abortController.abort();
   });

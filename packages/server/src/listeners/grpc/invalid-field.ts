@@ -4,8 +4,9 @@ import { type GrpcMessage, jsonSuffix } from './grpc-request.ts';
 import { isSent } from './typed-request.ts';
 
 /**
- * Returns a function that makes a route's `invalid-input` error name a field of the request message. A route knows a
- * `_json` field without its suffix, and many routes report a missing field only in Vault's wording.
+ * Returns a function that sets the `field` of an `invalid-input` error to the name of a gRPC request field. It restores
+ * the `_json` suffix, which routes omit. If the error names no such field, it uses the first required field that was
+ * not sent.
  */
 export function createInvalidFieldMapper(input: DescMessage): (reply: ErrorReply, message: GrpcMessage) => ErrorReply {
   const required = input.fields.filter(isRequiredField);
@@ -18,10 +19,14 @@ export function createInvalidFieldMapper(input: DescMessage): (reply: ErrorReply
   };
 }
 
-/** Returns whether the comment of a field starts with "Required.". The field's message must not be a nested one. */
+/**
+ * Returns whether a field's comment in the .proto file starts with "Required.". Supports only fields of top-level
+ * messages.
+ */
 export function isRequiredField({ parent, proto }: DescField): boolean {
   const file = parent.file.proto;
-  // A location's path has the field numbers of FileDescriptorProto.message_type and DescriptorProto.field.
+  // Protobuf identifies a comment by a path of field numbers and indexes. Here 4 is FileDescriptorProto.message_type,
+  // and 2 is DescriptorProto.field.
   const wanted = [4, file.messageType.indexOf(parent.proto), 2, parent.proto.field.indexOf(proto)];
   const location = file.sourceCodeInfo?.location.find(
     ({ path }) => path.length === wanted.length && path.every((part, index) => part === wanted[index]),

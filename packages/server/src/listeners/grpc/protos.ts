@@ -12,7 +12,10 @@ export function readDescriptorSet(): Buffer {
   return readFileSync(join(protosFolder, 'api.binpb'));
 }
 
-/** Loads the API's descriptors. Those of proto-loader lack field presence, and other implementations reject them. */
+/**
+ * Loads the API's protobuf descriptors. The descriptors that proto-loader generates are not used, because they omit
+ * whether a field is `optional`, and other protobuf implementations reject them.
+ */
 export function loadDescriptors(): FileRegistry {
   return createFileRegistry(fromBinary(FileDescriptorSetSchema, readDescriptorSet()));
 }

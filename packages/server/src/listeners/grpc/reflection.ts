@@ -31,12 +31,12 @@ interface ReflectionContext {
 const fileDescriptorSet = message({ file: repeatedBytes(1) });
 
 /**
- * Adds server reflection (v1 and v1alpha). It needs no token, because the descriptors are the same in every cluster.
- * The library has no limits, and a request of a few bytes returns a whole file, so each stream passes a limiter.
+ * Adds gRPC server reflection (v1 and v1alpha). It needs no token, because the descriptors are the same in every
+ * cluster. The streams are rate-limited, because a request of a few bytes returns a whole file.
  */
 export function addReflectionService(server: Server, listener: ReflectionContext): void {
   const fileDescriptorProtos = fileDescriptorSet.decode(readDescriptorSet()).file.map((file) => Buffer.from(file));
-  // The library reads only `fileDescriptorProtos`.
+  // The other properties are placeholders, because the reflection library reads only `fileDescriptorProtos`.
   const api: PackageDefinition = {
     api: { format: 'Protocol Buffer 3 EnumDescriptorProto', type: {}, fileDescriptorProtos },
   };
@@ -81,11 +81,12 @@ class ReflectionLimiter {
       return reject(call, 'too many reflection streams are open');
     if (!this.#admitRequest()) return reject(call, 'too many reflection requests');
     this.#networks.set(call, network);
-    // This event also fires when the stream of a completed call closes.
+    // grpc-js also emits `cancelled` when a call completes normally and its stream closes.
     call.once('cancelled', () => this.#networks.delete(call));
     handler(call);
     let requestCount = 0;
-    // This listener runs after the library has responded, so it admits the next request.
+    // This listener runs after the reflection library has responded to a request, so it decides whether the stream may
+    // send another one.
     call.on('data', () => {
       requestCount += 1;
       if (requestCount >= reflectionRequestsPerStreamMax || !this.#admitRequest())

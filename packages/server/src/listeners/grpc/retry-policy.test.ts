@@ -21,7 +21,9 @@ let listeners: readonly GrpcListener[];
 let client: Client;
 /** The index of the listener that received each request. */
 let received: number[];
-/** The failure of the next request. `disconnect` closes the listener's connections before it responds. */
+/**
+ * The error with which the next request fails. `disconnect` closes the listener's connections instead of responding.
+ */
 let nextFailure: ErrorCode | 'disconnect' | undefined;
 
 async function handle(index: number): Promise<ApiResponse> {

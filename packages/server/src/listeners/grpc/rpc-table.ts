@@ -13,9 +13,12 @@ export interface RpcRoute {
   readonly operation: Operation;
   /** Path template. It is relative to `mount` if that is set. */
   readonly path: string;
-  /** Template of the mount's path, and the kinds of engine that the RPC is for. */
+  /** Template of the mount's path, and the engine kinds that this RPC may address. */
   readonly mount?: { readonly path: string; readonly kinds: readonly string[] };
-  /** A segment that a placeholder must not end with, because the path would then select another operation. */
+  /**
+   * A final path segment that is rejected, because the path would select another route. For example, a mount path must
+   * not end in `tune`.
+   */
   readonly reservedSegment?: string;
   /** The `_json` request field that holds the whole body. */
   readonly bodyField?: string;

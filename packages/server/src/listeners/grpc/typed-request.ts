@@ -29,7 +29,7 @@ export function createTypedRequestParser(route: RpcRoute, input: DescMessage): (
   };
 }
 
-/** Returns the fields that count as sent, with bytes in base64. */
+/** Returns the fields that the client set (see `isSent`), with bytes encoded as base64. */
 function collectSentFields(type: DescMessage, message: GrpcMessage): { [name: string]: unknown } {
   const sent: { [name: string]: unknown } = {};
   for (const field of type.fields) {
@@ -43,8 +43,8 @@ function collectSentFields(type: DescMessage, message: GrpcMessage): { [name: st
 }
 
 /**
- * Returns whether a decoded value counts as sent. A field without presence does not count if it has its default value:
- * only some encoders write it, and the ACL's parameter rules must not depend on the encoder.
+ * Returns whether the client set a field. A non-`optional` field with its default value counts as unset, because only
+ * some protobuf encoders write such a value, and policy checks must not depend on the encoder.
  */
 export function isSent(field: DescField, value: unknown): boolean {
   if (value === undefined) return false;
@@ -92,7 +92,10 @@ function parseBody(name: string, fields: GrpcMessage): RequestFields {
   return parseJsonField(name, fields[name]);
 }
 
-/** Rejects a value that would turn wrapping off, because the caller may pass the response on as if it were wrapped. */
+/**
+ * Rejects a wrapping TTL below one second. It would disable wrapping, and the caller might pass on the plain secret in
+ * the belief that it is wrapped.
+ */
 function validateWrapTtl(text: string): string {
   if (parseDuration('wrap_ttl', text) < 1) throw fieldError('wrap_ttl', 'must be at least 1s');
   return text;

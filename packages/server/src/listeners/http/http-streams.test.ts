@@ -103,7 +103,8 @@ test('lets an active upload exceed the request timeout', async () => {
   const { send, until } = connectRaw();
   const started = performance.now();
   send(`POST /v1/${path} HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nab`);
-  // Node checks for timeouts once a second. The 408 of a second request shows that the check has run.
+  // Node checks for timeouts once a second. Wait for a second, stalled request to get a 408, which shows that the check
+  // has run.
   const late = connectRaw();
   late.send('POST /v1/a HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nab');
   await late.until(/408/);

@@ -18,7 +18,7 @@ function resolveOwnerAcl(host: Host, webhook: Webhook): Acl | undefined {
   try {
     return resolvePermissions(host, webhook)?.acl;
   } catch (error) {
-    // The owner's policies exceed their size limit.
+    // Deny access if the policies of the client that configured the webhook exceed the ACL size limit.
     if (error instanceof LockstepError && error.code === 'denied') return undefined;
     throw error;
   }

@@ -27,7 +27,9 @@ type CarriedFact = SystemFact & { readonly type: 'memberIntentSet' | 'clusterCaC
 
 interface SavedRecords {
   readonly facts: readonly CarriedFact[];
-  /** The host's `restoredIndex` before the restore. */
+  /**
+   * Log index of the previous snapshot restore, or 0 if there was none. It changes once the new restore is installed.
+   */
   readonly restoredIndex: number;
 }
 
@@ -137,7 +139,10 @@ export class RestoreMembershipPreserver {
     this.#saved = undefined;
   }
 
-  /** Returns true if the state's value was written after the restore, for example because an operator promoted a member. */
+  /**
+   * Returns true if the data that this fact would restore was written again after the restore, for example because an
+   * operator promoted a member.
+   */
   #isSuperseded(fact: CarriedFact): boolean {
     const { host } = this.#options;
     const key = fact.type === 'memberIntentSet' ? desiredMemberRoleStorageKey(fact.node) : clusterCaStorageKey;

@@ -285,8 +285,8 @@ export class SnapshotRestorer {
   }
 
   /**
-   * Returns an offset for storage versions, so that writes after the restore get higher versions than any in the
-   * snapshot.
+   * Returns the offset that is added to a write's log index to get the written value's version. The offset gives writes
+   * after the restore higher versions than any value in the snapshot.
    */
   #versionOffset(saved: SavedSnapshot): number {
     const { state, consensus } = this.#deps;
