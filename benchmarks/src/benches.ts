@@ -49,13 +49,16 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
     usage: `  leases      time to revoke many leases at once, and the effect on other requests
     --leases 100000   number of leases, all owned by one token that is then revoked
     --concurrency 32  concurrent requests per node while the leases are issued
+    --idle            send no other requests during the revocation, to measure its cost alone
 `,
     options: ['leases', 'concurrency'],
+    flags: ['idle'],
     run: (args, report) =>
       benchLeases(
         {
           leases: args.count('leases', 100_000, 10_000_000),
           concurrency: args.count('concurrency', 32, 1_024),
+          isIdle: args.has('idle'),
         },
         report,
       ),

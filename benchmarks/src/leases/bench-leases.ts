@@ -3,6 +3,8 @@ import type { Client } from '@lockstep/client/client';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { requestOrThrow } from '@lockstep/test/faults/grants/request-or-throw';
 import { Histogram, roundToHundredths } from '@lockstep/test/support/histogram';
+import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
+import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { openNodeClient } from '@lockstep/test/support/pki-cluster';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
@@ -11,6 +13,8 @@ import { requireStringField } from '@lockstep/test/support/require-string-field'
 export interface LeaseBenchOptions {
   readonly leases: number;
   readonly concurrency: number;
+  /** Sends no other requests during the revocation, so that the costs are those of the revocation alone. */
+  readonly isIdle: boolean;
 }
 
 const pollIntervalMs = 250;
@@ -33,28 +37,13 @@ export async function benchLeases(options: LeaseBenchOptions, report: (line: str
       await issueLeases(clients, holder, options);
       const issued = await countLeases(root);
       report(`${issued} leases; revoking the token`);
-      const startedMs = performance.now();
-      const background = new BackgroundLoad(clients);
-      await requestOrThrow(root, ['write', 'auth/token/revoke', { token: holder }]);
-      const revokedMs = performance.now() - startedMs;
-      while ((await countLeases(root)) > 0) await pause(pollIntervalMs);
-      const goneMs = performance.now() - startedMs;
-      await background.stop();
-      return {
-        bench: 'leases',
-        ...options,
-        machine: describeMachine(),
-        leases_given: issued,
-        revoked_after_ms: Math.round(revokedMs),
-        gone_after_seconds: roundToHundredths(goneMs / 1_000),
-        gone_per_second: Math.round((issued * 1_000) / goneMs),
-        meanwhile: {
-          requests: background.latencies.count,
-          failed: background.failed,
-          p50_ms: roundToHundredths(background.latencies.quantile(0.5)),
-          p99_ms: roundToHundredths(background.latencies.quantile(0.99)),
-        },
-      };
+      const revocation = await measureRevocation(cluster, {
+        root,
+        holder,
+        issued,
+        probes: options.isIdle ? [] : clients,
+      });
+      return { bench: 'leases', ...options, machine: describeMachine(), leases_given: issued, ...revocation };
     } finally {
       for (const client of clients) client.close();
       await cluster.stop();
@@ -62,6 +51,53 @@ export async function benchLeases(options: LeaseBenchOptions, report: (line: str
   } finally {
     folder.remove();
   }
+}
+
+/** Revokes the token `holder` and waits until its leases are gone, while `probes` send other requests. */
+async function measureRevocation(
+  cluster: DevCluster,
+  options: {
+    readonly root: Client;
+    readonly holder: string;
+    readonly issued: number;
+    readonly probes: readonly Client[];
+  },
+): Promise<object> {
+  const { root, holder, issued } = options;
+  const before = await readCosts(cluster);
+  const startedMs = performance.now();
+  const background = new BackgroundLoad(options.probes);
+  await requestOrThrow(root, ['write', 'auth/token/revoke', { token: holder }]);
+  const revokedMs = performance.now() - startedMs;
+  while ((await countLeases(root)) > 0) await pause(pollIntervalMs);
+  const goneMs = performance.now() - startedMs;
+  await background.stop();
+  const after = await readCosts(cluster);
+  return {
+    revoked_after_ms: Math.round(revokedMs),
+    gone_after_seconds: roundToHundredths(goneMs / 1_000),
+    gone_per_second: Math.round((issued * 1_000) / goneMs),
+    all_nodes: {
+      cpu_microseconds_per_lease: Math.round(((after.cpuSeconds - before.cpuSeconds) * 1e6) / issued),
+      fsyncs: after.fsyncs - before.fsyncs,
+    },
+    meanwhile: {
+      requests: background.latencies.count,
+      failed: background.failed,
+      p50_ms: roundToHundredths(background.latencies.quantile(0.5)),
+      p99_ms: roundToHundredths(background.latencies.quantile(0.99)),
+    },
+  };
+}
+
+/** Returns the CPU time and the log's fsyncs so far, summed over all nodes. */
+async function readCosts(cluster: DevCluster): Promise<{ readonly cpuSeconds: number; readonly fsyncs: number }> {
+  let [cpuSeconds, fsyncs] = [0, 0];
+  for (const node of cluster.nodes) {
+    fsyncs += (await fetchNodeMetrics(cluster, node)).get('lockstep_log_syncs_total') ?? Number.NaN;
+    cpuSeconds += readCpuSeconds(node.process.pid ?? 0) ?? Number.NaN;
+  }
+  return { cpuSeconds, fsyncs };
 }
 
 /** Sets up the SSH engine and returns the token that will own the leases. */
