@@ -41,6 +41,7 @@ const calledByName: readonly string[] = [
   'hashPassword',
   'generateSigningKeyPair',
   'runCelProgram',
+  'runSigningTask',
   'searchAudit',
   'verifyPassword',
   'tomorrow',

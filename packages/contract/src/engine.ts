@@ -290,6 +290,8 @@ export interface Call {
      * tokens.
      */
     readonly isSlow?: boolean;
+    /** True if the work takes milliseconds. Short tasks have their own workers, so they never wait for longer tasks. */
+    readonly isShort?: boolean;
     /**
      * Runs the work in a separate process with memory and time limits. Use this for user-supplied programs. Exceeding a
      * limit throws `invalid-input`.

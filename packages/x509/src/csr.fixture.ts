@@ -72,7 +72,7 @@ export function buildCsrDer(parts: CsrParts): Buffer {
   ];
   const attributes = parts.attributes ?? (wanted.length === 0 ? [] : [buildExtensionRequest(wanted)]);
   const info = encode(sequence(integer(0), subject, parts.spki ?? key.publicKey.spki, tagExplicit(0, ...attributes)));
-  const signature = parts.signature ?? signBytes(info, { record, key: key.key }, algorithm);
+  const signature = parts.signature ?? signBytes(info, key, algorithm);
   return encode(sequence(info, parts.algorithm ?? algorithm.der, bitString(signature)));
 }
 

@@ -1,7 +1,6 @@
 // OCSP responder (RFC 6960): strictly parses requests and encodes responses.
 import { hash } from 'node:crypto';
 import {
-  bitString,
   type Der,
   encode,
   tagExplicit,
@@ -15,7 +14,6 @@ import { DerReader } from './der-reader.ts';
 import { ocspNonceBytesMax, ocspCertIdsMax } from './limits.ts';
 import * as oids from './oids.ts';
 import type { ParsedCertificate } from './parse-certificate.ts';
-import { type SignatureAlgorithm, type SigningKey, signBytes } from './sign-der.ts';
 
 /** An OCSP CertID: hashes of the issuer's name and key, and the certificate's serial number. */
 export interface CertificateId {
@@ -110,8 +108,8 @@ export interface OcspContent {
   readonly nonce: Uint8Array | undefined;
 }
 
-/** Encodes a successful OCSP response, signed directly by the issuer. */
-export function writeOcspResponse(content: OcspContent, key: SigningKey, algorithm: SignatureAlgorithm): Buffer {
+/** Returns the ResponseData that the issuer signs (RFC 6960 §4.2.1). */
+export function buildOcspResponseData(content: OcspContent): Der {
   const { responder, nowMs, untilMs, nonce } = content;
   const byKey = tagExplicit(2, octetString(hash('sha1', responder.publicKey.raw, 'buffer')));
   const responses = content.responses.map(({ certId, status }) =>
@@ -122,16 +120,16 @@ export function writeOcspResponse(content: OcspContent, key: SigningKey, algorit
       ...(untilMs === undefined ? [] : [tagExplicit(0, encodeGeneralizedTime(untilMs))]),
     ),
   );
-  const toBeSigned = encode(
-    sequence(
-      byKey,
-      encodeGeneralizedTime(nowMs),
-      sequence(...responses),
-      ...(nonce === undefined ? [] : [tagExplicit(1, sequence(nonce))]),
-    ),
+  return sequence(
+    byKey,
+    encodeGeneralizedTime(nowMs),
+    sequence(...responses),
+    ...(nonce === undefined ? [] : [tagExplicit(1, sequence(nonce))]),
   );
-  const signature = bitString(signBytes(toBeSigned, key, algorithm));
-  const basic = encode(sequence(toBeSigned, algorithm.der, signature));
+}
+
+/** Encodes a successful OCSP response. `basic` is the result of signing `buildOcspResponseData` with `signDer`. */
+export function writeOcspResponse(basic: Uint8Array): Buffer {
   return encode(sequence(enumerated(0), tagExplicit(0, sequence(oids.ocspBasic, octetString(basic)))));
 }
 

@@ -149,7 +149,11 @@ export function signDer(toBeSigned: Der, key: SigningKey, algorithm: SignatureAl
   return encode(sequence(bytes, algorithm.der, bitString(signBytes(bytes, key, algorithm))));
 }
 
-export function signBytes(bytes: Uint8Array, { key }: SigningKey, { hash, isPss }: SignatureAlgorithm): Buffer {
+export function signBytes(
+  bytes: Uint8Array,
+  { key }: Pick<SigningKey, 'key'>,
+  { hash, isPss }: Pick<SignatureAlgorithm, 'hash' | 'isPss'>,
+): Buffer {
   return sign(hash, bytes, isPss ? { key, ...pssPadding } : key);
 }
 

@@ -17,7 +17,12 @@ const versionThree = encode(tagExplicit(0, integer(2)));
 
 /** Signs a certificate and returns its DER. */
 export function writeCertificate(content: CertificateContent, key: SigningKey, algorithm: SignatureAlgorithm): Buffer {
-  const toBeSigned = sequence(
+  return signDer(buildTbsCertificate(content, algorithm), key, algorithm);
+}
+
+/** Returns the signed part of a certificate (RFC 5280 §4.1.2). */
+export function buildTbsCertificate(content: CertificateContent, algorithm: SignatureAlgorithm): Der {
+  return sequence(
     versionThree,
     integerFromBytes(content.serial),
     algorithm.der,
@@ -27,5 +32,4 @@ export function writeCertificate(content: CertificateContent, key: SigningKey, a
     content.spki,
     tagExplicit(3, sequence(...content.extensions)),
   );
-  return signDer(toBeSigned, key, algorithm);
 }

@@ -1,9 +1,13 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { TimeMs } from '@lockstep/contract/ids';
 import { afterAll, assert, expect, test } from 'vitest';
-import { requestDeadlineMs, slowWorkerTaskQueueMax } from '@lockstep/server/limits';
+import { requestDeadlineMs, slowWorkerTaskQueueMax, workerThreadsMax } from '@lockstep/server/limits';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { WorkerPool } from '@lockstep/server/request/offload';
 import { resolveMount } from '@lockstep/server/request/resolve-mount';
+import { integer, sequence } from '@lockstep/x509/der';
+import { loadSigningKey, selectSignatureAlgorithm, signDer } from '@lockstep/x509/sign-der';
+import { signDerOffloaded } from '@lockstep/x509/sign-offloaded';
 
 const offload = new WorkerPool();
 afterAll(() => offload.close());
@@ -20,6 +24,23 @@ test('slow tasks leave a worker for other work', async () => {
   Atomics.store(gate, 0, 1);
   Atomics.notify(gate, 0);
   await Promise.all(slow);
+});
+
+test('an RSA key signs in a worker thread while long tasks occupy the other workers', async () => {
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+  const key = loadSigningKey({ type: 'rsa', bits: 2048, pkcs8: privateKey.export({ type: 'pkcs8', format: 'der' }) });
+  const [body, algorithm] = [sequence(integer(1)), selectSignatureAlgorithm(key.record)];
+  const gate = closedGate();
+  const long = Array.from({ length: workerThreadsMax }, () => offload.run({ ...quick, argument: gate }));
+  const signed = Array.from({ length: workerThreadsMax + 1 }, () =>
+    signDerOffloaded({ offload: (work) => offload.run(work) }, body, key, algorithm),
+  );
+  expect(offload.waitingCount).toBe(1);
+  // PKCS #1 v1.5 signatures are deterministic.
+  for (const der of await Promise.all(signed)) expect(der).toEqual(signDer(body, key, algorithm));
+  Atomics.store(gate, 0, 1);
+  Atomics.notify(gate, 0);
+  await Promise.all(long);
 });
 
 test('a client that fills the slow queue is refused, and another client gets its turn', async () => {

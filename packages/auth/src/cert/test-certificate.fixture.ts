@@ -7,12 +7,17 @@ import {
   buildUrlExtensions,
   buildSubjectKeyIdentifier,
 } from '@lockstep/x509/extensions';
-import { type OcspSingleResponse, readOcspRequest, writeOcspResponse } from '@lockstep/x509/ocsp';
+import {
+  buildOcspResponseData,
+  type OcspSingleResponse,
+  readOcspRequest,
+  writeOcspResponse,
+} from '@lockstep/x509/ocsp';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem } from '@lockstep/x509/pem';
 import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { generateSerial } from '@lockstep/x509/serials';
-import { selectSignatureAlgorithm, loadSigningKey } from '@lockstep/x509/sign-der';
+import { selectSignatureAlgorithm, loadSigningKey, signDer } from '@lockstep/x509/sign-der';
 import { buildSubjectName } from '@lockstep/x509/subject';
 import { generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
@@ -81,7 +86,9 @@ export class TestCertificate {
       untilMs: hasNextUpdate ? this.#nowMs + dayMs : undefined,
       nonce,
     };
-    return writeOcspResponse(content, this.#key, selectSignatureAlgorithm(this.#key.record));
+    return writeOcspResponse(
+      signDer(buildOcspResponseData(content), this.#key, selectSignatureAlgorithm(this.#key.record)),
+    );
   }
 
   get signer(): ReturnType<typeof loadSigningKey> {

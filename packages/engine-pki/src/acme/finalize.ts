@@ -23,11 +23,11 @@ export interface OrderPathParams {
   readonly order_id: string;
 }
 
-export function finalizeOrder(
+export async function finalizeOrder(
   request: AcmeRequest,
   account: StoredAcmeAccount,
   { order_id: id }: OrderPathParams,
-): AcmeResponse {
+): Promise<AcmeResponse> {
   const { call, directory, payload = {} } = request;
   const current = requireOrder(request, account, id);
   const { order, status } = current;
@@ -37,7 +37,7 @@ export function finalizeOrder(
     throw new AcmeProblem('orderNotReady', `the order is ${status}: not all identifiers are validated`);
   const csr = parseCsr(payload['csr']);
   checkCsrNames(csr, order.identifiers);
-  const decision = issueForOrder(request, current, csr);
+  const decision = await issueForOrder(request, current, csr);
   const fact = decision.facts?.find((each) => each.type === 'certificateIssued');
   if (fact === undefined) throw new Error('invariant broken: an ACME certificate must be stored');
   const done = { ...order, serial: fact.serial, deleteAtMs: call.now + finalizedOrderRetentionMs };
@@ -83,7 +83,7 @@ function issueForOrder(
   { call, directory }: AcmeRequest,
   { order }: OrderWithStatus,
   csr: VerifiedCsr,
-): Decision<PkiFact> {
+): Promise<Decision<PkiFact>> {
   const { role, issuerRef } = directory;
   const { role: rules } = role.profile;
   const type = csr.publicKey.type;

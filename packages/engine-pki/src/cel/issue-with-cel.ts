@@ -46,7 +46,7 @@ export async function issueWithCelRole(call: Call, values: CelIssueValues): Prom
     call,
     resolveKeySpec(parseKeyType(output.key_type ?? ''), Number(output.key_bits ?? 0)),
   );
-  const decision = issueFromOutput(call, values, output, { publicKey: key.publicKey, key });
+  const decision = await issueFromOutput(call, values, output, { publicKey: key.publicKey, key });
   return { ...decision, facts: [...revokeSupersededCertificates(call), ...(decision.facts ?? [])] };
 }
 
@@ -54,7 +54,7 @@ export async function signWithCelRole(call: Call, values: CelIssueValues): Promi
   const text = values.request['csr'];
   const csr = verifyCsr(typeof text === 'string' ? text : '');
   const output = await evaluateRole(call, values, csr);
-  return issueFromOutput(call, values, output, { publicKey: csr.publicKey, key: undefined });
+  return await issueFromOutput(call, values, output, { publicKey: csr.publicKey, key: undefined });
 }
 
 async function evaluateRole(
@@ -85,7 +85,7 @@ function issueFromOutput(
   values: CelIssueValues,
   output: ValidationOutput,
   { publicKey, key }: Pick<LeafRequest, 'publicKey' | 'key'>,
-): Decision<PkiFact> {
+): Promise<Decision<PkiFact>> {
   const { role, times, ...request } = toLeafRequest(output);
   checkKeyAgainstRole(publicKey, role);
   const found = {

@@ -49,7 +49,7 @@ export async function issueCertificate(call: Call, values: IssueParams): Promise
     keyStore: values.pkcs12_password === '' ? undefined : { password: values.pkcs12_password, salt: call.random(16) },
     warnings,
   };
-  const decision = decideLeafIssuance(call, role, values, request);
+  const decision = await decideLeafIssuance(call, role, values, request);
   return { ...decision, facts: [...revokeSupersededCertificates(call), ...(decision.facts ?? [])] };
 }
 
@@ -100,12 +100,12 @@ type LeafOptions = ValidityParams & OutputFormatParams & IssuerPathParams;
  * Validates a request against its role and signs the certificate. Returns the facts to record and the reply. Shared by
  * `issue` and `sign`.
  */
-export function decideLeafIssuance(
+export async function decideLeafIssuance(
   call: Call,
   found: ResolvedRole,
   values: LeafOptions,
   request: LeafRequest,
-): Decision<PkiFact> {
+): Promise<Decision<PkiFact>> {
   const { profile } = found;
   const { role } = profile;
   const signer = requireSigningIssuer(call.state, values.issuer_ref ?? role.issuer_ref);
@@ -119,7 +119,7 @@ export function decideLeafIssuance(
     }),
   );
   const serialBytes = generateSerial(call.random);
-  const certificate = signLeafCertificate({
+  const certificate = await signLeafCertificate(call, {
     issuer,
     signingKey: getIssuerSigningKey(call.state, issuer),
     profile,

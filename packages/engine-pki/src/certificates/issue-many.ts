@@ -56,7 +56,7 @@ const pickIssuerRef = ({ issuer_ref }: IssuerPathParams): IssuerPathParams =>
 async function runBatch<S extends Fields>(
   { requests, role }: BatchIssuanceParams,
   specs: S,
-  decide: (fields: FieldValues<S>) => Decision<PkiFact> | Promise<Decision<PkiFact>>,
+  decide: (fields: FieldValues<S>) => Promise<Decision<PkiFact>>,
 ): Promise<Decision<PkiFact>> {
   const results: JsonObject[] = [];
   const facts: PkiFact[] = [];

@@ -1,11 +1,13 @@
 // Builds a leaf certificate from validated inputs, without reading state. Parts that depend only on the role or issuer
 // are pre-encoded.
+import type { Call } from '@lockstep/contract/engine';
 import type { Der } from '@lockstep/x509/der';
 import { buildSubjectAltName, buildSubjectKeyIdentifier } from '@lockstep/x509/extensions';
 import { countAlternativeNames } from '@lockstep/x509/general-names';
 import { computeKeyIdentifier, type PublicKey } from '@lockstep/x509/public-key';
 import { type SigningKey, selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
-import { writeCertificate } from '@lockstep/x509/write-certificate';
+import { signDerOffloaded } from '@lockstep/x509/sign-offloaded';
+import { buildTbsCertificate } from '@lockstep/x509/write-certificate';
 import { buildSubjectName, isEmptyName } from '@lockstep/x509/subject';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 import type { ValidatedNames } from '../roles/name-rules.ts';
@@ -27,7 +29,7 @@ export interface LeafParams {
 }
 
 /** Signs one leaf certificate (RFC 5280 §4) and returns its DER. */
-export function signLeafCertificate(leaf: LeafParams): Buffer {
+export function signLeafCertificate(call: Pick<Call, 'offload'>, leaf: LeafParams): Promise<Buffer> {
   const { issuer, profile, names, publicKey, serial } = leaf;
   const algorithm = selectSignatureAlgorithm(leaf.signingKey.record, {
     bits: profile.role.signature_bits,
@@ -46,7 +48,7 @@ export function signLeafCertificate(leaf: LeafParams): Buffer {
   ];
   if (countAlternativeNames(names.alternatives) > 0)
     extensions.push(buildSubjectAltName(names.alternatives, { isSubjectEmpty: isEmptyName(subject) }));
-  return writeCertificate(
+  const toBeSigned = buildTbsCertificate(
     {
       serial,
       issuer: issuer.certificate.subject,
@@ -56,7 +58,7 @@ export function signLeafCertificate(leaf: LeafParams): Buffer {
       spki: publicKey.spki,
       extensions,
     },
-    leaf.signingKey,
     algorithm,
   );
+  return signDerOffloaded(call, toBeSigned, leaf.signingKey, algorithm);
 }

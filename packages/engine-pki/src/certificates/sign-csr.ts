@@ -11,14 +11,14 @@ import { requireRole } from '../roles/role-profile.ts';
 import { findOtherNamesMissingFromCsr, getIgnoredNameWarnings } from './csr-contents.ts';
 
 /** Signs a CSR. The role determines whether names come from the CSR or from the request fields. */
-export function signCsr(call: Call, values: SignParams): Decision<PkiFact> {
+export async function signCsr(call: Call, values: SignParams): Promise<Decision<PkiFact>> {
   const found = requireRole(call.state, values.role);
   const { role } = found.profile;
   const csr = attributeToField('csr', () => verifyCsr(values.csr));
   attributeToField('csr', () => checkKeyAgainstRole(csr.publicKey, role));
   const requested = parseRequestedNames(values);
   const names = selectNames(csr, role, requested);
-  return decideLeafIssuance(call, found, values, {
+  return await decideLeafIssuance(call, found, values, {
     names,
     serialNumber: (values.serial_number ?? '') === '' ? csr.serialNumber : values.serial_number,
     userIds: values.user_ids.length === 0 ? csr.userIds : values.user_ids,

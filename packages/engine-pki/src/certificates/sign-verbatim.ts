@@ -10,7 +10,8 @@ import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
-import { writeCertificate } from '@lockstep/x509/write-certificate';
+import { signDerOffloaded } from '@lockstep/x509/sign-offloaded';
+import { buildTbsCertificate } from '@lockstep/x509/write-certificate';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { checkSignatureBits } from '../issuers/ca-fields.ts';
 import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
@@ -80,10 +81,10 @@ export const signVerbatimFields: { readonly [K in keyof SignVerbatimParams]: Fie
  * Signs a CSR with its own subject, names and extensions. A caller with access to this endpoint can obtain any non-CA
  * certificate. An optional role sets the issuer, the validity limits and whether the certificate is stored.
  */
-export function signVerbatim(
+export async function signVerbatim(
   call: Call,
   values: SignVerbatimParams & Partial<RolePathParams> & IssuerPathParams,
-): Decision<PkiFact> {
+): Promise<Decision<PkiFact>> {
   checkSignatureBits(values);
   const found = values.role === undefined ? undefined : requireRole(call.state, values.role);
   const role = buildVerbatimRole(found?.profile.role, values);
@@ -94,7 +95,8 @@ export function signVerbatim(
   const validity = computeLeafValidity(call, role, signer.issuer, times);
   const serial = generateSerial(call.random);
   const key = getIssuerSigningKey(call.state, signer.issuer);
-  const certificate = writeCertificate(
+  const algorithm = selectSignatureAlgorithm(key.record, { bits: values.signature_bits, isPss: values.use_pss });
+  const toBeSigned = buildTbsCertificate(
     {
       serial,
       issuer: signer.issuer.certificate.subject,
@@ -109,9 +111,9 @@ export function signVerbatim(
         getIssuerUrlExtensions(call.state, signer, serial),
       ],
     },
-    key,
-    selectSignatureAlgorithm(key.record, { bits: values.signature_bits, isPss: values.use_pss }),
+    algorithm,
   );
+  const certificate = await signDerOffloaded(call, toBeSigned, key, algorithm);
   const { commonName, names, ips, uris, others } = csr;
   const all = [commonName ?? '', ...names, ...ips.map(formatIpAddress), ...uris, ...others.map(({ value }) => value)];
   return buildIssuanceDecision(

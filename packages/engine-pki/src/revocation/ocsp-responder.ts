@@ -8,11 +8,13 @@ import {
   type CertificateId,
   isIssuerOf,
   type OcspSingleResponse,
+  buildOcspResponseData,
   writeOcspErrorResponse,
   type OcspRequest,
   readOcspRequest,
   writeOcspResponse,
 } from '@lockstep/x509/ocsp';
+import { signDerOffloaded } from '@lockstep/x509/sign-offloaded';
 import { decodeCrlConfig } from '../apply.ts';
 import { findIssuer, findIssuerById, type ParsedIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
 import { certificateStorageKey, crlConfigKey, issuerPrefix } from '../keys.ts';
@@ -65,21 +67,18 @@ async function respondToOcsp(call: Call, der: Uint8Array | undefined): Promise<D
   if (responder === undefined) return buildErrorResponse(401, 'unauthorized');
   const key = getIssuerSigningKey(call.state, responder);
   const nowMs = Math.floor(call.now / 1000) * 1000;
-  const body = writeOcspResponse(
-    {
-      responder: responder.certificate,
-      responses: request.certIds.map((certId) => ({
-        certId,
-        status: getCertificateStatus(call.state, responder, certId),
-      })),
-      nowMs,
-      untilMs: settings.ocspExpirySeconds === 0 ? undefined : nowMs + settings.ocspExpirySeconds * 1000,
-      nonce: request.nonce,
-    },
-    key,
-    getCrlAndOcspSignatureAlgorithm(responder, key),
-  );
-  return { reply: { raw: { contentType, body } } };
+  const data = buildOcspResponseData({
+    responder: responder.certificate,
+    responses: request.certIds.map((certId) => ({
+      certId,
+      status: getCertificateStatus(call.state, responder, certId),
+    })),
+    nowMs,
+    untilMs: settings.ocspExpirySeconds === 0 ? undefined : nowMs + settings.ocspExpirySeconds * 1000,
+    nonce: request.nonce,
+  });
+  const signed = await signDerOffloaded(call, data, key, getCrlAndOcspSignatureAlgorithm(responder, key));
+  return { reply: { raw: { contentType, body: writeOcspResponse(signed) } } };
 }
 
 const contentType = 'application/ocsp-response';

@@ -16,6 +16,7 @@ export interface OffloadTask {
   readonly exportName: string;
   readonly argument: unknown;
   readonly isIsolated?: boolean;
+  readonly isShort?: boolean;
 }
 
 interface Job {
@@ -40,16 +41,23 @@ export class WorkerPool {
   readonly #unauthenticated = new RoundRobinQueue<Job>();
   readonly #slow = new RoundRobinQueue<Job>();
   readonly #isolated = new IsolatedProcess();
+  /** Pool for short tasks, so that key generation and password hashing cannot delay signatures. Created on first use. */
+  #short: WorkerPool | undefined;
   #isUnauthenticatedTurn = false;
   readonly #idle: Worker[] = [];
   readonly #busy = new Map<Worker, Job>();
 
   get waitingCount(): number {
-    return this.#queue.length + this.#unauthenticated.size + this.#slow.size + this.#isolated.waitingCount;
+    const elsewhere = this.#isolated.waitingCount + (this.#short?.waitingCount ?? 0);
+    return this.#queue.length + this.#unauthenticated.size + this.#slow.size + elsewhere;
   }
 
   /** Runs a task in a worker thread. Pass `client` only for an unauthenticated request. */
   run<R>(work: OffloadTask, client?: UnauthenticatedClient): Promise<R> {
+    if (work.isShort === true) {
+      this.#short ??= new WorkerPool();
+      return this.#short.run({ ...work, isShort: false }, client);
+    }
     if (client === undefined && this.#queue.length >= workerTaskQueueMax)
       return Promise.reject(queueFullError(workerTaskQueueMax));
     return new Promise<R>((resolve, reject) => {
@@ -133,7 +141,7 @@ export class WorkerPool {
     this.#isolated.close();
     const workers = [...this.#idle, ...this.#busy.keys()];
     this.#idle.length = 0;
-    await Promise.all(workers.map((worker) => worker.terminate()));
+    await Promise.all([this.#short?.close(), ...workers.map((worker) => worker.terminate())]);
   }
 }
 

@@ -1,0 +1,38 @@
+import type { Call } from '@lockstep/contract/engine';
+import { bitString, type Der, encode, sequence } from './der.ts';
+import { type SignatureAlgorithm, type SigningKey, signBytes, signDer } from './sign-der.ts';
+
+/**
+ * Like `signDer`, but an RSA key signs in a worker thread, because that takes up to several milliseconds. Other keys
+ * sign on the event loop.
+ *
+ * @throws {LockstepError} `rate-limited` if too many signatures are waiting.
+ */
+export async function signDerOffloaded(
+  call: Pick<Call, 'offload'>,
+  toBeSigned: Der,
+  key: SigningKey,
+  algorithm: SignatureAlgorithm,
+): Promise<Buffer> {
+  if (algorithm.type !== 'rsa') return signDer(toBeSigned, key, algorithm);
+  const bytes = encode(toBeSigned);
+  // Copy the bytes, because posting a pooled Buffer would clone the whole pool.
+  const argument: SigningTask = {
+    bytes: new Uint8Array(bytes),
+    key: key.key,
+    hash: algorithm.hash,
+    isPss: algorithm.isPss,
+  };
+  const module = new URL(import.meta.url);
+  const signature = await call.offload<Uint8Array>({ module, exportName: 'runSigningTask', argument, isShort: true });
+  return encode(sequence(bytes, algorithm.der, bitString(signature)));
+}
+
+interface SigningTask extends Pick<SigningKey, 'key'>, Pick<SignatureAlgorithm, 'hash' | 'isPss'> {
+  readonly bytes: Uint8Array;
+}
+
+/** Returns the signature. Exported so that it can run in a worker thread. */
+export function runSigningTask({ bytes, key, hash, isPss }: SigningTask): Uint8Array {
+  return signBytes(bytes, { key }, { hash, isPss });
+}
