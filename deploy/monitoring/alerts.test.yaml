@@ -31,3 +31,14 @@ tests:
         exp_samples:
           - { labels: '{alertname="LockstepCertificateReloadFailed", instance="a"}', value: 1 }
           - { labels: '{alertname="LockstepCertificateExpiring", instance="a"}', value: 1 }
+  - name: an old backlog of jobs persists across a change of leader; a short one of tokens raises nothing
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_expiry_backlog_age_seconds{job="vault", instance="a", kind="jobs"}', values: 400+60x3 stale }
+      - { series: 'lockstep_expiry_backlog_age_seconds{job="vault", instance="b", kind="jobs"}', values: _x4 640+60x3 }
+      - { series: 'lockstep_expiry_backlog_age_seconds{job="vault", instance="b", kind="tokens"}', values: _x4 900 0+0x2 }
+    promql_expr_test:
+      - expr: count by (alertname, kind) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="LockstepExpiryBacklog", kind="jobs"}', value: 1 }

@@ -70,6 +70,13 @@ groups:
         annotations:
           summary: 'leases cannot be revoked'
           description: '`lockstep lease stuck` lists the leases and their errors.'
+      - alert: LockstepExpiryBacklog
+        expr: max by (job, kind) (lockstep_expiry_backlog_age_seconds) > 300
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'overdue {{ $labels.kind }} of {{ $labels.job }} have waited for more than 5 minutes'
+          description: 'Credentials may outlive their leases. Run `lockstep doctor`; see "Expiry backlog" in docs/operations/monitoring.md.'
       - alert: LockstepCertificateReloadFailed
         expr: lockstep_tls_certificate_reload_failed == 1
         for: 5m

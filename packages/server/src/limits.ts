@@ -71,6 +71,12 @@ export const jobsPerExternalSystemMax = 16;
  * Maximum concurrent scheduled jobs that call no external system. Concurrent jobs can share one log entry and fsync.
  */
 export const concurrentInternalJobsMax = 512;
+/** Maximum leases that end in one transaction, if no external system is involved. Small batches avoid stalling requests. */
+export const leasesPerExpiryBatchMax = 128;
+/** Maximum such transactions in flight. They can share one log entry, which delays requests while it is applied. */
+export const concurrentLeaseBatchesMax = 4;
+/** Maximum such batches waiting per mount. They must last until the next scan. */
+export const leaseBatchesWaitingMax = 128;
 /** Maximum number of scheduled jobs read from storage in one scan. */
 export const scheduledJobsPerScanMax = 1_024;
 /** Interval between the leader's scans for scheduled jobs that are ready to run. */
@@ -87,7 +93,7 @@ export const rateLimitAddressesMax = 50_000;
 export const leasesPerBatchMax = 1_000;
 /** Default size limit for responses to outbound HTTP requests. A key set or token review is a few kilobytes. */
 export const outboundResponseBytesMax: number = 1024 * 1024;
-/** Maximum worker threads, kept low to leave CPU time for consensus. */
+/** Maximum worker threads for short tasks, and again for all others. Kept low to leave CPU time for consensus. */
 export const workerThreadsMax = 2;
 /** Maximum resident memory of the process that runs user-supplied programs. Node and the interpreter use about half. */
 export const isolatedProcessMebibytesMax = 256;
@@ -111,7 +117,11 @@ export const tokensScannedPerCleanupMax = 256;
  * Maximum number of expired or revoked tokens processed per cleanup round. Cleanup deletes their child tokens, leases
  * and cubbyholes.
  */
-export const revokedTokensPerCleanupMax = 64;
+export const revokedTokensPerCleanupMax = 128;
+/** Maximum dependents of each kind in the first read for each of these tokens. Bounds the keys that a round discards. */
+export const dependentsPerProbeMax = 16;
+/** Maximum overdue keys that a metrics scrape counts in each index. A larger backlog is reported as this number. */
+export const backlogCountedMax = 50_000;
 /** Maximum disabled mounts purged per cleanup round. */
 export const mountsPurgedPerCleanupMax = 1;
 /**

@@ -8,7 +8,7 @@ export interface ScheduledJobId {
 }
 
 /** Storage key prefix of the index that orders all mounts' scheduled jobs by run time. */
-const schedulePrefix = 'wake/';
+export const schedulePrefix = 'wake/';
 const timeDigits = 15;
 
 /** Returns the storage key that holds a job's scheduled run time. */
@@ -62,7 +62,8 @@ export async function listDueJobs(
   return keys.map(parseScheduleKey).filter(({ atMs }) => atMs <= nowMs);
 }
 
-function parseScheduleKey(indexKey: string): DueJob {
+/** Parses a key of the schedule index. */
+export function parseScheduleKey(indexKey: string): DueJob {
   const mountAt = schedulePrefix.length + timeDigits + 1;
   const keyAt = indexKey.indexOf('/', mountAt) + 1;
   return {

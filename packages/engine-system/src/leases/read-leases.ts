@@ -19,14 +19,14 @@ export async function listLeaseIds(
   return keys.map((key) => key.slice(leasePrefix.length));
 }
 
-/** Lists the ids of up to `limit` leases that a token owns. */
+/** Lists the ids of up to `limit` leases that a token owns, in byte order, starting after the id `after`. */
 export async function listTokenLeaseIds(
   state: Pick<ReadableState, 'keys'>,
-  tokenId: string,
-  limit: number,
+  { tokenId, after, limit }: { readonly tokenId: string; readonly after: string; readonly limit: number },
 ): Promise<readonly string[]> {
   const prefix = tokenLeasesPrefix(tokenId);
-  return (await state.keys({ prefix, limit })).map((key) => key.slice(prefix.length));
+  const from = after === '' ? prefix : `${prefix}${after}\0`;
+  return (await state.keys({ prefix, from, limit })).map((key) => key.slice(prefix.length));
 }
 
 /** Returns the number of leases of a mount, or of all mounts if `mount` is omitted. */

@@ -19,6 +19,7 @@ import { AuditedAutopilotHost, createSystemStateGetter } from '../features/clust
 import { createBootstrapCaReader } from './open-members.ts';
 import { createMetricsSource } from './metrics-source.ts';
 import { Metrics } from '../telemetry/metrics/metrics.ts';
+import { registerBacklogGauges } from '../features/usage/backlog-gauges.ts';
 import { registerMountGauges } from '../features/usage/mount-gauges.ts';
 import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
 import { ReadinessMonitor } from './readiness.ts';
@@ -389,6 +390,7 @@ function registerStateGauges(
     consensus.status().raft.role === 'leader' && state.integrity.corruption === undefined;
   registerMountGauges(metrics.registry, { sealController, host, wallMs });
   registerUsageGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
+  registerBacklogGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
 }
 
 function openTraces({ config, log, wallMs, metrics, opened }: ServiceDependencies): TraceExporter | undefined {

@@ -1,16 +1,14 @@
 import type { Engine } from '@lockstep/contract/engine';
 import { MountId } from '@lockstep/contract/ids';
-import { childTokensPrefix, pendingCleanupPrefix, tokensByAuthMountPrefix } from '@lockstep/auth/token/keys';
-import { cubbyholePrefix } from '@lockstep/engine-system/cubbyhole/keys';
+import { tokensByAuthMountPrefix } from '@lockstep/auth/token/keys';
 import { detachedMountPrefix } from '@lockstep/engine-system/keys';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { type MountRecord, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
-import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
-import { countLeases, listLeaseIds, listTokenLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
+import { countLeases, listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { type MountEntry, findDetachedMount, findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
 import * as engines from '../../engines.ts';
-import { revokedTokensPerCleanupMax, disabledMountPurgeDelayMs, keysPerExpirySweepMax } from '../../limits.ts';
+import { disabledMountPurgeDelayMs, keysPerExpirySweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
 import type { FactRecord } from '../../apply/transaction.ts';
@@ -18,41 +16,6 @@ import type { FactRecord } from '../../apply/transaction.ts';
 export interface SweepBatch {
   readonly facts: readonly FactRecord[];
   readonly keys: number;
-}
-
-/** Builds the facts that revoke the children and leases of expired or revoked tokens, and delete their cubbyholes. */
-export async function sweepTokenDependents(host: Host): Promise<SweepBatch> {
-  const state = host.state(host.mounts.token);
-  const ended = await state.keys({ prefix: pendingCleanupPrefix, limit: revokedTokensPerCleanupMax });
-  const revoked: string[] = [];
-  const leases: string[] = [];
-  const cubbyholeKeys: string[] = [];
-  const finished: string[] = [];
-  for (const key of ended) {
-    const remaining = keysPerExpirySweepMax - revoked.length - leases.length - cubbyholeKeys.length;
-    if (remaining <= 0) break;
-    const id = key.slice(pendingCleanupPrefix.length);
-    const keepsChildren = (state.get(key)?.length ?? 0) > 0;
-    const children = keepsChildren ? [] : await state.keys({ prefix: childTokensPrefix(id), limit: remaining });
-    const held = await listTokenLeaseIds(host.state(host.mounts.lease), id, remaining);
-    revoked.push(...children.map((child) => child.slice(childTokensPrefix(id).length)));
-    leases.push(...held);
-    const values = await host.state(host.mounts.cubbyhole).keys({ prefix: cubbyholePrefix(id), limit: remaining });
-    cubbyholeKeys.push(...values);
-    if (children.length + held.length + values.length === 0) finished.push(id);
-  }
-  const tokens = [
-    ...revoked.map((id) => tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false })),
-    ...(finished.length === 0 ? [] : [tokenFacts.encode({ type: 'dependentsCleanedUp', ids: finished })]),
-  ];
-  return {
-    facts: [
-      ...tokens.map((fact) => ({ mount: host.mounts.token, factVersion: host.factVersion, fact })),
-      ...buildLeaseRevocationFacts(host, leases),
-      ...buildCubbyholeClearFacts(host, cubbyholeKeys),
-    ],
-    keys: revoked.length + leases.length + cubbyholeKeys.length + finished.length,
-  };
 }
 
 /**
@@ -140,12 +103,6 @@ export async function sweepDetachedMounts(host: Host, now: number): Promise<Swee
     }),
     keys: expired.length,
   };
-}
-
-function buildCubbyholeClearFacts(host: Host, keys: readonly string[]): readonly FactRecord[] {
-  if (keys.length === 0) return [];
-  const fact = cubbyholeFacts.encode({ type: 'cubbyholesCleared', keys });
-  return [{ mount: host.mounts.cubbyhole, factVersion: host.factVersion, fact }];
 }
 
 export function buildLeaseRevocationFacts(host: Host, ids: readonly string[]): readonly FactRecord[] {

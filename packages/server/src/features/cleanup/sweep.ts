@@ -7,7 +7,8 @@ import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
 import { mountsPurgedPerCleanupMax, keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { sweepRemountedLeases } from './sweep-moved.ts';
-import { sweepMountsBeingDisabled, sweepTokenDependents, sweepDetachedMounts } from './sweep-dependents.ts';
+import { sweepMountsBeingDisabled, sweepDetachedMounts } from './sweep-dependents.ts';
+import { type DependentsCursor, sweepTokenDependents } from './sweep-token-dependents.ts';
 import { buildVersionHistoryFacts } from '../../apply/leader-version.ts';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../../apply/transaction.ts';
 
@@ -28,6 +29,8 @@ export interface SweepCursor {
   expired: string;
   /** Position in the scan of all tokens. */
   allTokens: string;
+  /** Position in the scan of expired and revoked tokens that have dependents. */
+  dependents: DependentsCursor | undefined;
   /** Maps the id of each mount that is being disabled to the position reached in scanning its leases. */
   closing: Map<string, string>;
   /** Position in the scan of a moved mount's old tokens and leases. */
@@ -35,7 +38,7 @@ export interface SweepCursor {
 }
 
 export function newSweepCursor(): SweepCursor {
-  return { restoredIndex: 0, expired: '', allTokens: '', closing: new Map(), moved: '' };
+  return { restoredIndex: 0, expired: '', allTokens: '', dependents: undefined, closing: new Map(), moved: '' };
 }
 
 /**
@@ -62,13 +65,14 @@ export async function sweepExpiredRecords(
     limit: tokensScannedPerCleanupMax,
     rollbackMs,
   });
+  const dependents = await sweepTokenDependents(host, cursor.dependents);
   const closing = await sweepMountsBeingDisabled(host, cursor.closing);
   const moved = await sweepRemountedLeases(host, cursor.moved);
   const batches = [
     { ...(await sweepIdempotencyRecords(host, now)), passed: () => undefined },
     { ...toTokenBatch(host, expired), passed: () => (cursor.expired = expired.next) },
     { ...toTokenBatch(host, dead), passed: () => undefined },
-    { ...(await sweepTokenDependents(host)), expects: [], passed: () => undefined },
+    { ...dependents, expects: [], passed: () => (cursor.dependents = dependents.next) },
     { ...closing, expects: [], passed: () => undefined },
     { ...moved, expects: [], passed: () => (cursor.moved = moved.next) },
     { ...(await sweepDetachedMounts(host, now)), expects: [], passed: () => undefined },
@@ -97,10 +101,8 @@ export async function sweepExpiredRecords(
   }
   // Request another round if this one cleaned up a mount that is being disabled, because its data must still be
   // deleted.
-  return {
-    keys,
-    isMore: closing.keys > 0 || moved.keys > 0 || batches.some(({ keys: swept }) => swept >= keysPerExpirySweepMax),
-  };
+  const isUnfinished = closing.keys > 0 || moved.keys > 0 || dependents.next !== undefined;
+  return { keys, isMore: isUnfinished || batches.some(({ keys: swept }) => swept >= keysPerExpirySweepMax) };
 }
 
 async function sweepIdempotencyRecords(host: Host, now: number): Promise<ConditionalBatch> {

@@ -22,10 +22,11 @@ import { runEffectSteps } from '../../request/run-effects.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { buildStuckLeaseEventFacts } from '../events/stuck-lease.ts';
 import { FairQueue } from './fair-queue.ts';
-import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { LeaseBatcher } from './lease-batcher.ts';
+import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
-import { type DueJob, jobRetryStorageKey, listDueJobs } from '@lockstep/storage/schedule-index';
+import { type DueJob, getJobRunTime, jobRetryStorageKey, listDueJobs } from '@lockstep/storage/schedule-index';
 import type { Logger } from '../../telemetry/log.ts';
 
 /**
@@ -39,10 +40,12 @@ export class ScheduledJobWorker {
   readonly #log: Logger;
   /** Queue for jobs that may block on external systems. */
   readonly #externalQueue: FairQueue;
-  /** Queue for jobs that depend only on this cluster, so that a mass expiry of leases finishes quickly. */
+  /** Queue for engine jobs that depend only on this cluster. */
   readonly #internalQueue: FairQueue;
   /** Queue for jobs that contact hosts chosen by unauthenticated clients, which may stall them on purpose. */
   readonly #untrustedQueue: FairQueue;
+  /** Queue for leases that involve no external system. Many of them end in one transaction. */
+  readonly #leaseBatcher = new LeaseBatcher();
   readonly #closing = new AbortController();
   #timer: NodeJS.Timeout | undefined;
   #currentScan: Promise<void> | undefined;
@@ -95,7 +98,8 @@ export class ScheduledJobWorker {
     this.#closing.abort();
     clearTimeout(this.#timer);
     await this.#currentScan;
-    await Promise.all([this.#externalQueue, this.#internalQueue, this.#untrustedQueue].map((queue) => queue.close()));
+    const queues = [this.#externalQueue, this.#internalQueue, this.#untrustedQueue, this.#leaseBatcher];
+    await Promise.all(queues.map((queue) => queue.close()));
   }
 
   #scheduleScan(ms: number): void {
@@ -119,7 +123,10 @@ export class ScheduledJobWorker {
         limit: scheduledJobsPerScanMax,
       });
       if (from === '') this.#wasQueueFull = false;
-      for (const due of keys) if (!this.#enqueue(due, now)) this.#wasQueueFull = true;
+      const leasesByMount = new Map<string, DueJob[]>();
+      for (const due of keys) if (!this.#enqueue(due, now, leasesByMount)) this.#wasQueueFull = true;
+      for (const [mount, leases] of leasesByMount)
+        this.#leaseBatcher.add(mount, leases, (batch) => this.#runLeaseBatch(batch, now));
       if (keys.length === scheduledJobsPerScanMax) this.#cursor = `${keys.at(-1)?.indexKey}\0`;
     } catch (error) {
       // Errors such as a lost leader or quorum are expected. The next scan finds the same jobs.
@@ -127,12 +134,18 @@ export class ScheduledJobWorker {
     }
   }
 
-  /** Queues a job in the group of its mount and external system. Returns false if that group is full. */
-  #enqueue(due: DueJob, now: TimeMs): boolean {
+  /**
+   * Queues a job in the group of its mount and external system. Returns false if that group is full. A lease that can
+   * end in a batch is added to `leasesByMount` instead.
+   */
+  #enqueue(due: DueJob, now: TimeMs, leasesByMount: Map<string, DueJob[]>): boolean {
     const host = this.#host;
     const { key } = due;
-    const lease =
-      due.mount === host.mounts.lease ? readLease(host.state(due.mount), key.slice(leasePrefix.length)) : undefined;
+    const isLease = due.mount === host.mounts.lease;
+    if (isLease && this.#leaseBatcher.has(key)) return true;
+    const lease = isLease ? readLease(host.state(due.mount), key.slice(leasePrefix.length)) : undefined;
+    // The lease ended while the index was being read. Deleting a lease also cancels its job.
+    if (isLease && lease === undefined && getJobRunTime(host.state(internalMountId), due) === undefined) return true;
     const mountId = lease?.mount ?? due.mount;
     const mount = findEngineForScheduledJob(host, mountId);
     const job: ScheduledJob = lease === undefined ? { kind: 'due', key } : { kind: 'revoke', payload: lease.payload };
@@ -143,16 +156,64 @@ export class ScheduledJobWorker {
       run: () => this.#runJob(due, now),
     };
     if (mount?.engine.isSelfContained !== true) return this.#externalQueue.add(work);
-    return (system === undefined ? this.#internalQueue : this.#untrustedQueue).add(work);
+    if (system !== undefined) return this.#untrustedQueue.add(work);
+    if (lease === undefined) return this.#internalQueue.add(work);
+    const leases = leasesByMount.get(mountId) ?? [];
+    leases.push(due);
+    leasesByMount.set(mountId, leases);
+    return true;
+  }
+
+  /** Ends leases in one transaction. If that fails, ends each one separately, so that one lease cannot block the rest. */
+  async #runLeaseBatch(batch: readonly DueJob[], now: TimeMs): Promise<void> {
+    // The next leader finds these leases in its own scan.
+    if (!this.#shouldRun()) return;
+    try {
+      if (!this.#host.areExternalCallsAllowed()) return;
+      await this.#endLeases(batch, this.#createJobContext(now));
+      this.#doneCount += batch.length;
+    } catch {
+      // The separate jobs report the error if it recurs.
+      if (!this.#closing.signal.aborted) await Promise.all(batch.map((due) => this.#runJob(due, now)));
+    }
+  }
+
+  /** Ends leases of a self-contained engine. Throws `contended` if one of them is renewed or revoked concurrently. */
+  async #endLeases(batch: readonly DueJob[], context: JobContext): Promise<void> {
+    const facts: FactRecord[] = [];
+    const expects: TransactionExpectation[] = [];
+    for (const due of batch) {
+      const { lease, leaseUnchanged } = this.#readEndedLease(due, context.now);
+      facts.push(this.#buildDoneFact(due));
+      if (lease === undefined) continue;
+      expects.push(leaseUnchanged);
+      facts.push(...(await revokeCredential(this.#host, { lease, ...context })));
+    }
+    await this.#host.recordFacts({ facts, expects }, context.deadline);
+  }
+
+  /** Reads a job's lease, and the precondition that it is unchanged. `lease` is undefined if it is still valid or gone. */
+  #readEndedLease(
+    { mount, key }: DueJob,
+    now: TimeMs,
+  ): { readonly lease: Lease | undefined; readonly leaseUnchanged: TransactionExpectation } {
+    const state = this.#host.state(mount);
+    const lease = readLease(state, key.slice(leasePrefix.length));
+    return {
+      lease: lease !== undefined && (lease.isRevoking || lease.expiresMs <= now) ? lease : undefined,
+      leaseUnchanged: { kind: 'unchanged', mount, key, version: state.version(key) },
+    };
+  }
+
+  #createJobContext(now: TimeMs): JobContext {
+    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(jobDeadlineMs)]);
+    return { now, signal, deadline: performance.now() + jobDeadlineMs };
   }
 
   async #runJob(due: DueJob, now: TimeMs): Promise<void> {
-    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(jobDeadlineMs)]);
-    const deadline = performance.now() + jobDeadlineMs;
+    const context = this.#createJobContext(now);
     try {
-      await (due.mount === this.#host.mounts.lease
-        ? this.#endLease(due, { now, signal, deadline })
-        : this.#runEngineJob(due, { now, signal, deadline }));
+      await (due.mount === this.#host.mounts.lease ? this.#endLease(due, context) : this.#runEngineJob(due, context));
       this.#doneCount++;
       this.#log.trace('scheduled-job-done', { mount: due.mount });
     } catch (error) {
@@ -171,15 +232,8 @@ export class ScheduledJobWorker {
   async #endLease(due: DueJob, context: JobContext): Promise<void> {
     const host = this.#host;
     const mount = host.mounts.lease;
-    const leaseUnchanged: TransactionExpectation = {
-      kind: 'unchanged',
-      mount,
-      key: due.key,
-      version: host.state(mount).version(due.key),
-    };
-    const lease = readLease(host.state(mount), due.key.slice(leasePrefix.length));
-    const hasEnded = lease !== undefined && (lease.isRevoking || lease.expiresMs <= context.now);
-    if (!hasEnded)
+    const { lease, leaseUnchanged } = this.#readEndedLease(due, context.now);
+    if (lease === undefined)
       return void (await host.recordFacts({ facts: [this.#buildDoneFact(due)], expects: [] }, context.deadline));
     if (!host.areExternalCallsAllowed()) return;
     const isExternal = findMountedEngine(host.state(host.mounts.system), lease.mount)?.engine.revoke !== undefined;

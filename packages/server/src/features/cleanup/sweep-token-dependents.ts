@@ -1,0 +1,119 @@
+import { tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { childTokensPrefix, pendingCleanupPrefix } from '@lockstep/auth/token/keys';
+import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
+import { cubbyholePrefix } from '@lockstep/engine-system/cubbyhole/keys';
+import { listTokenLeaseIds } from '@lockstep/engine-system/leases/read-leases';
+import type { FactRecord } from '../../apply/transaction.ts';
+import { keysPerExpirySweepMax, dependentsPerProbeMax, revokedTokensPerCleanupMax } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+import { buildLeaseRevocationFacts, type SweepBatch } from './sweep-dependents.ts';
+
+/** A position in the index of tokens that await cleanup. */
+export interface DependentsCursor {
+  /** Index key of the token at which the scan resumes. */
+  readonly key: string;
+  /** Version of that key. A custom token id can be reused, and `afterLeaseId` applies to one use only. */
+  readonly version: number;
+  /** The token's leases up to this id are already marked for revocation. */
+  readonly afterLeaseId: string;
+}
+
+/** Part or all of one token's dependents. */
+interface Dependents {
+  readonly tokenId: string;
+  readonly childIds: readonly string[];
+  readonly leaseIds: readonly string[];
+  readonly cubbyholeKeys: readonly string[];
+  readonly isComplete: boolean;
+}
+
+/**
+ * Builds the facts that revoke the children and leases of expired or revoked tokens, and delete their cubbyholes.
+ *
+ * A token is finished once its leases are marked for revocation. The scheduler removes them later, so a lease that
+ * cannot be revoked delays neither the token's other leases nor other tokens.
+ *
+ * @param cursor - The `next` of the last batch that was applied. Undefined means the start of the index.
+ */
+export async function sweepTokenDependents(
+  host: Host,
+  cursor: DependentsCursor | undefined,
+): Promise<SweepBatch & { readonly next: DependentsCursor | undefined }> {
+  const state = host.state(host.mounts.token);
+  const from = cursor?.key ?? pendingCleanupPrefix;
+  const keys = await state.keys({ prefix: pendingCleanupPrefix, from, limit: revokedTokensPerCleanupMax });
+  const positions = keys.map((key) => {
+    const version = state.version(key);
+    return key === cursor?.key && version === cursor.version ? cursor : { key, version, afterLeaseId: '' };
+  });
+  // Most tokens have few dependents. Read them concurrently, because each read takes several turns of the event loop.
+  const probes = await Promise.all(
+    positions.map(async (position) => ({
+      position,
+      probe: await listDependents(host, position, dependentsPerProbeMax),
+    })),
+  );
+  const batch: Dependents[] = [];
+  let remaining = keysPerExpirySweepMax;
+  for (const { position, probe } of probes) {
+    if (remaining <= 0) return { ...buildBatch(host, batch), next: position };
+    const found = probe.isComplete ? probe : await listDependents(host, position, remaining);
+    batch.push(found);
+    remaining -= countDependents(found);
+    if (!found.isComplete) {
+      const afterLeaseId = found.leaseIds.at(-1) ?? position.afterLeaseId;
+      return { ...buildBatch(host, batch), next: { ...position, afterLeaseId } };
+    }
+  }
+  const isLastPage = keys.length < revokedTokensPerCleanupMax;
+  return { ...buildBatch(host, batch), next: isLastPage ? undefined : positions.at(-1) };
+}
+
+/** Lists up to `limit` dependents of each kind. */
+async function listDependents(host: Host, { key, afterLeaseId }: DependentsCursor, limit: number): Promise<Dependents> {
+  const state = host.state(host.mounts.token);
+  const tokenId = key.slice(pendingCleanupPrefix.length);
+  const keepsChildren = (state.get(key)?.length ?? 0) > 0;
+  const childPrefix = childTokensPrefix(tokenId);
+  const childKeys = keepsChildren ? [] : await state.keys({ prefix: childPrefix, limit });
+  const leaseIds = await listTokenLeaseIds(host.state(host.mounts.lease), { tokenId, after: afterLeaseId, limit });
+  const cubbyholeKeys = await host.state(host.mounts.cubbyhole).keys({ prefix: cubbyholePrefix(tokenId), limit });
+  return {
+    tokenId,
+    childIds: childKeys.map((child) => child.slice(childPrefix.length)),
+    leaseIds,
+    cubbyholeKeys,
+    isComplete: [childKeys, leaseIds, cubbyholeKeys].every(({ length }) => length < limit),
+  };
+}
+
+function countDependents({ childIds, leaseIds, cubbyholeKeys }: Dependents): number {
+  return childIds.length + leaseIds.length + cubbyholeKeys.length;
+}
+
+function buildBatch(host: Host, batch: readonly Dependents[]): SweepBatch {
+  const { factVersion, mounts } = host;
+  const finished = batch.filter(({ isComplete }) => isComplete).map(({ tokenId }) => tokenId);
+  const tokens = [
+    ...batch
+      .flatMap(({ childIds }) => childIds)
+      .map((id) => tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false })),
+    ...(finished.length === 0 ? [] : [tokenFacts.encode({ type: 'dependentsCleanedUp', ids: finished })]),
+  ];
+  const leaseIds = batch.flatMap((found) => found.leaseIds);
+  const cubbyholeKeys = batch.flatMap((found) => found.cubbyholeKeys);
+  return {
+    facts: [
+      ...tokens.map((fact) => ({ mount: mounts.token, factVersion, fact })),
+      ...buildLeaseRevocationFacts(host, leaseIds),
+      ...buildCubbyholeClearFacts(host, cubbyholeKeys),
+    ],
+    keys: batch.reduce((sum, found) => sum + countDependents(found), finished.length),
+  };
+}
+
+function buildCubbyholeClearFacts(host: Host, keys: readonly string[]): readonly FactRecord[] {
+  if (keys.length === 0) return [];
+  const fact = cubbyholeFacts.encode({ type: 'cubbyholesCleared', keys });
+  return [{ mount: host.mounts.cubbyhole, factVersion: host.factVersion, fact }];
+}

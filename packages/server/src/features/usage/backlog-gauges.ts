@@ -1,0 +1,70 @@
+import { expiryIndexPrefix, parseExpiryFromIndexKey, pendingCleanupPrefix } from '@lockstep/auth/token/keys';
+import type { ReadableState } from '@lockstep/contract/state';
+import { internalMountId } from '@lockstep/storage/mounts';
+import { parseScheduleKey, schedulePrefix } from '@lockstep/storage/schedule-index';
+import { Gauge, type Registry } from 'prom-client';
+import { backlogCountedMax } from '../../limits.ts';
+import type { MountGaugesSource } from './mount-gauges.ts';
+
+/** An index of background work. */
+interface WorkIndex {
+  readonly kind: string;
+  readonly state: Pick<ReadableState, 'keys'>;
+  readonly prefix: string;
+  /** Returns the time at which a key is due, if the index is ordered by time. Otherwise, every key is due. */
+  readonly parseDueMs?: (key: string) => number;
+}
+
+const keysPerRead = 1_000;
+
+/**
+ * Registers the gauges of overdue background work. They read the indexes on each scrape, so they stay correct if the
+ * work is stuck. Only the leader reports them.
+ */
+export function registerBacklogGauges(registry: Registry, source: MountGaugesSource, isReporting: () => boolean): void {
+  const rows = [
+    ['lockstep_expiry_backlog', `Overdue items of background work, up to ${backlogCountedMax}`, countOverdue],
+    ['lockstep_expiry_backlog_age_seconds', 'Time since the oldest of these items was due', readAgeSeconds],
+  ] as const;
+  for (const [name, help, read] of rows) {
+    const gauge: Gauge<'kind'> = new Gauge({
+      name,
+      help,
+      labelNames: ['kind'],
+      registers: [registry],
+      collect: async () => {
+        if (!isReporting() || source.sealController.isSealed) return gauge.reset();
+        for (const index of listWorkIndexes(source.host)) {
+          const value = await read(index, source.wallMs());
+          if (value !== undefined) gauge.set({ kind: index.kind }, value);
+        }
+      },
+    });
+  }
+}
+
+function listWorkIndexes(host: MountGaugesSource['host']): readonly WorkIndex[] {
+  const [jobs, tokens] = [host.state(internalMountId), host.state(host.mounts.token)];
+  return [
+    { kind: 'jobs', state: jobs, prefix: schedulePrefix, parseDueMs: (key) => parseScheduleKey(key).atMs },
+    { kind: 'tokens', state: tokens, prefix: expiryIndexPrefix, parseDueMs: parseExpiryFromIndexKey },
+    { kind: 'token_dependents', state: tokens, prefix: pendingCleanupPrefix },
+  ];
+}
+
+async function countOverdue({ state, prefix, parseDueMs }: WorkIndex, nowMs: number): Promise<number> {
+  let from = prefix;
+  for (let count = 0; count < backlogCountedMax; count += keysPerRead) {
+    const keys = await state.keys({ prefix, from, limit: keysPerRead });
+    const overdue = keys.findLastIndex((key) => parseDueMs === undefined || parseDueMs(key) <= nowMs) + 1;
+    if (overdue < keysPerRead) return count + overdue;
+    from = `${keys.at(-1)}\0`;
+  }
+  return backlogCountedMax;
+}
+
+async function readAgeSeconds({ state, prefix, parseDueMs }: WorkIndex, nowMs: number): Promise<number | undefined> {
+  if (parseDueMs === undefined) return undefined;
+  const [oldest] = await state.keys({ prefix, limit: 1 });
+  return oldest === undefined ? 0 : Math.max(0, nowMs - parseDueMs(oldest)) / 1_000;
+}
