@@ -61,6 +61,22 @@ test('break-glass requires the data directory and the seal, and its token expire
   await waitUntil(async () => (await own.call('GET', 'sys/mounts', { token })).status === 403);
 }, 60_000);
 
+test('break-glass can delete a rate limit that blocks every request', async ({ onTestFinished }) => {
+  const own = await openRealNode();
+  onTestFinished(() => own.close());
+  const quota = 'sys/quotas/rate-limit/all';
+  const created = await own.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
+  await own.call('POST', quota, { body: { rate: 1, interval: '1h' } });
+  await own.call('GET', 'sys/mounts');
+  for (const token of ['', Object(created.body['auth'])['client_token']])
+    expect((await own.call('DELETE', quota, { token })).status).toBe(429);
+
+  const token = (await breakGlass(own)).revealText();
+  expect((await own.call('GET', 'sys/mounts', { token })).status).toBe(429);
+  expect((await own.call('DELETE', quota, { token })).status).toBe(204);
+  expect((await own.call('GET', 'sys/mounts', { token })).status).toBe(200);
+}, 60_000);
+
 test('the option is a boolean of the HTTP listener', () => {
   const read = (name: 'http' | 'grpc', value: unknown) =>
     readTestConfig({ [name]: { address: '127.0.0.1:1', [option]: value } })[name];

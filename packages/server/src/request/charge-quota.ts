@@ -2,14 +2,28 @@ import { findRoleByRoleId } from '@lockstep/auth/approle/find-role';
 import { saltStorageKey } from '@lockstep/auth/approle/keys';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { readDefaultRole } from '@lockstep/auth/jwt/config';
+import { rootPolicyName } from '@lockstep/policy/built-in';
 import type { ApiRequest } from './api-request.ts';
+import { findValidToken } from './authenticate.ts';
 import type { Host } from './host.ts';
 
-/** Counts a request against its rate limit quota. Throws `rate-limited` if the quota is exceeded. */
-export function chargeRateLimitQuota(host: Host, request: ApiRequest): void {
+/**
+ * Counts a request against its rate limit quota. Throws `rate-limited` if the quota is exceeded.
+ *
+ * @param nowMs - Cluster time of a confirmed read. Without it, the request's token is not looked up.
+ */
+export function chargeRateLimitQuota(host: Host, request: ApiRequest, nowMs?: number): void {
+  if (isLockoutRecovery(host, request, nowMs)) return;
   const { path, remoteAddress } = request;
   const role = (): string => getLoginRole(host, request);
   host.rateLimits.take(host.state(host.mounts.system), { path, remoteAddress, role });
+}
+
+/** Reports whether an operator needs the request to remove a quota that blocks all other requests. */
+function isLockoutRecovery(host: Host, { path, token }: ApiRequest, nowMs: number | undefined): boolean {
+  if (path === 'sys/break-glass') return true;
+  if (!path.startsWith('sys/quotas/') || token === undefined || nowMs === undefined) return false;
+  return findValidToken(host, token, nowMs)?.policies.includes(rootPolicyName) === true;
 }
 
 /** Returns the role of a login request, or an empty string if there is none. */

@@ -57,7 +57,7 @@ export async function handleRequest(host: Host, request: ApiRequest, trace?: Req
       trace?.endStep('confirm-read');
       progress = { now, deadline };
       if (attempt === 1) {
-        chargeRateLimitQuota(host, request);
+        chargeRateLimitQuota(host, request, now);
         const forwarded = await host.features.forward(request, { now, deadline, audited });
         if (forwarded !== undefined) return forwarded;
       }
