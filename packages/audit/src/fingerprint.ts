@@ -1,7 +1,6 @@
 import { createHmac, type KeyObject } from 'node:crypto';
 import { fingerprintCacheSize, recentFingerprintsCacheSize, fingerprintCacheValueLengthMax } from './limits.ts';
 import { GenerationalCache } from './generational-cache.ts';
-import { TextHmac } from './text-hmac.ts';
 
 /**
  * Computes the fingerprints that replace sensitive values in the audit log: `hmac-sha256:` followed by the hex HMAC
@@ -10,13 +9,11 @@ import { TextHmac } from './text-hmac.ts';
  */
 export class AuditHasher {
   readonly #key: KeyObject;
-  readonly #textHmac: TextHmac;
   readonly #cache = new GenerationalCache<string>(fingerprintCacheSize);
   readonly #seenOnce = new GenerationalCache<true>(recentFingerprintsCacheSize);
 
   constructor(key: KeyObject) {
     this.#key = key;
-    this.#textHmac = new TextHmac(key);
   }
 
   /**
@@ -33,7 +30,7 @@ export class AuditHasher {
 
   /** Returns the same fingerprint as `hashText`, without reading or updating the cache. */
   hashTextUncached(value: string): string {
-    return `hmac-sha256:${this.#textHmac.digest(value)}`;
+    return `hmac-sha256:${createHmac('sha256', this.#key).update(value, 'utf8').digest('hex')}`;
   }
 
   hashBytes(value: Uint8Array): string {
