@@ -25,9 +25,6 @@ export const fingerprintCacheSize = 512;
 /** Maximum values per request or response that use the HMAC cache, so that a long list does not evict all entries. */
 export const cachedValuesPerLineMax = 64;
 
-/** Maximum length of a string that `TextHmac` copies into its buffer. Covers names, tokens and most secrets. */
-export const oneShotHmacTextLengthMax = 512;
-
 /** Maximum length of a value whose HMAC is cached. Large enough for a chain of two certificates. */
 export const fingerprintCacheValueLengthMax: number = 8 * KiB;
 
