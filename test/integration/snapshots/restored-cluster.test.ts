@@ -60,7 +60,7 @@ async function save(target: DevCluster, node: DevNode): Promise<Buffer> {
   return body;
 }
 
-/** Returns the id of the snapshot file in an archive, which is its trailing hash. */
+/** Returns the id of the snapshot file in an archive. The id is the hash at the end of the file. */
 async function readSavedId(archive: Buffer): Promise<string> {
   const pieces: Uint8Array[] = [];
   for await (const piece of extractSnapshotArchive(Readable.from([archive]))) pieces.push(piece);

@@ -74,7 +74,7 @@ export class RestoreInstaller {
    * installed.
    */
   begin(pending: PendingRestore): void {
-    // If this restore replaces a pending forced restore, keep the encryption keys that the forced restore introduced.
+    // An earlier, unfinished restore may have brought new encryption keys. Keep them unless this one brings its own.
     this.#pending = { ...pending, seal: pending.seal ?? this.#pending?.seal };
     this.wake();
   }
