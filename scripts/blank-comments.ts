@@ -5,7 +5,7 @@ type Token = 'comment' | 'string' | 'regex';
  * Replaces comments with spaces, so that searches match only code. Newlines are preserved. The `comments-and-strings`
  * mode also blanks strings, templates and regular expressions.
  */
-export function blankComments(text: string, mode: 'comments' | 'comments-and-strings'): string {
+export function replaceCommentsWithSpaces(text: string, mode: 'comments' | 'comments-and-strings'): string {
   const out = text.split('');
   const blank = (from: number, to: number): void => {
     for (let i = from; i < to; i++) if (out[i] !== '\n') out[i] = ' ';

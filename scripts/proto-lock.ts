@@ -7,7 +7,7 @@ import { listFilesByExtension, repositoryRoot } from './source-tree.ts';
  * The members of each protobuf message, enum and service, keyed by full name. Clients and stored logs depend on them.
  * Each member is one line, such as `bytes certificate = 4`, to keep diffs readable.
  */
-export type ProtoLock = { readonly [name: string]: readonly string[] };
+export type ProtoSchemaLockfile = { readonly [name: string]: readonly string[] };
 
 export const protoLockFile: string = join(repositoryRoot, 'protos', 'lockstep.lock.json');
 
@@ -26,7 +26,7 @@ export function loadProtos(files: readonly string[]): protobuf.Root {
   return loaded;
 }
 
-export function describeProtos(loaded: protobuf.Root): ProtoLock {
+export function describeProtos(loaded: protobuf.Root): ProtoSchemaLockfile {
   const described: { [name: string]: readonly string[] } = {};
   const visit = (node: protobuf.ReflectionObject): void => {
     const members = describeMembers(node);
@@ -63,7 +63,7 @@ function formatMethod(method: protobuf.Method): string {
 }
 
 /** Lists locked definitions that were changed or removed. Renaming a field counts, because it breaks the JSON form. */
-export function findBreakingChanges(lock: ProtoLock, current: ProtoLock): readonly string[] {
+export function findBreakingChanges(lock: ProtoSchemaLockfile, current: ProtoSchemaLockfile): readonly string[] {
   return Object.entries(lock).flatMap(([name, members]) => {
     const currentMembers = current[name];
     if (currentMembers === undefined) return [`${name} was removed`];
@@ -71,10 +71,10 @@ export function findBreakingChanges(lock: ProtoLock, current: ProtoLock): readon
   });
 }
 
-export function readProtoLock(): ProtoLock {
+export function readProtoLock(): ProtoSchemaLockfile {
   return JSON.parse(readFileSync(protoLockFile, 'utf8'));
 }
 
-export function writeProtoLock(lock: ProtoLock): void {
+export function writeProtoLock(lock: ProtoSchemaLockfile): void {
   writeFileSync(protoLockFile, `${JSON.stringify(lock, undefined, 2)}\n`);
 }

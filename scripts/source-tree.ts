@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { blankComments } from './blank-comments.ts';
+import { replaceCommentsWithSpaces } from './blank-comments.ts';
 
 export const repositoryRoot: string = join(import.meta.dirname, '..');
 
@@ -44,7 +44,7 @@ export function listFilesByExtension(
 }
 
 export function parseSourceFile(path: string, text: string): SourceFile {
-  return { path, text, code: blankComments(text, 'comments'), bare: blankComments(text, 'comments-and-strings') };
+  return { path, text, code: replaceCommentsWithSpaces(text, 'comments'), bare: replaceCommentsWithSpaces(text, 'comments-and-strings') };
 }
 
 export function readSourceFiles(): readonly SourceFile[] {

@@ -16,7 +16,7 @@ export function computePerRoundRatios<T>(
   });
 }
 
-export interface RatioSummary {
+export interface ThroughputRatioSummary {
   readonly figure: string;
   readonly measured: number;
   readonly rounds: number;
@@ -25,7 +25,7 @@ export interface RatioSummary {
 }
 
 /** Returns the median, minimum and maximum ratio. The range shows the noise of a shared machine. */
-export function summarizeRatios(figure: string, ratios: readonly number[]): RatioSummary {
+export function summarizeRatios(figure: string, ratios: readonly number[]): ThroughputRatioSummary {
   const sorted = ratios.toSorted((a, b) => a - b);
   const median = sorted[Math.floor((sorted.length - 1) / 2)];
   return {
@@ -41,7 +41,7 @@ export function summarizeRatios(figure: string, ratios: readonly number[]): Rati
 export function compareRatioToTarget(
   figure: string,
   ratios: readonly number[],
-): RatioSummary & { readonly most: number; readonly is_met: boolean } {
+): ThroughputRatioSummary & { readonly most: number; readonly is_met: boolean } {
   const ratio = summarizeRatios(figure, ratios);
   return { ...ratio, most: ratioMax, is_met: ratio.measured <= ratioMax };
 }

@@ -3,14 +3,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { readStartConfig } from '@lockstep/server/node/config';
-import { type DynamicTestNode, DynamicTestCluster } from '../support/dynamic-cluster.fixture.ts';
+import { type DynamicMembershipTestNode, DynamicMembershipTestCluster } from '../support/dynamic-cluster.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { startNodeControlServer } from './node-control-server.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of docs/operations/membership.md on four nodes. The first bootstraps the cluster and later leaves.
-const cluster = new DynamicTestCluster();
+const cluster = new DynamicMembershipTestCluster();
 const timeoutMs = 300_000;
 const page = readFileSync(join(repositoryRoot, 'docs/operations/membership.md'), 'utf8');
 
@@ -22,7 +22,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close(), timeoutMs);
 
-const getNode = (name: string): DynamicTestNode =>
+const getNode = (name: string): DynamicMembershipTestNode =>
   cluster.nodes.find((node) => node.name === name) ?? expect.unreachable(`there is no ${name}`);
 
 const shellStubs = `

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { DynamicTestCluster } from '../support/dynamic-cluster.fixture.ts';
+import { DynamicMembershipTestCluster } from '../support/dynamic-cluster.fixture.ts';
 import { expect, test } from 'vitest';
 import { extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -37,7 +37,7 @@ test('Prometheus, set up as in docs/operations/monitoring.md, has data for every
   for (const tool of ['prometheus', 'promtool'])
     if (spawnSync(tool, ['--version']).status !== 0) skip(`${tool} is not installed`);
   await using resources = new AsyncDisposableStack();
-  const cluster = resources.adopt(new DynamicTestCluster(), (nodes) => nodes.close());
+  const cluster = resources.adopt(new DynamicMembershipTestCluster(), (nodes) => nodes.close());
   const node = await cluster.bootstrap('node-1');
   const cwd = cluster.directory;
   copyFileSync(node.caFile, join(cwd, 'ca.pem'));

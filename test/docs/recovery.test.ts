@@ -3,19 +3,19 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { bootstrapCluster } from '@lockstep/server/node/bootstrap/bootstrap-cluster';
-import { type DynamicTestNode, DynamicTestCluster } from '../support/dynamic-cluster.fixture.ts';
+import { type DynamicMembershipTestNode, DynamicMembershipTestCluster } from '../support/dynamic-cluster.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { startNodeControlServer } from './node-control-server.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of docs/operations/recovery.md after killing two of three nodes and deleting their data.
-const cluster = new DynamicTestCluster();
+const cluster = new DynamicMembershipTestCluster();
 const timeoutMs = 240_000;
-let survivor: DynamicTestNode;
-let replacement: DynamicTestNode;
+let survivor: DynamicMembershipTestNode;
+let replacement: DynamicMembershipTestNode;
 
-async function joinAsVoter(node: DynamicTestNode, member: DynamicTestNode): Promise<void> {
+async function joinAsVoter(node: DynamicMembershipTestNode, member: DynamicMembershipTestNode): Promise<void> {
   const { token } = await member.data('POST', 'sys/cluster/invite', { note: node.name });
   writeFileSync(join(node.folder, 'join-token'), String(token));
   node.configure({ join_token_file: 'join-token' });
@@ -28,7 +28,7 @@ async function joinAsVoter(node: DynamicTestNode, member: DynamicTestNode): Prom
   });
 }
 
-async function listMemberRoles(node: DynamicTestNode): Promise<readonly string[]> {
+async function listMemberRoles(node: DynamicMembershipTestNode): Promise<readonly string[]> {
   const { members } = await node.data('GET', 'sys/cluster/members');
   const all: readonly { readonly name: string; readonly role: string }[] = Array.isArray(members) ? members : [];
   return all.map(({ name, role }) => `${name} ${role}`);

@@ -6,7 +6,7 @@ import { join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
 import { startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import { DynamicTestCluster } from '../support/dynamic-cluster.fixture.ts';
+import { DynamicMembershipTestCluster } from '../support/dynamic-cluster.fixture.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { extractShellScript } from '../docs/page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -45,7 +45,7 @@ describe.each([
 
   test('runs a node with workers, gRPC and the console, which exits with 0 on SIGTERM', async () => {
     await using resources = new AsyncDisposableStack();
-    const cluster = resources.adopt(new DynamicTestCluster(), (nodes) => nodes.close());
+    const cluster = resources.adopt(new DynamicMembershipTestCluster(), (nodes) => nodes.close());
     const node = await cluster.createNode('node-1');
     node.configure({ dev: false, disk: { ballast_bytes: 0 } });
     await bash('lockstep cluster bootstrap --config node.json', node.folder, env);

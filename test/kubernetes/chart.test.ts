@@ -11,9 +11,9 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vi
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { extractShellScript } from '../docs/page-commands.ts';
 import { pause } from '../support/wait.ts';
-import { locateClaim } from './container.fixture.ts';
+import { getPersistentVolumeClaimPath } from './container.fixture.ts';
 import { type ControlPlane, controlPlaneTimeoutMs, getString, startControlPlane } from './control-plane.fixture.ts';
-import { Kubelet, staleDnsMs } from './kubelet.fixture.ts';
+import { Kubelet, dnsCacheTtlMs } from './kubelet.fixture.ts';
 
 const timeoutMs = 3 * controlPlaneTimeoutMs;
 vi.setConfig({ testTimeout: timeoutMs + 10_000, hookTimeout: controlPlaneTimeoutMs });
@@ -84,7 +84,7 @@ async function call(path: string, body?: object): Promise<{ readonly status: num
     headers: { 'x-vault-token': token },
     servername: 'vault.vault.svc.cluster.local',
     ca: plane.readFile('vault/ca.pem'),
-    signal: AbortSignal.timeout(staleDnsMs),
+    signal: AbortSignal.timeout(dnsCacheTtlMs),
   };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     request(`https://${address}:8200/v1/${path}`, options, resolve).on('error', reject).end(JSON.stringify(body));
@@ -118,7 +118,7 @@ test('restores the published CA, and has no other access to ConfigMaps or Secret
   // unchanged.
   await using restore = new AsyncDisposableStack();
   for (const pod of kubelet.endpoints.keys()) {
-    const file = join(await locateClaim(plane, 'vault', `data-${pod}`), 'identity/ca.pem');
+    const file = join(await getPersistentVolumeClaimPath(plane, 'vault', `data-${pod}`), 'identity/ca.pem');
     const original = readFileSync(file);
     restore.defer(() => writeFileSync(file, original));
     appendFileSync(file, plane.ca);
@@ -151,7 +151,7 @@ test('logs in a pod by a namespace selector, with the permissions of the chart',
 
 test('saves a snapshot with the CronJob', async () => {
   await runSection('kubernetes.md', 'Scheduled snapshots');
-  expect(readdirSync(await locateClaim(plane, 'vault', 'vault-snapshot'))).toEqual([
+  expect(readdirSync(await getPersistentVolumeClaimPath(plane, 'vault', 'vault-snapshot'))).toEqual([
     expect.stringMatching(/\.snapshot$/),
   ]);
 });
@@ -187,7 +187,7 @@ test('a rolling update with stale DNS loses no write and causes no outage', asyn
     `${acknowledged.length} of ${attempts} writes succeeded in ${seconds} s; the longest pause was ${pauseMs} ms`,
   );
   expect([...kubelet.endpoints.values()].filter((address) => former.includes(address))).toEqual([]);
-  expect(pauseMs).toBeLessThan(staleDnsMs / 3);
+  expect(pauseMs).toBeLessThan(dnsCacheTtlMs / 3);
   for (const { key } of acknowledged)
     expect(getString((await call(`apps/data/${key}`)).body, 'data', 'data', 'key')).toBe(key);
 });

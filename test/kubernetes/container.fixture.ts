@@ -161,7 +161,7 @@ async function prepareVolume(
 ): Promise<string> {
   if (volume.persistentVolumeClaim !== undefined) {
     const { claimName } = volume.persistentVolumeClaim;
-    return await locateClaim(plane, pod.metadata.namespace, claimName);
+    return await getPersistentVolumeClaimPath(plane, pod.metadata.namespace, claimName);
   }
   mkdirSync(folder, { recursive: true });
   for (const source of volume.projected?.sources ?? [volume]) {
@@ -173,7 +173,7 @@ async function prepareVolume(
 }
 
 /** Returns the directory that backs a PersistentVolumeClaim, and creates it if needed. */
-export async function locateClaim(plane: ControlPlane, namespace: string, name: string): Promise<string> {
+export async function getPersistentVolumeClaimPath(plane: ControlPlane, namespace: string, name: string): Promise<string> {
   const claim = await plane.request('GET', `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`);
   const folder = join(plane.directory, 'claims', getString(claim, 'metadata', 'uid'));
   mkdirSync(folder, { recursive: true });

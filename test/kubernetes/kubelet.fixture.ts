@@ -8,7 +8,7 @@ import { type Container, listObjects, type Pod, type Probe, startContainer } fro
 
 const syncIntervalMs = 250;
 /** How long a replaced pod's name still resolves to its old address. CoreDNS caches answers for 30 s. */
-export const staleDnsMs = 30_000;
+export const dnsCacheTtlMs = 30_000;
 
 /**
  * Stands in for the scheduler, the kubelet and the cluster's DNS in one namespace. Each pod gets a new loopback address,
@@ -86,7 +86,7 @@ export class Kubelet {
     await this.#plane.request('POST', `${path}/binding`, { metadata: { name }, target: { name: 'node' } });
     const host = `${name}.${pod.spec.subdomain}.${this.#namespace}.svc`;
     const isCached = this.#records.some((record) => record.host === host);
-    this.#records.push({ host, address, fromMs: performance.now() + (isCached ? staleDnsMs : 0) });
+    this.#records.push({ host, address, fromMs: performance.now() + (isCached ? dnsCacheTtlMs : 0) });
     using container = await startContainer(this.#plane, { pod, address, hostsFile: this.#hostsFile });
     await this.#monitor(pod, address, container);
     if (container.exitCode !== undefined) {

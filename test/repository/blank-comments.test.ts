@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { blankComments } from '../../scripts/blank-comments.ts';
+import { replaceCommentsWithSpaces } from '../../scripts/blank-comments.ts';
 
-const code = (text: string): string => blankComments(text, 'comments').replaceAll(/ +$/gm, '');
-const bare = (text: string): string => blankComments(text, 'comments-and-strings');
+const code = (text: string): string => replaceCommentsWithSpaces(text, 'comments').replaceAll(/ +$/gm, '');
+const bare = (text: string): string => replaceCommentsWithSpaces(text, 'comments-and-strings');
 
 describe('comments are blanked', () => {
   it.each([

@@ -11,7 +11,7 @@ import {
   describeProtos,
   loadProtos,
   protoLockFile,
-  type ProtoLock,
+  type ProtoSchemaLockfile,
   listProtoFiles,
   readProtoLock,
 } from '../../scripts/proto-lock.ts';
@@ -70,7 +70,7 @@ describe('proto lock file', () => {
     expect(findBreakingChanges(current, readProtoLock())).toEqual([]);
   });
 
-  const describeSource = (source: string): ProtoLock => {
+  const describeSource = (source: string): ProtoSchemaLockfile => {
     const parsed = protobuf.parse(`syntax = "proto3"; package lockstep.a; ${source}`, { keepCase: true });
     parsed.root.resolveAll();
     return describeProtos(parsed.root);

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { ResumableRun, type SimulationRunPlan } from './long-run.ts';
+import { ResumableSimulationRun, type SimulationRunPlan } from './long-run.ts';
 import { runProgram } from './run-program.fixture.ts';
 import { simulate } from './simulate.ts';
 
@@ -16,7 +16,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 const plan: SimulationRunPlan = { seed: 10, seeds: 4, seconds: 1, nodes: 3 };
 const result = simulate({ seed: 1, seconds: 1 });
-const open = (): ResumableRun => new ResumableRun(path, plan, () => 500);
+const open = (): ResumableSimulationRun => new ResumableSimulationRun(path, plan, () => 500);
 
 test('resumes with the remaining seeds after out-of-order completion', () => {
   const first = open();

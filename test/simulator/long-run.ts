@@ -20,7 +20,7 @@ export interface SimulationRunCheckpoint extends SimulationRunPlan {
 }
 
 /** A multi-seed run that saves checkpoints to a file, so that it can be stopped and resumed. */
-export class ResumableRun {
+export class ResumableSimulationRun {
   readonly #path: string;
   #record: SimulationRunCheckpoint;
   readonly #doneBeyond: Set<number>;

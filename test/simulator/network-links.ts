@@ -1,5 +1,5 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { MemoryDelivery } from '@lockstep/core/peers/memory-peers.fixture';
+import type { InFlightFrame } from '@lockstep/core/peers/memory-peers.fixture';
 import type { EventScheduler } from './event-scheduler.ts';
 import type { SeededRandom } from './random.ts';
 import type { FaultAndLoadConfig } from './swarm.ts';
@@ -50,14 +50,14 @@ export class NetworkLinks {
     this.#cut.clear();
   }
 
-  transmit(delivery: MemoryDelivery, kind: NetworkFrameKind): void {
+  transmit(delivery: InFlightFrame, kind: NetworkFrameKind): void {
     const { from, to } = delivery;
     if (this.#isCut(from, to) || this.#random.chance(this.swarm.lossProbability)) return;
     this.#send(delivery, kind);
     if (kind === 'raft' && this.#random.chance(this.swarm.duplicateProbability)) this.#send(delivery, kind);
   }
 
-  #send(delivery: MemoryDelivery, kind: NetworkFrameKind): void {
+  #send(delivery: InFlightFrame, kind: NetworkFrameKind): void {
     const { from, to } = delivery;
     const isOrdered = kind === 'driver' || !this.swarm.isReordering;
     // If reordering is enabled, track the last arrival time separately for Raft and non-Raft messages. Only Raft

@@ -1,5 +1,5 @@
 import { progressReportIntervalMs } from './limits.ts';
-import { ResumableRun } from './long-run.ts';
+import { ResumableSimulationRun } from './long-run.ts';
 import { getHostInfo } from './describe-host.ts';
 import { type SimulatorCliOptions, buildReproCommand } from './options.ts';
 import { simulateSeeds } from './seeds.ts';
@@ -13,7 +13,7 @@ export async function runSeeds(options: SimulatorCliOptions, print: Print): Prom
   const { json, seed, seeds, resume } = options;
   const startMs = performance.now();
   const elapsedMs = (): number => performance.now() - startMs;
-  const run = resume === undefined ? undefined : new ResumableRun(resume, toRunPlan(options), elapsedMs);
+  const run = resume === undefined ? undefined : new ResumableSimulationRun(resume, toRunPlan(options), elapsedMs);
   const remainingSeeds = run?.remainingSeeds() ?? countUp(seed, seed + seeds);
   let totals = run?.record.totals ?? emptyTotals;
   const isStopped = stopOnSignal();

@@ -13,10 +13,10 @@ import type { MembershipOutcome, MembershipRequest, ProposeOutcome, ReadOutcome 
 import { createStateMachineDisk, SimulatedStateMachine, type StateMachineDisk } from './machine.ts';
 import { SimulatedCrashError } from './simulated-crash-error.ts';
 import { SimulatedDisk } from './simulated-disk.ts';
-import { startSimulatedDriver } from './start-driver.ts';
+import { startSimulatedRaftDriver } from './start-driver.ts';
 import { InvariantViolation } from './violation.ts';
 import type { InstrumentationHooks } from './instrumentation.ts';
-import type { SimulatedNodeOptions, ProcessEventKind, SimulationContext } from './simulation-context.ts';
+import type { SimulatedNodeOptions, PausableEventKind, SimulationContext } from './simulation-context.ts';
 
 const emptyMembership = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 
@@ -43,7 +43,7 @@ export class SimulatedNode {
   #run = 0;
   #running: Running | undefined;
   #isPaused = false;
-  #waiting: { readonly for: ProcessEventKind; readonly run: () => void }[] = [];
+  #waiting: { readonly for: PausableEventKind; readonly run: () => void }[] = [];
   #wallOffsetMs = 0;
   /** If true, the node crashes during its next write. */
   #crashesInNextWrite = false;
@@ -245,7 +245,7 @@ export class SimulatedNode {
   }
 
   #startDriver(run: number, log: MemoryLog, machine: SimulatedStateMachine): ConsensusNode {
-    return startSimulatedDriver({
+    return startSimulatedRaftDriver({
       node: { id: this.id, members: this.#contacts, isJoining: this.isJoining, incarnation: this.incarnation },
       context: this.#context,
       log,
@@ -367,7 +367,7 @@ export class SimulatedNode {
   }
 
   /** Runs a callback in the process identified by `run`. Defers it during a pause and drops it after a crash. */
-  #dispatch(run: number, kind: ProcessEventKind, callback: () => void): void {
+  #dispatch(run: number, kind: PausableEventKind, callback: () => void): void {
     if (this.#run !== run || this.#running === undefined) return;
     if (this.#isPaused) this.#waiting.push({ for: kind, run: callback });
     else callback();

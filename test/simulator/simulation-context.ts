@@ -14,7 +14,7 @@ import type { SimulationTrace } from './trace.ts';
 import type { NetworkFrameKind } from './network-links.ts';
 
 /** Kinds of events that are queued while a process is paused. */
-export type ProcessEventKind = 'turn' | 'timer' | 'network' | 'disk';
+export type PausableEventKind = 'turn' | 'timer' | 'network' | 'disk';
 
 export interface SimulationContext {
   readonly scheduler: EventScheduler;

@@ -17,14 +17,14 @@ import {
   instrumentPeers,
   instrumentLogStore,
 } from './instrumentation.ts';
-import type { ProcessEventKind, SimulationContext } from './simulation-context.ts';
+import type { PausableEventKind, SimulationContext } from './simulation-context.ts';
 
 /** Initial simulated wall clock time, a date in 2026. */
 const wallStartMs = 1_780_000_000_000;
 /** Simulated delay between event loop turns. */
 const turnMs = 0.02;
 
-export interface SimulatedDriverOptions {
+export interface SimulatedRaftDriverOptions {
   readonly node: {
     readonly id: NodeId;
     readonly members: readonly BootstrapMember[];
@@ -43,13 +43,13 @@ export interface SimulatedDriverOptions {
    */
   readonly highWaterMarks: Map<NodeId, PeerHighWaterMark>;
   /** Runs a callback in the node's process, subject to pauses and crashes. */
-  readonly dispatch: (kind: ProcessEventKind, callback: () => void) => void;
+  readonly dispatch: (kind: PausableEventKind, callback: () => void) => void;
   readonly turn: (turn: () => void) => void;
   readonly onFatal: (error: unknown) => void;
 }
 
 /** Starts the production Raft driver with a simulated clock, network and storage. */
-export function startSimulatedDriver(options: SimulatedDriverOptions): ConsensusNode {
+export function startSimulatedRaftDriver(options: SimulatedRaftDriverOptions): ConsensusNode {
   const { node, context, log, machine, hooks, highWaterMarks } = options;
   const { scheduler, random, swarm, trace } = context;
   const { tickMs, heartbeatTicks, electionTicks, compaction, hasLeases } = swarm();

@@ -16,9 +16,9 @@ const readyTimeoutMs = 60_000;
 const pollIntervalMs = 50;
 
 /** A test cluster to which nodes can be added at run time. Each node is a separate process that auto-unseals. */
-export class DynamicTestCluster {
+export class DynamicMembershipTestCluster {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'lockstep-kept-'));
-  readonly nodes: DynamicTestNode[] = [];
+  readonly nodes: DynamicMembershipTestNode[] = [];
   rootToken = '';
 
   constructor() {
@@ -26,16 +26,16 @@ export class DynamicTestCluster {
   }
 
   /** Creates a node's directory and configuration without starting it. */
-  async createNode(name: string): Promise<DynamicTestNode> {
+  async createNode(name: string): Promise<DynamicMembershipTestNode> {
     const [ports] = await pickPorts(1, nextBasePort());
     if (ports === undefined) throw new Error('no ports were allocated');
-    const node = new DynamicTestNode(this, { name, ports });
+    const node = new DynamicMembershipTestNode(this, { name, ports });
     this.nodes.push(node);
     return node;
   }
 
   /** Bootstraps and initializes a cluster on a new node. */
-  async bootstrap(name: string): Promise<DynamicTestNode> {
+  async bootstrap(name: string): Promise<DynamicMembershipTestNode> {
     const first = await this.createNode(name);
     await bootstrapCluster(first.configFile, { nowMs: Date.now(), isDryRun: false });
     first.process.start();
@@ -58,18 +58,18 @@ interface Ports {
   readonly peer: number;
 }
 
-export class DynamicTestNode {
+export class DynamicMembershipTestNode {
   readonly name: string;
   readonly folder: string;
   readonly configFile: string;
   readonly process: NodeProcess;
   readonly address: string;
-  readonly #cluster: DynamicTestCluster;
+  readonly #cluster: DynamicMembershipTestCluster;
   readonly #logFile: string;
   readonly #grpcAddress: string;
   #exitCode: number | null | undefined;
 
-  constructor(cluster: DynamicTestCluster, { name, ports }: { readonly name: string; readonly ports: Ports }) {
+  constructor(cluster: DynamicMembershipTestCluster, { name, ports }: { readonly name: string; readonly ports: Ports }) {
     this.#cluster = cluster;
     this.name = name;
     this.folder = join(cluster.directory, name);
@@ -203,7 +203,7 @@ export class DynamicTestNode {
   }
 
   /** Starts this node with an invitation from `member`, and waits until it serves as a learner. */
-  async joinThrough(member: DynamicTestNode): Promise<void> {
+  async joinThrough(member: DynamicMembershipTestNode): Promise<void> {
     const { token } = await member.data('POST', 'sys/cluster/invite', { note: this.name });
     this.startWithToken(String(token));
     await this.waitUntilServing();
@@ -223,7 +223,7 @@ export class DynamicTestNode {
   }
 
   /** Requests promotion repeatedly until this node is a voter. */
-  async waitUntilVoter(member: DynamicTestNode): Promise<void> {
+  async waitUntilVoter(member: DynamicMembershipTestNode): Promise<void> {
     await member.until(`${this.name} votes`, async () => {
       if ((await member.listMembers()).includes(`${this.name} voter`)) return true;
       await member.call('POST', 'sys/cluster/promote', { node: this.name });

@@ -5,7 +5,7 @@ import { openLevelLog } from '@lockstep/core/log/level-log';
 import type { Entry } from '@lockstep/core/raft/types';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { Barrier } from '@lockstep/seal/barrier';
-import { openRootKey } from '@lockstep/seal/open-root-key';
+import { unwrapRootKeyWithAutoSeals } from '@lockstep/seal/open-root-key';
 import type { NodeConfig } from '@lockstep/server/node/config';
 import {
   decodeControlEntry,
@@ -47,7 +47,7 @@ async function unseal(barrier: Barrier, state: StateDb, { seals: [seal] }: NodeC
     throw new Error('the node must be initialized and use a static seal');
   const configuration = decodeActiveSealConfiguration(state.controlRecord);
   const auto = await seal.open({ random: randomBytes, wallMs: Date.now });
-  barrier.unseal(configuration, await openRootKey(configuration, [auto], new AbortController().signal));
+  barrier.unseal(configuration, await unwrapRootKeyWithAutoSeals(configuration, [auto], new AbortController().signal));
 }
 
 async function dumpState(state: StateDb): Promise<Buffer> {

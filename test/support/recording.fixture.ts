@@ -8,7 +8,7 @@ import { WireReader } from '@lockstep/contract/wire';
 import type { Entry, EntryType, SnapshotMeta } from '@lockstep/core/raft/types';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { Barrier } from '@lockstep/seal/barrier';
-import { openRootKey } from '@lockstep/seal/open-root-key';
+import { unwrapRootKeyWithAutoSeals } from '@lockstep/seal/open-root-key';
 import type { SealConfiguration } from '@lockstep/seal/seal-configuration';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import {
@@ -159,6 +159,6 @@ async function openBarrier(options: {
   };
   const barrier = new Barrier({ clusterId: options.clusterId, random: noRandom });
   const seal = createStaticSeal({ key: new Secret(Buffer.from(options.staticKey)), random: noRandom });
-  barrier.unseal(options.seal, await openRootKey(options.seal, [seal], new AbortController().signal));
+  barrier.unseal(options.seal, await unwrapRootKeyWithAutoSeals(options.seal, [seal], new AbortController().signal));
   return barrier;
 }

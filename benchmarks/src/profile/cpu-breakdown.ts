@@ -1,11 +1,11 @@
 import { profileCategories } from './parts.ts';
-import type { CpuShares } from './sum-by-category.ts';
+import type { CpuFractionByCategory } from './sum-by-category.ts';
 
 export interface ProcessCpuTime {
   readonly name: string;
   /** CPU seconds by thread name. `main` is the JavaScript thread. */
   readonly threads: ReadonlyMap<string, number>;
-  readonly shares: CpuShares;
+  readonly shares: CpuFractionByCategory;
 }
 
 /** Returns CPU microseconds per request, by process and category. Omits values that round to zero. */

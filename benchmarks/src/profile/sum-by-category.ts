@@ -2,10 +2,10 @@ import type { Profiler } from 'node:inspector';
 import { isIgnoredFrame, type ProfileCategory, categorizeFrame } from './parts.ts';
 
 /** Fraction of busy time (0 to 1) per category. */
-export type CpuShares = ReadonlyMap<ProfileCategory, number>;
+export type CpuFractionByCategory = ReadonlyMap<ProfileCategory, number>;
 
 /** Sums a profile's self time by category. A function's category comes from its module, or else from its caller. */
-export function sumCpuTimeByCategory(profile: Profiler.Profile): CpuShares {
+export function sumCpuTimeByCategory(profile: Profiler.Profile): CpuFractionByCategory {
   const categoryByNode = categorizeNodes(profile.nodes);
   const microseconds = new Map<ProfileCategory, number>();
   let total = 0;

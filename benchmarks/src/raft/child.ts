@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { runtimeArguments, runtimeEnvironment } from '@lockstep/dev-cluster/runtime-options';
+import { nodeJsArguments, nodeJsEnvironment } from '@lockstep/dev-cluster/runtime-options';
 import type { IpcResponse } from './ipc.ts';
 import type { RaftLoadStats, BenchCommand, BenchNodeStats } from './protocol.ts';
 
@@ -26,8 +26,8 @@ export class BenchProcess {
     this.#process = fork(fileURLToPath(new URL(program, import.meta.url)), args, {
       stdio: ['ignore', 2, 2, 'ipc'],
       // Use the same runtime flags and environment as a production node.
-      execArgv: [...process.execArgv, ...runtimeArguments],
-      env: { ...process.env, ...runtimeEnvironment },
+      execArgv: [...process.execArgv, ...nodeJsArguments],
+      env: { ...process.env, ...nodeJsEnvironment },
     });
     this.#process.on('message', (text) => {
       if (typeof text === 'string') this.#handleResponse(JSON.parse(text));

@@ -6,7 +6,7 @@ import { roundToHundredths } from '@lockstep/test/support/histogram';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { type DiskSyncStats, measureDiskSyncRate } from '../raft/disk-rate.ts';
 import { roundToTenths } from '../raft/phase.ts';
-import { LogStoreLoadGenerator, type WriteCost, type WritePattern } from './log-under-load.ts';
+import { LogStoreLoadGenerator, type LogWriteMeasurement, type LogWriteWorkload } from './log-under-load.ts';
 import { defaultStorageVariantName, baselineStorageVariantName, storageVariants } from './variants.ts';
 
 export interface StorageBenchOptions {
@@ -22,7 +22,7 @@ export interface StorageBenchOptions {
 }
 
 /** Write patterns: small entries in several batch sizes, and one large entry as produced under heavy load. */
-const kinds: readonly WritePattern[] = [
+const kinds: readonly LogWriteWorkload[] = [
   { entries: 1, bytes: 256 },
   { entries: 8, bytes: 256 },
   { entries: 64, bytes: 256 },
@@ -45,7 +45,7 @@ export async function benchStorage(options: StorageBenchOptions, report: (line: 
   const { diskMs, warmUpMs, measureMs, settleMs } = options.times;
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-storage-'));
   const stores: { readonly name: string; readonly log: LogStoreLoadGenerator }[] = [];
-  const costs = new Map<string, WriteCost[]>();
+  const costs = new Map<string, LogWriteMeasurement[]>();
   const reads = new Map<string, number>();
   const disk: DiskSyncStats[] = [];
   try {
@@ -77,14 +77,14 @@ export async function benchStorage(options: StorageBenchOptions, report: (line: 
   }
 }
 
-function formatPattern({ entries, bytes }: WritePattern): string {
+function formatPattern({ entries, bytes }: LogWriteWorkload): string {
   return `${entries} × ${bytes} B a write`;
 }
 
 function summarize(
   options: StorageBenchOptions,
   input: {
-    readonly costs: ReadonlyMap<string, readonly WriteCost[]>;
+    readonly costs: ReadonlyMap<string, readonly LogWriteMeasurement[]>;
     readonly reads: ReadonlyMap<string, number>;
     readonly disk: readonly DiskSyncStats[];
     readonly otherCores: number;
@@ -130,8 +130,8 @@ function summarize(
   };
 }
 
-function summarizeCosts(costs: readonly WriteCost[]): WriteStats {
-  const median = (input: (cost: WriteCost) => number): number => {
+function summarizeCosts(costs: readonly LogWriteMeasurement[]): WriteStats {
+  const median = (input: (cost: LogWriteMeasurement) => number): number => {
     const sorted = costs.map(input).toSorted((a, b) => a - b);
     return sorted[Math.floor((sorted.length - 1) / 2)] ?? Number.NaN;
   };

@@ -8,12 +8,12 @@ import { Histogram } from '@lockstep/test/support/histogram';
 const compactionEntries = 10_000;
 const tailEntries = 5_000;
 
-export interface WritePattern {
+export interface LogWriteWorkload {
   readonly entries: number;
   readonly bytes: number;
 }
 
-export interface WriteCost {
+export interface LogWriteMeasurement {
   readonly entries: number;
   readonly writes: number;
   readonly elapsedMs: number;
@@ -35,7 +35,7 @@ export class LogStoreLoadGenerator {
     this.#settleMs = settleMs;
   }
 
-  async writeFor(ms: number, kind: WritePattern): Promise<WriteCost> {
+  async writeFor(ms: number, kind: LogWriteWorkload): Promise<LogWriteMeasurement> {
     // Use random bytes, because real log entries are encrypted and so do not compress.
     const payload = randomBytes(kind.bytes);
     const histogram = new Histogram();
@@ -79,7 +79,7 @@ export class LogStoreLoadGenerator {
     return this.#store.close();
   }
 
-  #write(kind: WritePattern, data: Uint8Array): Promise<void> {
+  #write(kind: LogWriteWorkload, data: Uint8Array): Promise<void> {
     const entries: Entry[] = [];
     for (let count = 0; count < kind.entries; count++)
       entries.push({ index: LogIndex(++this.#last), term: Term(1), type: 'transactions', data });

@@ -2,8 +2,8 @@ import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import type { LoadResult } from '../load.ts';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import { type RatioSummary, summarizeRatios, computePerRoundRatios } from '../ratios.ts';
-import { type BenchmarkOutput, withScenarios } from './bench-scenario.ts';
+import { type ThroughputRatioSummary, summarizeRatios, computePerRoundRatios } from '../ratios.ts';
+import { type BenchmarkOutput, withBenchmarkScenarios } from './bench-scenario.ts';
 import { LoadClientPool, type LoadClientOptions } from './clients.ts';
 import { buildLoadSeries } from './page.ts';
 import { basePorts, type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
@@ -37,8 +37,8 @@ export async function runComparison(options: ComparisonOptions, report: Report):
     const compared: Comparison[] = [];
     const [one, other] = targets;
     if (one === undefined || other === undefined) throw new Error('expected two clusters');
-    await withScenarios(one, options.scenarios, async (firstRequests) => {
-      await withScenarios(other, options.scenarios, async (otherRequests) => {
+    await withBenchmarkScenarios(one, options.scenarios, async (firstRequests) => {
+      await withBenchmarkScenarios(other, options.scenarios, async (otherRequests) => {
         for (const scenario of options.scenarios) {
           const pair = [
             new LoadClientPool(one, firstRequests(scenario), options),
@@ -122,7 +122,7 @@ async function compare(
 
 function summarizeRounds(names: readonly string[], results: readonly (readonly LoadResult[])[]): object {
   const [ours = [], theirs = []] = results.map((rounds) => rounds.map(summarizeLoadResult));
-  const ratio = (name: string, figure: (summary: LoadSummary) => number): RatioSummary =>
+  const ratio = (name: string, figure: (summary: LoadSummary) => number): ThroughputRatioSummary =>
     summarizeRatios(name, computePerRoundRatios(ours, theirs, figure));
   return {
     ratios: [

@@ -2,7 +2,7 @@ import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { computePerRoundRatios, compareRatioToTarget } from '../ratios.ts';
-import { type ScenarioOptions, scenarioWarmUpMs, withScenarios } from './bench-scenario.ts';
+import { type ScenarioOptions, scenarioWarmUpMs, withBenchmarkScenarios } from './bench-scenario.ts';
 import { LoadClientPool } from './clients.ts';
 import { basePorts } from '@lockstep/test/support/targets/running-target';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
@@ -64,8 +64,8 @@ async function sampleBoth(
   options: ClusterSizeOptions,
   report: Report,
 ): Promise<readonly [readonly Sample[], readonly Sample[]]> {
-  return await withScenarios(small, [options.scenario], async (ofSmall) => {
-    return await withScenarios(large, [options.scenario], async (ofWide) => {
+  return await withBenchmarkScenarios(small, [options.scenario], async (ofSmall) => {
+    return await withBenchmarkScenarios(large, [options.scenario], async (ofWide) => {
       const pair = [
         {
           target: small,

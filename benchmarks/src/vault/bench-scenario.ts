@@ -53,7 +53,7 @@ export async function benchLocalCluster(options: LocalClusterBenchOptions, repor
   };
   const target = await startLockstep(clusterOptions, report);
   try {
-    return await withScenarios(target, [load.scenario], async (getRequests) => {
+    return await withBenchmarkScenarios(target, [load.scenario], async (getRequests) => {
       const clients = new LoadClientPool(target, getRequests(load.scenario), load);
       try {
         await warmUp(clients, report);
@@ -85,7 +85,7 @@ export async function benchExternalCluster(
   const admin = await AdminClient.open(target);
   await tearDownScenarios(admin);
   try {
-    return await withScenarios(target, [options.scenario], async (getRequests) => {
+    return await withBenchmarkScenarios(target, [options.scenario], async (getRequests) => {
       const clients = new LoadClientPool(target, getRequests(options.scenario), options);
       try {
         await warmUp(clients, report);
@@ -103,7 +103,7 @@ export async function benchExternalCluster(
 }
 
 /** Sets up the scenarios and runs `use` while a fake Kubernetes API server is available. */
-export async function withScenarios<T>(
+export async function withBenchmarkScenarios<T>(
   target: BenchmarkTarget,
   wanted: readonly Scenario[],
   use: (getRequests: (scenario: Scenario) => RequestFactory) => Promise<T>,

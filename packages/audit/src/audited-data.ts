@@ -1,17 +1,17 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { type Json, type JsonObject, isRawNumber } from '@lockstep/contract/json';
 import { isSecretField } from '@lockstep/contract/secret-fields';
-import { fingerprintTokens } from './fingerprint-tokens.ts';
+import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
 import type { AuditHasher } from './fingerprint.ts';
 import {
   auditDataDepthMax,
-  cachedValuesPerLineMax,
+  cachedHmacsPerAuditLineMax,
   hashedValuesPerLineMax,
   unauthenticatedAuditFieldLengthMax,
 } from './limits.ts';
 
 /** The fields that a mount excludes from hashing, in its requests or in its responses. */
-export interface NonHmacKeys {
+export interface UnhashedAuditFields {
   readonly mountType: string;
   readonly keys: readonly string[];
 }
@@ -30,7 +30,7 @@ const secretText = /PRIVATE KEY|:[^\s:@/]+@|password=/i;
  * @param nonHmac - Fields whose strings are not hashed. As in Vault, a name matches at any depth.
  * @throws {LockstepError} `too-large` if the data is circular or nested deeper than `auditDataDepthMax`.
  */
-export function fingerprintValues(fingerprints: AuditHasher, data: Json | undefined, nonHmac?: NonHmacKeys): string {
+export function serializeWithHashedValues(fingerprints: AuditHasher, data: Json | undefined, nonHmac?: UnhashedAuditFields): string {
   return new DataWriter(fingerprints, nonHmac).write(data, 0, 'hashed');
 }
 
@@ -40,7 +40,7 @@ export function fingerprintValues(fingerprints: AuditHasher, data: Json | undefi
  *
  * @param nonHmac - Top-level fields to include too, if they are short strings.
  */
-export function fingerprintWholeObject(fingerprints: AuditHasher, data: JsonObject, nonHmac?: NonHmacKeys): string {
+export function serializeAsSingleHmac(fingerprints: AuditHasher, data: JsonObject, nonHmac?: UnhashedAuditFields): string {
   const json = stringify(data);
   const plain = (nonHmac?.keys ?? []).flatMap((name) => {
     const value = data[name];
@@ -54,7 +54,7 @@ export function fingerprintWholeObject(fingerprints: AuditHasher, data: JsonObje
   });
 }
 
-function getExposure(nonHmac: NonHmacKeys | undefined, name: string): Exposure {
+function getExposure(nonHmac: UnhashedAuditFields | undefined, name: string): Exposure {
   if (nonHmac === undefined) return 'hashed';
   if (isSecretField(nonHmac.mountType, name)) return 'secret';
   return nonHmac.keys.includes(name) ? 'plain' : 'hashed';
@@ -62,7 +62,7 @@ function getExposure(nonHmac: NonHmacKeys | undefined, name: string): Exposure {
 
 /** Returns the text to log for a field that is excluded from hashing. Recognizable secrets are still hashed. */
 function redactText(fingerprints: AuditHasher, text: string): string {
-  return secretText.test(text) ? fingerprints.hashText(text) : fingerprintTokens(fingerprints, text);
+  return secretText.test(text) ? fingerprints.hashText(text) : replaceTokensWithHmacs(fingerprints, text);
 }
 
 function stringify(value: object): string {
@@ -75,10 +75,10 @@ function stringify(value: object): string {
 
 class DataWriter {
   readonly #fingerprints: AuditHasher;
-  readonly #nonHmac: NonHmacKeys | undefined;
+  readonly #nonHmac: UnhashedAuditFields | undefined;
   #values = 0;
 
-  constructor(fingerprints: AuditHasher, nonHmac: NonHmacKeys | undefined) {
+  constructor(fingerprints: AuditHasher, nonHmac: UnhashedAuditFields | undefined) {
     this.#nonHmac = nonHmac;
     this.#fingerprints = fingerprints;
   }
@@ -136,7 +136,7 @@ class DataWriter {
   }
 
   #hashText(value: string): string {
-    return this.#values < cachedValuesPerLineMax
+    return this.#values < cachedHmacsPerAuditLineMax
       ? this.#fingerprints.hashText(value)
       : this.#fingerprints.hashTextUncached(value);
   }

@@ -2,13 +2,13 @@ import { createHmac, createSecretKey } from 'node:crypto';
 import { rootNamespace } from '@lockstep/contract/ids';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { fingerprintValues } from './audited-data.ts';
+import { serializeWithHashedValues } from './audited-data.ts';
 import { type AuditedCaller, type AuditedRequest, formatAuditRequest, formatAuditResponse } from './entry.ts';
 import { AuditHasher } from './fingerprint.ts';
 import {
   auditDataDepthMax,
-  fingerprintCacheSize,
-  fingerprintCacheValueLengthMax,
+  auditHmacCacheSize,
+  auditHmacCacheValueLengthMax,
   unauthenticatedAuditFieldLengthMax,
   hashedValuesPerLineMax,
 } from './limits.ts';
@@ -181,7 +181,7 @@ describe('audited data', () => {
     };
     fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 5 }), (value) => {
-        expect(shape(JSON.parse(fingerprintValues(fingerprints, value as never)))).toEqual(
+        expect(shape(JSON.parse(serializeWithHashedValues(fingerprints, value as never)))).toEqual(
           shape(JSON.parse(JSON.stringify(value))),
         );
       }),
@@ -190,7 +190,7 @@ describe('audited data', () => {
 
   it('never exposes bytes, big integers or strings in any encoding', () => {
     const data = { bytes: Buffer.from('CANARY'), big: 123456789012345678901234567890n, text: 'CANARY' };
-    const json = fingerprintValues(fingerprints, data as never);
+    const json = serializeWithHashedValues(fingerprints, data as never);
     for (const plaintext of [
       'CANARY',
       '123456789012345678901234567890',
@@ -199,27 +199,27 @@ describe('audited data', () => {
     ])
       expect(json).not.toContain(plaintext);
     expect(JSON.parse(json)).toMatchObject({ bytes: hmac('CANARY'), text: hmac('CANARY') });
-    expect(() => fingerprintValues(fingerprints, { f: () => 'CANARY' } as never)).toThrow(/contains a function/);
+    expect(() => serializeWithHashedValues(fingerprints, { f: () => 'CANARY' } as never)).toThrow(/contains a function/);
   });
 
   it('rejects circular data and nesting beyond auditDataDepthMax', () => {
     const nested = (depth: number): never => (depth === 0 ? 'x' : [nested(depth - 1)]) as never;
-    expect(fingerprintValues(fingerprints, nested(auditDataDepthMax))).toContain(hmac('x'));
+    expect(serializeWithHashedValues(fingerprints, nested(auditDataDepthMax))).toContain(hmac('x'));
     const tooLarge = expect.objectContaining({ code: 'too-large' });
-    expect(() => fingerprintValues(fingerprints, nested(auditDataDepthMax + 1))).toThrow(tooLarge);
+    expect(() => serializeWithHashedValues(fingerprints, nested(auditDataDepthMax + 1))).toThrow(tooLarge);
     const subject: { self?: unknown } = {};
     subject.self = subject;
-    expect(() => fingerprintValues(fingerprints, subject as never)).toThrow(tooLarge);
+    expect(() => serializeWithHashedValues(fingerprints, subject as never)).toThrow(tooLarge);
     const wide: { list: unknown[] } = { list: Array.from({ length: hashedValuesPerLineMax }, () => 'a') };
     wide.list.push(wide);
-    expect(() => fingerprintValues(fingerprints, wide as never)).toThrow(tooLarge);
+    expect(() => serializeWithHashedValues(fingerprints, wide as never)).toThrow(tooLarge);
   });
 
   it('collapses values beyond hashedValuesPerLineMax into one fingerprint', () => {
     const values = Array.from({ length: hashedValuesPerLineMax }, (_, i) => `v${i}`);
-    expect(JSON.parse(fingerprintValues(fingerprints, values)).length).toBe(hashedValuesPerLineMax);
+    expect(JSON.parse(serializeWithHashedValues(fingerprints, values)).length).toBe(hashedValuesPerLineMax);
     const more = JSON.parse(
-      fingerprintValues(fingerprints, { values: [...values, 'CANARY', 'b'], rest: { c: 'CANARY' } }),
+      serializeWithHashedValues(fingerprints, { values: [...values, 'CANARY', 'b'], rest: { c: 'CANARY' } }),
     );
     expect(more.values.length).toBe(hashedValuesPerLineMax + 1);
     expect(more.values.at(-1)).toBe(hmac('["CANARY","b"]'));
@@ -237,8 +237,8 @@ describe('fingerprints', () => {
 
   it('stay correct after cache eviction and for values too long to cache', () => {
     const subject = new AuditHasher(key);
-    const values = Array.from({ length: fingerprintCacheSize * 2 }, (_, i) => `value ${i}`);
-    const long = 'x'.repeat(fingerprintCacheValueLengthMax + 1);
+    const values = Array.from({ length: auditHmacCacheSize * 2 }, (_, i) => `value ${i}`);
+    const long = 'x'.repeat(auditHmacCacheValueLengthMax + 1);
     for (let round = 0; round < 3; round++)
       for (const value of [...values, long]) expect(subject.hashText(value)).toBe(hmac(value));
   });

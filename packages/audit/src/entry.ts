@@ -2,9 +2,9 @@ import type { AuthReply, Caller, Operation, Reply } from '@lockstep/contract/eng
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { fingerprintWholeObject, fingerprintValues, type NonHmacKeys } from './audited-data.ts';
+import { serializeAsSingleHmac, serializeWithHashedValues, type UnhashedAuditFields } from './audited-data.ts';
 import type { AuditHasher } from './fingerprint.ts';
-import { fingerprintTokens } from './fingerprint-tokens.ts';
+import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
 import { unauthenticatedAuditFieldLengthMax } from './limits.ts';
 import { type AuditLineFormat, defaultLineFormat } from './line-format.ts';
 
@@ -34,7 +34,7 @@ export interface AuditedRequest {
   /** Request headers selected for auditing in `sys/config/auditing/request-headers`. */
   readonly headers?: readonly AuditedHeader[];
   /** Fields of `data` to log without hashing. */
-  readonly nonHmac?: NonHmacKeys | undefined;
+  readonly nonHmac?: UnhashedAuditFields | undefined;
 }
 
 export interface AuditedHeader {
@@ -59,7 +59,7 @@ export type AuditedResponse =
       readonly leaseId?: string | undefined;
       readonly wrapped?: Reply['wrapped'];
       /** Fields of `data` to log without hashing. */
-      readonly nonHmac?: NonHmacKeys | undefined;
+      readonly nonHmac?: UnhashedAuditFields | undefined;
     }
   | {
       readonly kind: 'refused';
@@ -107,7 +107,7 @@ export function formatAuditRequest(
     transport: request.transport,
     headers: formatHeaders(fingerprints, request.headers ?? []),
   });
-  const toJson = caller === undefined ? fingerprintWholeObject : fingerprintValues;
+  const toJson = caller === undefined ? serializeAsSingleHmac : serializeWithHashedValues;
   const data = request.data === undefined ? '' : `,"data":${toJson(fingerprints, request.data, request.nonHmac)}`;
   return `"auth":${auth},"request":${head.slice(0, -1)}${data}}`;
 }
@@ -134,7 +134,7 @@ export function formatAuditResponse(
   const members: string[] = [];
   if (auth !== undefined) members.push(`"auth":${JSON.stringify(formatAuth(fingerprints, auth, form))}`);
   if (leaseId !== undefined) members.push(`"secret":${JSON.stringify({ lease_id: leaseId })}`);
-  const toJson = isUnauthenticated ? fingerprintWholeObject : fingerprintValues;
+  const toJson = isUnauthenticated ? serializeAsSingleHmac : serializeWithHashedValues;
   if (data !== undefined) members.push(`"data":${toJson(fingerprints, data, nonHmac)}`);
   if (wrapped !== undefined) members.push(`"wrap_info":${JSON.stringify(formatWrapInfo(fingerprints, wrapped, form))}`);
   return `"response":{${members.join(',')}}`;
@@ -142,7 +142,7 @@ export function formatAuditResponse(
 
 /** Replaces tokens in a path or error message with their HMACs. Truncates the text if the client is unauthenticated. */
 function sanitizeText(fingerprints: AuditHasher, text: string, isUnauthenticated: boolean): string {
-  const sanitized = fingerprintTokens(fingerprints, text);
+  const sanitized = replaceTokensWithHmacs(fingerprints, text);
   if (!isUnauthenticated || sanitized.length <= unauthenticatedAuditFieldLengthMax) return sanitized;
   const rest = `${text.length} characters, ${fingerprints.hashBytes(Buffer.from(text))}`;
   return `${sanitized.slice(0, unauthenticatedAuditFieldLengthMax)}… (${rest})`;
@@ -158,7 +158,7 @@ function formatHeaders(fingerprints: AuditHasher, headers: readonly AuditedHeade
   return Object.fromEntries(
     headers.map(({ name, values, isHashed }) => [
       name,
-      values.map((value) => (isHashed ? fingerprints.hashText(value) : fingerprintTokens(fingerprints, value))),
+      values.map((value) => (isHashed ? fingerprints.hashText(value) : replaceTokensWithHmacs(fingerprints, value))),
     ]),
   );
 }

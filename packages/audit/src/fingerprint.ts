@@ -1,5 +1,5 @@
 import { createHmac, type KeyObject } from 'node:crypto';
-import { fingerprintCacheSize, recentFingerprintsCacheSize, fingerprintCacheValueLengthMax } from './limits.ts';
+import { auditHmacCacheSize, recentAuditHmacsCacheSize, auditHmacCacheValueLengthMax } from './limits.ts';
 import { GenerationalCache } from './generational-cache.ts';
 
 /**
@@ -9,8 +9,8 @@ import { GenerationalCache } from './generational-cache.ts';
  */
 export class AuditHasher {
   readonly #key: KeyObject;
-  readonly #cache = new GenerationalCache<string>(fingerprintCacheSize);
-  readonly #seenOnce = new GenerationalCache<true>(recentFingerprintsCacheSize);
+  readonly #cache = new GenerationalCache<string>(auditHmacCacheSize);
+  readonly #seenOnce = new GenerationalCache<true>(recentAuditHmacsCacheSize);
 
   constructor(key: KeyObject) {
     this.#key = key;
@@ -24,7 +24,7 @@ export class AuditHasher {
     const cached = this.#cache.get(value);
     if (cached !== undefined) return cached;
     const fingerprint = this.hashTextUncached(value);
-    if (value.length <= fingerprintCacheValueLengthMax) this.#cacheIfRepeated(value, fingerprint);
+    if (value.length <= auditHmacCacheValueLengthMax) this.#cacheIfRepeated(value, fingerprint);
     return fingerprint;
   }
 

@@ -20,19 +20,19 @@ export const auditLineCharsMax: number = 12 * MiB;
  * Size of the cache of HMACs for repeated values, such as issuer certificates and accessors. The cache retains up to
  * twice this many entries.
  */
-export const fingerprintCacheSize = 512;
+export const auditHmacCacheSize = 512;
 
 /** Maximum values per request or response that use the HMAC cache, so that a long list does not evict all entries. */
-export const cachedValuesPerLineMax = 64;
+export const cachedHmacsPerAuditLineMax = 64;
 
 /** Maximum length of a value whose HMAC is cached. Large enough for a chain of two certificates. */
-export const fingerprintCacheValueLengthMax: number = 8 * KiB;
+export const auditHmacCacheValueLengthMax: number = 8 * KiB;
 
 /**
  * Size of the set of recently computed HMACs, which is used to detect repeated values. The set can grow to twice this
  * size.
  */
-export const recentFingerprintsCacheSize = 4096;
+export const recentAuditHmacsCacheSize = 4096;
 
 /**
  * Maximum audit lines waiting to be written to one device. Requests are rejected beyond this limit. Each request
@@ -70,7 +70,7 @@ export const addressesPerAuditSummaryMax = 20;
  * Maximum request lines that an audit log query keeps in memory while looking for their response lines. Equals a node's
  * limit on concurrent requests.
  */
-export const requestsAwaitingResponseLineMax = 20_000;
+export const auditQueryUnpairedRequestsMax = 20_000;
 
 /** Size of the blocks in which an audit file is searched, newest first. One block holds about 10,000 lines. */
 export const auditSearchBlockBytes: number = 8 * MiB;

@@ -4,7 +4,7 @@ import {
   auditResponseSearchLinesMax,
   auditSearchBlockBytes,
   searchBytesPerPageMax,
-  requestsAwaitingResponseLineMax,
+  auditQueryUnpairedRequestsMax,
 } from './limits.ts';
 import { resolveAuditFile, readLinesFrom } from './read-lines-from.ts';
 import { parseAuditedAction, type AuditedAction, createAuditedActionFilter, type AuditQuery } from './query-trail.ts';
@@ -139,7 +139,7 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
     else answered.push({ offset, action });
     // Discard older matches that cannot fit on the page.
     if (answered.length > 2 * limit) answered = answered.slice(-limit);
-    if (unanswered.size > limit + requestsAwaitingResponseLineMax)
+    if (unanswered.size > limit + auditQueryUnpairedRequestsMax)
       unanswered.delete(unanswered.keys().next().value ?? '');
   }
   const found = [...answered, ...unanswered.values()].toSorted((a, b) => b.offset - a.offset);

@@ -6,7 +6,7 @@ import type { DeletedAuditFile } from './file/rotated-files.ts';
 import type { AuditRotationRules } from './file/rotation.ts';
 
 /** Destination of an audit device. The node's configuration restricts which destinations the API may enable. */
-export type SinkTarget =
+export type AuditDeviceDestination =
   | { readonly kind: 'file'; readonly path: string }
   /** A `host:port` address or a Unix socket path. */
   | { readonly kind: 'address'; readonly address: string }
@@ -31,7 +31,7 @@ export interface AuditDeviceType {
 }
 
 export interface ValidatedSinkConfig {
-  readonly target: SinkTarget;
+  readonly target: AuditDeviceDestination;
   /** Opens the sink. Rejects if the destination cannot be opened. */
   readonly open: (context: SinkContext) => Promise<AuditSink>;
 }
@@ -40,7 +40,7 @@ export interface ValidatedSinkConfig {
 export function defineAuditDeviceType<S extends Fields>(spec: {
   readonly kind: string;
   readonly options: S;
-  readonly target: (options: FieldValues<S>) => SinkTarget;
+  readonly target: (options: FieldValues<S>) => AuditDeviceDestination;
   readonly open: (options: FieldValues<S>, context: SinkContext) => Promise<AuditSink>;
 }): AuditDeviceType {
   return {

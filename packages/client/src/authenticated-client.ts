@@ -8,7 +8,7 @@ import type {
   RequestOptions,
   SubscribeOptions,
 } from './client.ts';
-import { cancelledOutcome, unlessAborted } from './attempts.ts';
+import { cancelledOutcome, resolveUndefinedOnAbort } from './attempts.ts';
 import { RequestError } from './request-error.ts';
 import { type FailedOutcome, type LoginConfig, ManagedToken } from './rotation/managed-token.ts';
 import { buildTypedMethods, getUnaryMethod } from './typed-methods.ts';
@@ -124,7 +124,7 @@ class Session {
 
   /** Returns the current token, logging in if there is none. */
   async #getToken({ signal }: CallOptions): Promise<string | FailedOutcome> {
-    return (await unlessAborted(this.#token.get(), signal)) ?? cancelledOutcome;
+    return (await resolveUndefinedOnAbort(this.#token.get(), signal)) ?? cancelledOutcome;
   }
 
   /** Discards the token and returns true if `outcome` is a denial because the token has expired or was revoked. */

@@ -1,7 +1,7 @@
 import { checkServerIdentity, createSecureContext } from 'node:tls';
 import { ChannelCredentials, type ChannelOptions, connectivityState, Client as GrpcClient } from '@grpc/grpc-js';
 import type { Address, TlsMaterial } from './addresses.ts';
-import { unlessAborted } from './attempts.ts';
+import { resolveUndefinedOnAbort } from './attempts.ts';
 import { connectTimeoutMs, responseBytesMax } from './limits.ts';
 
 /** Opens a persistent gRPC channel to one node. */
@@ -59,7 +59,7 @@ export async function waitForConnection(
     const hasChanged = new Promise<boolean>((resolve) => {
       channel.watchConnectivityState(state, until, (error) => resolve(error === undefined));
     });
-    if ((await unlessAborted(hasChanged, signal)) === false) return 'the connection timed out';
+    if ((await resolveUndefinedOnAbort(hasChanged, signal)) === false) return 'the connection timed out';
   }
   return 'the client is closed';
 }

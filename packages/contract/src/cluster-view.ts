@@ -5,7 +5,7 @@ export interface ClusterView {
   /** Returns the cluster's HTTP base URL, without a trailing slash. Every node returns the same member's address. */
   readonly address: () => string;
   /**
-   * Returns when a snapshot restore or disaster recovery last rolled the cluster's state back, or `noRollback` if none
+   * Returns when a snapshot restore or disaster recovery last rolled the cluster's state back, or `neverRolledBack` if none
    * has.
    */
   readonly rollback: () => StateRollback;

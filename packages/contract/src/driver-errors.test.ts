@@ -5,14 +5,14 @@ import { expect, test } from 'vitest';
 // Runs in a child process, because the test runner intercepts uncaught exceptions.
 const module = new URL('driver-errors.ts', import.meta.url).href;
 const program = `
-  const { handleUncaughtDriverError, runDriverOperation } = await import(${JSON.stringify(module)});
+  const { handleUncaughtDatabaseDriverError, withDatabaseDriverErrors } = await import(${JSON.stringify(module)});
   process.on('uncaughtException', (error) => {
-    if (!handleUncaughtDriverError(error)) console.log('fatal', error.message);
+    if (!handleUncaughtDatabaseDriverError(error)) console.log('fatal', error.message);
   });
   const later = (message) => setTimeout(() => { throw new Error(message); }, 1);
-  const failed = await runDriverOperation('Redis', () => new Promise(() => later('driver'))).catch((error) => error);
+  const failed = await withDatabaseDriverErrors('Redis', () => new Promise(() => later('driver'))).catch((error) => error);
   console.log(failed.code, failed.message);
-  console.log(await runDriverOperation('Redis', async () => 'fine'));
+  console.log(await withDatabaseDriverErrors('Redis', async () => 'fine'));
   later('own');
 `;
 

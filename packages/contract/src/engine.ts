@@ -38,7 +38,7 @@ export type Expectation =
   | { readonly kind: 'below'; readonly key: string; readonly limit: number };
 
 /** A stored value, and a precondition that the value is still the same when the request's writes are applied. */
-export interface ObservedValue {
+export interface ValueWithExpectation {
   readonly value: Uint8Array | undefined;
   readonly unchanged: Expectation;
 }
@@ -52,7 +52,7 @@ export interface ObservedValue {
  * if (role.value === undefined) throw new LockstepError('not-found', 'role does not exist');
  * return { facts, expects: [role.unchanged], reply: {} };
  */
-export function observe(state: Pick<ReadableState, 'get' | 'version'>, key: string): ObservedValue {
+export function observe(state: Pick<ReadableState, 'get' | 'version'>, key: string): ValueWithExpectation {
   return { value: state.get(key), unchanged: { kind: 'unchanged', key, version: state.version(key) } };
 }
 
@@ -224,7 +224,7 @@ export interface CallOrigin {
  * An object that a node caches for a mount, such as a database connection. It must never hold the only copy of any
  * data.
  */
-export type MountResource = object & {
+export type CachedMountResource = object & {
   /** Called when the mount is removed, or the node is sealed or closed. */
   readonly close?: () => void | Promise<void>;
 };
@@ -267,7 +267,7 @@ export interface Call {
   /** Makes an outbound HTTP request. Rejects with `unavailable` if there is no response. */
   readonly fetch: (url: string, request?: OutboundRequest) => Promise<Response>;
   /** Returns this node's cached resource `name` for the mount, creating it with `make` if needed. */
-  readonly keep: <T extends MountResource>(name: string, make: () => T) => T;
+  readonly keep: <T extends CachedMountResource>(name: string, make: () => T) => T;
   /** Returns a policy from `sys/policies/password`. Throws `not-found` if it doesn't exist. */
   readonly passwordPolicy: (name: string) => PasswordPolicy;
   /**

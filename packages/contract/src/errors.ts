@@ -75,9 +75,9 @@ export function fieldError(field: string, rule: string, options: { readonly caus
  * `field` and the same message.
  *
  * @example
- * const policy = attributeToField('policy', () => compilePolicy(text));
+ * const policy = withFieldNameInErrors('policy', () => compilePolicy(text));
  */
-export function attributeToField<T>(field: string, validate: () => T): T {
+export function withFieldNameInErrors<T>(field: string, validate: () => T): T {
   try {
     return validate();
   } catch (error) {

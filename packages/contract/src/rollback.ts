@@ -20,7 +20,7 @@ export interface StateRollback {
 }
 
 /** The value for a cluster that was never restored or recovered. */
-export const noRollback: StateRollback = { index: 0, timeMs: 0, version: 0 };
+export const neverRolledBack: StateRollback = { index: 0, timeMs: 0, version: 0 };
 
 /**
  * Returns whether the value at `key` exists and was written before the last snapshot restore or recovery. Use this to

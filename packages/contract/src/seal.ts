@@ -21,9 +21,9 @@ export interface AutoSeal {
  * The reason for a seal failure: the provider is unreachable, throttles requests, denies access, times out or returns
  * an invalid response.
  */
-export type SealFault = 'unreachable' | 'throttled' | 'forbidden' | 'timeout' | 'invalid-response';
+export type SealFailureReason = 'unreachable' | 'throttled' | 'forbidden' | 'timeout' | 'invalid-response';
 
-const codes: { readonly [fault in SealFault]: ErrorCode } = {
+const codes: { readonly [fault in SealFailureReason]: ErrorCode } = {
   unreachable: 'unavailable',
   throttled: 'rate-limited',
   forbidden: 'denied',
@@ -36,9 +36,9 @@ const codes: { readonly [fault in SealFault]: ErrorCode } = {
  * contains no secret.
  */
 export class SealError extends LockstepError {
-  readonly fault: SealFault;
+  readonly fault: SealFailureReason;
 
-  constructor(fault: SealFault, message: string, options?: { cause?: unknown }) {
+  constructor(fault: SealFailureReason, message: string, options?: { cause?: unknown }) {
     super(codes[fault], message, options);
     this.name = 'SealError';
     this.fault = fault;

@@ -16,7 +16,7 @@ import {
 } from './engine.ts';
 import { LockstepError } from './errors.ts';
 import { newestFactVersion } from './fact-version.ts';
-import { noRollback } from './rollback.ts';
+import { neverRolledBack } from './rollback.ts';
 import { parseFields } from './fields.ts';
 import { emptyIdentity } from './identity-template.ts';
 import { LogIndex, MountId, rootNamespace, TimeMs } from './ids.ts';
@@ -171,7 +171,7 @@ class EngineRunner {
   readonly #routes: RouteTable<Uint8Array>;
   readonly #resources = new Map<string, { readonly close?: () => void | Promise<void> }>();
   #index = 0;
-  #rollback = noRollback;
+  #rollback = neverRolledBack;
   nowMs: number;
 
   constructor(engine: Engine, options: TryEngineOptions) {

@@ -3,7 +3,7 @@
 import { isEmptyValue, unsupportedField } from './unsupported-field.ts';
 
 /** How to treat a group of undeclared fields. */
-export interface VaultFieldRule {
+export interface UndeclaredVaultFieldRule {
   /** Engine kinds, or `sys` for the paths below `sys/`. */
   readonly engines: readonly string[];
   /** Matches the end of the request path. */
@@ -27,7 +27,7 @@ export function validateUndeclaredFields(
   names: readonly string[],
 ): readonly string[] {
   if (names.length === 0) return names;
-  const rules = vaultFieldRules.filter((rule) => rule.engines.includes(engine) && rule.path.test(path));
+  const rules = undeclaredVaultFieldRules.filter((rule) => rule.engines.includes(engine) && rule.path.test(path));
   return names.filter((name) => {
     const rule = rules.find(({ fields }) => fields.includes(name));
     if (rule?.rejection !== undefined && !isEmptyValue(data[name]))
@@ -37,13 +37,13 @@ export function validateUndeclaredFields(
 }
 
 /** `target` has the form `ENGINE[,ENGINE…] PATH`. The path is a regular expression in which `*` is one segment. */
-function accept(target: string, fields: string): VaultFieldRule {
+function accept(target: string, fields: string): UndeclaredVaultFieldRule {
   const [engines = '', path = ''] = target.split(' ');
   const pattern = new RegExp(`(?:^|/)(?:${path.replaceAll('*', '[^/]+')})$`);
   return { engines: engines.split(','), path: pattern, fields: fields.split(' ') };
 }
 
-function reject(target: string, fields: string, reason: string, defaultValue: unknown = ''): VaultFieldRule {
+function reject(target: string, fields: string, reason: string, defaultValue: unknown = ''): UndeclaredVaultFieldRule {
   return { ...accept(target, fields), rejection: { reason, defaultValue } };
 }
 
@@ -52,7 +52,7 @@ const noReplication = 'Lockstep does not replicate between clusters';
 
 /** The rules for all engines. The first rule that matches a field applies. */
 // biome-ignore format: one row for each rule
-export const vaultFieldRules: readonly VaultFieldRule[] = [
+export const undeclaredVaultFieldRules: readonly UndeclaredVaultFieldRule[] = [
   // OpenBao ignores these fields on these paths. It declares them only for another operation or a similar path.
   accept('approle secret-id', 'after limit'),
   accept('kv data/.+', 'version'),

@@ -76,7 +76,7 @@ export interface Consensus {
    * Like `callLeaderHost`, but sends the request to any other member. A sealed member refuses it. A member whose
    * software predates fact version 4 rejects it as forged.
    */
-  readonly callMember: (request: MemberRequest, done: (outcome: ApplicationRequestOutcome) => void) => void;
+  readonly callMember: (request: MemberApplicationRequest, done: (outcome: ApplicationRequestOutcome) => void) => void;
   /**
    * Removes every log entry that the state machine has synced to disk. Lagging followers will then need a snapshot.
    * Intended for operators and tests.
@@ -88,7 +88,7 @@ export interface Consensus {
 }
 
 /** An opaque request to the application layer on another member. */
-export interface MemberRequest {
+export interface MemberApplicationRequest {
   readonly to: NodeId;
   readonly data: Uint8Array;
   /** Time after which the outcome is `unknown`. */

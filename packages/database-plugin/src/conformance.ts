@@ -5,7 +5,7 @@ import type { ConnectionDetails, Database, DatabaseKind } from './database.ts';
 import { LoginRefused } from './login-refused.ts';
 
 /** The database implementation and test server that the conformance checks run against. */
-export interface ConformanceSubject {
+export interface ConformanceTestTarget {
   readonly kind: DatabaseKind;
   /** Connection details of a real server, with an administrator that can create accounts. */
   readonly details: ConnectionDetails;
@@ -47,7 +47,7 @@ const deadlineMs = 60_000;
  * for (const { name, run } of checks) test(name, run);
  * ```
  */
-export function createConformanceChecks(subject: () => ConformanceSubject): readonly ConformanceCheck[] {
+export function createConformanceChecks(subject: () => ConformanceTestTarget): readonly ConformanceCheck[] {
   return Object.entries(checks).map(([name, check]) => ({
     name,
     run: async () => {
@@ -63,10 +63,10 @@ export function createConformanceChecks(subject: () => ConformanceSubject): read
 }
 
 class CheckContext {
-  readonly subject: ConformanceSubject;
+  readonly subject: ConformanceTestTarget;
   readonly database: Database;
 
-  constructor(subject: ConformanceSubject, database: Database) {
+  constructor(subject: ConformanceTestTarget, database: Database) {
     this.subject = subject;
     this.database = database;
   }

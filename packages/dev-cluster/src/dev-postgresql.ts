@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { isObject } from '@lockstep/contract/fields';
 import type { DevCluster, DevNode } from './dev-cluster.ts';
 import { pickPorts } from './free-ports.ts';
-import { runtimeArguments } from './runtime-options.ts';
+import { nodeJsArguments } from './runtime-options.ts';
 
 /** Script that runs PostgreSQL. It exists only in a source checkout, not in production installs. */
 const program = join(fileURLToPath(new URL('../../../scripts/', import.meta.url)), 'postgresql.ts');
@@ -25,7 +25,7 @@ export interface DevPostgresql {
 export async function startDevPostgresql(basePort: number): Promise<DevPostgresql | { readonly missing: string }> {
   if (!existsSync(program)) return { missing: 'it requires a source checkout' };
   const [ports] = await pickPorts(1, basePort);
-  const child = spawn(process.execPath, [...runtimeArguments, program, String(ports?.http)], {
+  const child = spawn(process.execPath, [...nodeJsArguments, program, String(ports?.http)], {
     stdio: ['pipe', 'pipe', 'ignore'],
   });
   const startup = await readFirstJsonLine(child);

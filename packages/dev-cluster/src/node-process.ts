@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { shutdownTimeoutMs } from '@lockstep/server/limits';
-import { runtimeArguments, runtimeEnvironment } from './runtime-options.ts';
+import { nodeJsArguments, nodeJsEnvironment } from './runtime-options.ts';
 
 const program = fileURLToPath(import.meta.resolve('@lockstep/server/main'));
 /** Grace period between SIGTERM and SIGKILL. */
@@ -39,7 +39,7 @@ export class NodeProcess {
     const child = spawn(
       process.execPath,
       [
-        ...runtimeArguments,
+        ...nodeJsArguments,
         ...(options.nodeArguments ?? []),
         options.program ?? program,
         '--config',
@@ -48,7 +48,7 @@ export class NodeProcess {
       ],
       {
         stdio: ['pipe', log, log],
-        env: { ...process.env, ...runtimeEnvironment },
+        env: { ...process.env, ...nodeJsEnvironment },
       },
     );
     closeSync(log);

@@ -3,7 +3,7 @@
  * small heap, V8 would run many full collections per second and use a quarter of the CPU time. A 128 MiB initial old
  * space prevents that.
  */
-export const runtimeArguments: readonly string[] = ['--initial-old-space-size=128'];
+export const nodeJsArguments: readonly string[] = ['--initial-old-space-size=128'];
 
 /** Sets the size of the libuv thread pool, which LevelDB shares with Node.js and which is fixed at startup. */
-export const runtimeEnvironment: { readonly [name: string]: string } = { UV_THREADPOOL_SIZE: '16' };
+export const nodeJsEnvironment: { readonly [name: string]: string } = { UV_THREADPOOL_SIZE: '16' };

@@ -12,7 +12,7 @@ import {
 import { resolveUsername } from './credentials/resolve-username.ts';
 import {
   connectionStorageKey,
-  leaseCountMarkerStorageKey,
+  userInLeaseCountStorageKey,
   deletedConnectionStoragePrefix,
   leaseCountStorageKey,
   oneTimeOrphanScanJobKey,
@@ -85,7 +85,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
 function addLeasedUser(state: WritableState, fact: DatabaseFact & { readonly type: 'userLeased' }): undefined {
   state.put(leasedUserStorageKey(fact.username), emptyValue);
   if (fact.connection === '') return;
-  state.put(leaseCountMarkerStorageKey(fact.username), emptyValue);
+  state.put(userInLeaseCountStorageKey(fact.username), emptyValue);
   const countKey = leaseCountStorageKey(fact.connection);
   state.put(countKey, encodeCounter(readCounter(state.get(countKey)) + 1));
 }
@@ -95,8 +95,8 @@ function removeLeasedUser(state: WritableState, fact: DatabaseFact & { readonly 
   state.delete(leasedUserStorageKey(fact.username));
   if (fact.sweepAtMs > 0) state.wake(oneTimeOrphanScanJobKey(fact.connection, fact.sweepAtMs), fact.sweepAtMs);
   // Update the lease count only once per user, because two nodes may record the same revocation.
-  if (state.get(leaseCountMarkerStorageKey(fact.username)) === undefined) return;
-  state.delete(leaseCountMarkerStorageKey(fact.username));
+  if (state.get(userInLeaseCountStorageKey(fact.username)) === undefined) return;
+  state.delete(userInLeaseCountStorageKey(fact.username));
   const countKey = leaseCountStorageKey(fact.connection);
   const remaining = readCounter(state.get(countKey)) - 1;
   if (remaining > 0) state.put(countKey, encodeCounter(remaining));

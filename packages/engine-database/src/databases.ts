@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Call, MountResource } from '@lockstep/contract/engine';
+import type { Call, CachedMountResource } from '@lockstep/contract/engine';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DatabaseKind } from '@lockstep/database-plugin/database';
@@ -71,7 +71,7 @@ function compareVersions(one: string, other: string): number {
 }
 
 /** The plugins that this node has opened for a mount. Re-registering or reloading a plugin replaces its instance. */
-class PluginCache implements MountResource {
+class PluginCache implements CachedMountResource {
   readonly #open = new Map<string, { readonly source: PluginFile; readonly kind: PluginDatabaseKind }>();
   #list: readonly PluginFile[] = [];
   #closing: Promise<unknown> = Promise.resolve();

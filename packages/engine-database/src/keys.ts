@@ -50,6 +50,6 @@ export function leaseCountStorageKey(connection: string): string {
 }
 
 /** Returns the storage key that marks a user as included in its connection's lease count. */
-export function leaseCountMarkerStorageKey(username: string): string {
+export function userInLeaseCountStorageKey(username: string): string {
   return `counted-user/${username}`;
 }

@@ -29,7 +29,7 @@ export const templateStepsMax = 500;
 /** Maximum length argument of the `random` template function. */
 export const templateRandomLengthMax = 256;
 /** Additional time that a database account stays valid after its lease ends, in case the database's clock runs fast. */
-export const accountExpiryAfterLeaseMs = 60_000;
+export const accountExpiryGracePeriodMs = 60_000;
 /** Server-side statement timeout, so that a statement cannot take effect long after its request has ended. */
 export const statementTimeoutMs = 30_000;
 /** Timeout for connecting to a database. A healthy server needs far less. */
@@ -85,7 +85,7 @@ export const accountCreationDurationMsMax: number = 30_000 + statementTimeoutMs;
  * Minimum interval between one-time scans for accounts that have no lease. Such a scan is scheduled when a lease is
  * revoked just after it was issued.
  */
-export const unscheduledOrphanSweepIntervalMs = 10_000;
+export const oneTimeOrphanSweepIntervalMsMin = 10_000;
 /** Maximum number of accounts without a lease that one scan drops. The rest are left for the next scan. */
 export const orphanedAccountsPerSweepMax = 1_000;
 /**
@@ -109,6 +109,6 @@ export const redisReplyDepthMax = 8;
  * The scan for orphaned accounts skips usernames longer than this. Lockstep never generates such names, and a malicious
  * database could send them to waste CPU.
  */
-export const scannedUsernameLengthMax = 255;
+export const orphanSweepUsernameLengthMax = 255;
 /** Number of usernames to check before the scan for orphaned accounts yields to the event loop. */
 export const usernamesCheckedPerBatchMax = 50;

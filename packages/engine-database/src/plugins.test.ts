@@ -8,7 +8,7 @@ import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fix
 import { buildFakePluginSource, writePluginExecutable } from '@lockstep/database-plugin/vault/fake-plugin.fixture';
 import { expect, test } from 'vitest';
 import { database } from './engine.ts';
-import { keyAuthPluginSource, startKeyAuthServer } from './test-servers/key-auth-server.fixture.ts';
+import { passwordlessPluginSource, startFakePasswordlessServer } from './test-servers/key-auth-server.fixture.ts';
 import { createTestCa } from './test-servers/test-ca.fixture.ts';
 
 const path = createRequire(import.meta.url).resolve('@lockstep/database-plugin/example/ledger');
@@ -47,9 +47,9 @@ test('leases, renews and drops accounts through a script plugin', async () => {
 test('issues RSA key and client certificate credentials through a Vault plugin', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-keyed-'));
   const ca = await createTestCa();
-  const system = await startKeyAuthServer(ca);
+  const system = await startFakePasswordlessServer(ca);
   const plugin = {
-    ...writePluginExecutable(join(folder, 'keyed'), await buildFakePluginSource(keyAuthPluginSource)),
+    ...writePluginExecutable(join(folder, 'keyed'), await buildFakePluginSource(passwordlessPluginSource)),
     name: 'keyed',
   };
   const engine = tryEngine(database, { random: randomBytes, startMs: Date.now(), databasePlugins: [plugin] });

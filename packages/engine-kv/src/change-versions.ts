@@ -33,7 +33,7 @@ export function deleteLatestVersion(call: Call, request: { readonly path: string
 }
 
 /** Soft-deletes, undeletes or destroys versions. Missing versions are ignored, as in Vault. */
-export function changeVersions(
+export function changeVersionDeletionState(
   call: Call,
   request: { readonly path: string; readonly versions: readonly string[] },
   type: 'versionsDeleted' | 'versionsUndeleted' | 'versionsDestroyed',

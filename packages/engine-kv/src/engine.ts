@@ -12,7 +12,7 @@ import { booleanField, integerField, objectField, withExactNumbers } from '@lock
 import { withEvent } from '@lockstep/contract/engine-event';
 import { applyKvFact } from './apply.ts';
 import { createSecretEventBuilder, createVersionChangeEventBuilder, createWriteEventBuilder } from './events.ts';
-import { changeVersions, deleteLatestVersion, versionsField } from './change-versions.ts';
+import { changeVersionDeletionState, deleteLatestVersion, versionsField } from './change-versions.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
 import { importFields, importVersions } from './import-versions.ts';
 import { secretDepthMax } from './limits.ts';
@@ -107,7 +107,7 @@ const versionRoutes: readonly Route<KvFact>[] = (
     summary,
     fields: { path: pathField, versions: versionsField },
     exists,
-    handle: withEvent(createVersionChangeEventBuilder(name), (call, fields) => changeVersions(call, fields, type)),
+    handle: withEvent(createVersionChangeEventBuilder(name), (call, fields) => changeVersionDeletionState(call, fields, type)),
   }),
 );
 

@@ -12,7 +12,7 @@ import { buildSubjectName } from '@lockstep/x509/subject';
 import { verifyCsr } from '@lockstep/x509/verify-csr';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { expect, test } from 'vitest';
-import { describeIssuance, type IssuanceRequest, opensslRequest } from './openssl.fixture.ts';
+import { issueAndDescribeWithOpenssl, type IssuanceRequest, runOpensslReq } from './openssl.fixture.ts';
 import {
   createTestPkiMount,
   getReplyData,
@@ -61,7 +61,7 @@ test.for<readonly [string, IssuanceRequest, string]>([
   ['an unknown policy qualifier', { role: { policy_identifiers: '[{"oid":"1.2.3","url":"a"}]' } }, 'policy_identifiers'],
   ['malformed policy JSON', { role: { policy_identifiers: '[{' } }, 'policy_identifiers'],
 ])('rejects %s', async ([, request, message]) => {
-  await expect(describeIssuance(request)).rejects.toMatchObject({ code: 'invalid-input', message: expect.stringContaining(message) });
+  await expect(issueAndDescribeWithOpenssl(request)).rejects.toMatchObject({ code: 'invalid-input', message: expect.stringContaining(message) });
 });
 
 // biome-ignore format: a table
@@ -100,7 +100,7 @@ test.for<readonly [string, IssuanceRequest, string | RegExp]>([
   ['key_usage for an intermediate CSR', { path: generate, body: { key_type: 'ec', key_usage: 'DigitalSignature' } }, 'Digital Signature, Certificate Sign'],
   ['a root with only an organization', { path: 'root/generate/internal', body: { key_type: 'ec', organization: 'Shop' } }, 'Issuer: O=Shop\n'],
 ])('accepts %s', async ([, request, expected]) => {
-  expect(await describeIssuance(request)).toMatch(expected);
+  expect(await issueAndDescribeWithOpenssl(request)).toMatch(expected);
 });
 
 const surround = (pem: string): string => `\ufeff Bag Attributes\n${pem}\n\tend\n`.replaceAll('\n', ' \r\n  ');
@@ -108,9 +108,9 @@ const surround = (pem: string): string => `\ufeff Bag Attributes\n${pem}\n\tend\
 test.for(['bmp', 't61'])('imports, signs and revokes with a %s CA, and text and CRLF around all PEM', async (type) => {
   const mount = await createTestPkiMount({ startMs: Date.now() + 600_000 });
   await mount.request('delete', 'root');
-  const bundle = opensslRequest(`/CN=Rød -x509 -keyout - -config ${type} -addext basicConstraints=CA:true`);
+  const bundle = runOpensslReq(`/CN=Rød -x509 -keyout - -config ${type} -addext basicConstraints=CA:true`);
   await issue(mount, { pem_bundle: surround(bundle) }, 'config/ca');
-  const leaf = parseIssuedCertificate(await issue(mount, { csr: surround(opensslRequest(web)) }, 'sign/web'));
+  const leaf = parseIssuedCertificate(await issue(mount, { csr: surround(runOpensslReq(web)) }, 'sign/web'));
   expect(leaf.checkIssued(new X509Certificate(bundle))).toBe(true);
   expect(formatDistinguishedName(parseCertificate(leaf.raw, 'leaf').issuer, 'issuer')).toBe('CN=Rød');
   expect(await issue(mount, { certificate: surround(leaf.toString()) }, 'revoke')).toHaveProperty('revocation_time');

@@ -36,7 +36,7 @@ export const certificatesScannedPerSearchMax = 5_000;
 /** Number of index keys that a search reads at once. */
 export const certificateIndexPageSize = 256;
 /** Minimum number of cached CRL entries before the entries of expired certificates are removed from the cache. */
-export const crlCompactionEntriesMin = 10_000;
+export const crlCachePruneEntriesMin = 10_000;
 
 /** Maximum entries per CRL, about 40 MB of DER. Beyond it, reads fail rather than omit a revoked certificate. */
 export const crlEntriesMax = 1_000_000;
@@ -112,6 +112,6 @@ export const expiryScanBatchIntervalMs = 500;
  * Maximum number of roles in the filter for certificate expiry events. Each scan step writes the filter to the Raft
  * log.
  */
-export const rolesPerExpiryFilterMax = 64;
+export const rolesPerExpiryEventFilterMax = 64;
 /** Interval between repeated warning events for an issuer that is about to expire. */
 export const issuerExpiryReminderIntervalMs: number = 24 * 3600_000;

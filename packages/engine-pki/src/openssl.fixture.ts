@@ -17,7 +17,7 @@ export function openssl(command: string, files: { readonly [name: string]: strin
 const configureStringType = (mask: string): string => `[req]\ndistinguished_name=dn\nstring_mask=MASK:${mask}\n[dn]`;
 
 /** Runs `openssl req` with a new P-256 key by default. `-config bmp` and `-config t61` select the subject's encoding. */
-export function opensslRequest(subjectAndOptions: string): string {
+export function runOpensslReq(subjectAndOptions: string): string {
   const key = subjectAndOptions.includes('-newkey') ? '' : ' -newkey ec -pkeyopt ec_paramgen_curve:P-256';
   return openssl(`req -new -utf8 -nodes -keyout key -subj ${subjectAndOptions}${key}`, {
     bmp: configureStringType('0x800'),
@@ -29,15 +29,15 @@ export interface IssuanceRequest {
   /** API path. Defaults to `sign/web` if `csr` is set, and to `issue/web` otherwise. */
   readonly path?: string;
   readonly role?: RawFields;
-  /** Subject and options of the CSR to generate, as passed to `opensslRequest`. */
+  /** Subject and options of the CSR to generate, as passed to `runOpensslReq`. */
   readonly csr?: string;
   readonly body?: RawFields;
 }
 
 /** Sends a request to a new mount. Returns OpenSSL's description of the certificate or CSR, and then the warnings. */
-export async function describeIssuance({ path, role = {}, csr, body }: IssuanceRequest): Promise<string> {
+export async function issueAndDescribeWithOpenssl({ path, role = {}, csr, body }: IssuanceRequest): Promise<string> {
   const mount = await createTestPkiMount({ role, root: { issuer_name: 'root' } });
-  const fields = { ttl: '1h', ...body, ...(csr === undefined ? {} : { csr: opensslRequest(csr) }) };
+  const fields = { ttl: '1h', ...body, ...(csr === undefined ? {} : { csr: runOpensslReq(csr) }) };
   const reply = await mount.request('write', path ?? (csr === undefined ? 'issue/web' : 'sign/web'), fields);
   const data = getReplyData(reply);
   const [command, field] = 'csr' in data ? ['req', 'csr'] : ['x509', 'certificate'];

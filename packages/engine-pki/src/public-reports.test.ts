@@ -1,6 +1,6 @@
 // Regression tests for problems that Vault's users reported.
 import { expect, test } from 'vitest';
-import { describeIssuance, type IssuanceRequest, openssl, opensslRequest } from './openssl.fixture.ts';
+import { issueAndDescribeWithOpenssl, type IssuanceRequest, openssl, runOpensslReq } from './openssl.fixture.ts';
 import { createTestPkiMount, issue } from './pki-mount.fixture.ts';
 
 const web = '/CN=web.example.com';
@@ -33,7 +33,7 @@ test.for<readonly [string, string, IssuanceRequest, string | RegExp]>([
   ['sorts a multi-valued RDN as DER requires', 'https://github.com/hashicorp/vault/issues/9705', { role: { ou: 'long test,test' }, csr: web }, 'OU=test+OU=long test'],
   ['omits the extended key usage if the role has none', 'https://github.com/openbao/openbao/issues/217', { role: { server_flag: false, client_flag: false, key_usage: 'DigitalSignature' }, csr: web }, /^(?!.*Extended Key Usage).*Digital Signature\n/s],
 ])('%s (%s)', async ([, , request, expected]) => {
-  expect(await describeIssuance(request)).toMatch(expected);
+  expect(await issueAndDescribeWithOpenssl(request)).toMatch(expected);
 });
 
 test('imports a bundle with EC parameters (https://github.com/hashicorp/vault/issues/16667)', async () => {
@@ -51,7 +51,7 @@ test.for([
 ] as const)(
   'warns about an imported CA with the key usage %s (https://github.com/hashicorp/vault/pull/16865)',
   async ([keyUsage, warning]) => {
-    const pem_bundle = opensslRequest(`/CN=Imported -x509 -keyout - -addext keyUsage=${keyUsage}`);
+    const pem_bundle = runOpensslReq(`/CN=Imported -x509 -keyout - -addext keyUsage=${keyUsage}`);
     const { warnings } = await (await createTestPkiMount()).request('write', 'config/ca', { pem_bundle });
     expect(warnings).toContainEqual(expect.stringContaining(warning));
   },

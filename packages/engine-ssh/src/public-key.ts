@@ -1,7 +1,7 @@
 // Parses and formats OpenSSH public keys, such as `ssh-ed25519 AAAA… comment`.
 import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { checkEdwardsPoint, checkRsaNumbers } from '@lockstep/x509/untrusted-key';
+import { checkEdwardsPoint, checkRsaKeyComponents } from '@lockstep/x509/untrusted-key';
 import { rsaBitsMax } from './limits.ts';
 import { encodeMpint, SshReader, encodeSshString } from './ssh-wire.ts';
 
@@ -50,7 +50,7 @@ function readKeyParameters(
     const exponent = reader.positive();
     const modulus = reader.positive();
     const bits = (modulus.length - 1) * 8 + (32 - Math.clz32(modulus[0] ?? 0));
-    checkRsaNumbers({ n: modulus, e: exponent }, field, rsaBitsMax);
+    checkRsaKeyComponents({ n: modulus, e: exponent }, field, rsaBitsMax);
     return { family: 'rsa', bits };
   }
   if (plain === 'ssh-ed25519') {

@@ -1,7 +1,7 @@
 // Validates certificate requests against their role and signs them.
 import { hash } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { attributeToField, LockstepError } from '@lockstep/contract/errors';
+import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpecs, integerField, mapField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
@@ -69,7 +69,7 @@ export async function signKey(call: Call, request: SignRequest): Promise<Decisio
   const role = requireRole(call, request.role);
   if (request.public_key === '')
     throw new LockstepError('invalid-input', 'missing public_key', { field: 'public_key' });
-  const key = attributeToField('public_key', () => parsePublicKey(request.public_key, 'public_key'));
+  const key = withFieldNameInErrors('public_key', () => parsePublicKey(request.public_key, 'public_key'));
   return { reply: { data: await issueCertificate(call, role, { ...request, key }) } };
 }
 
@@ -130,13 +130,13 @@ function buildCertificateFields(
     serial: call.random(8).readBigUInt64BE(),
     type,
     keyId: resolveKeyId(call, role, request),
-    principals: attributeToField('valid_principals', () => resolvePrincipals(role, type, request.valid_principals)),
+    principals: withFieldNameInErrors('valid_principals', () => resolvePrincipals(role, type, request.valid_principals)),
     validAfter: Math.max(0, now - role.notBeforeSeconds),
     validBefore: now + resolveTtl(call, role, request.ttl),
-    criticalOptions: attributeToField('critical_options', () =>
+    criticalOptions: withFieldNameInErrors('critical_options', () =>
       resolveOptions(request.critical_options, role, 'critical'),
     ),
-    extensions: attributeToField('extensions', () => resolveOptions(request.extensions, role, 'extensions')),
+    extensions: withFieldNameInErrors('extensions', () => resolveOptions(request.extensions, role, 'extensions')),
   };
 }
 

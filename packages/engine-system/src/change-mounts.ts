@@ -4,7 +4,7 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { readTokenMount, tokenMountRecord } from './built-in-mounts.ts';
-import { mountDefaults, type StoredOnlyMountSettings } from './facts.ts';
+import { mountDefaults, type CompatibilityOnlyMountSettings } from './facts.ts';
 import type { MountRecord, SystemFact } from './facts.generated.ts';
 import { mountsKey, tokenSettingsKey } from './keys.ts';
 import { buildMountOptions, updateMountOptions } from './kv-version.ts';
@@ -174,8 +174,8 @@ export function tuneMount(call: Call, values: TuneMountOptions): Decision<System
  */
 function gateCompatibilitySettings(
   call: Call,
-  { isHidden, requestHeaders, responseHeaders }: StoredOnlyMountSettings,
-): StoredOnlyMountSettings {
+  { isHidden, requestHeaders, responseHeaders }: CompatibilityOnlyMountSettings,
+): CompatibilityOnlyMountSettings {
   if (requestHeaders.length + responseHeaders.length > 0) requireFactVersion(call, 3, "a mount's list of headers");
   return { isHidden: isHidden && call.factVersion >= 3, requestHeaders, responseHeaders };
 }

@@ -18,7 +18,7 @@ import { type MountRecord, type SystemFact, systemFacts } from './facts.generate
 import { formatMount, formatMounts } from './mount-replies.ts';
 import { createMountRoutes } from './mount-routes.ts';
 import { quotaRoutes } from './quotas/routes.ts';
-import { shareBackupRoutes } from './share-backup.ts';
+import { keyShareBackupRoutes } from './share-backup.ts';
 import { getMountClass, findMountRecordByPath, readMountTable } from './mount-table.ts';
 import { versionRoutes } from './version-history.ts';
 
@@ -91,7 +91,7 @@ export function createSystemEngine(
       ...uiMountRoutes,
       ...autopilotRoutes,
       ...quotaRoutes,
-      ...shareBackupRoutes,
+      ...keyShareBackupRoutes,
       ...versionRoutes,
     ],
     apply: applySystemFact,

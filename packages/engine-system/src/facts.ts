@@ -1,7 +1,7 @@
 import type { MountRecord } from './facts.generated.ts';
 
 /** Mount settings that are stored only so that Vault clients can read them back. */
-export type StoredOnlyMountSettings = Pick<MountRecord, 'isHidden' | 'requestHeaders' | 'responseHeaders'>;
+export type CompatibilityOnlyMountSettings = Pick<MountRecord, 'isHidden' | 'requestHeaders' | 'responseHeaders'>;
 
 /** The fields of a mount's requests and responses that the audit log does not hash. */
 export type MountAuditSettings = Pick<MountRecord, 'auditRequestKeys' | 'auditResponseKeys'>;
@@ -14,7 +14,7 @@ export type StoredLockoutSettings = Pick<
 
 /** Defaults for the optional settings of a `MountRecord`. */
 export const mountDefaults: StoredLockoutSettings &
-  StoredOnlyMountSettings &
+  CompatibilityOnlyMountSettings &
   MountAuditSettings &
   Pick<MountRecord, 'isClosing' | 'tokenKind' | 'movedFrom' | 'migration' | 'isMoving' | 'isLocal' | 'isSealWrapped'> =
   {

@@ -2,7 +2,7 @@ import { parseDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { StoredLockoutSettings, StoredOnlyMountSettings } from './facts.ts';
+import type { StoredLockoutSettings, CompatibilityOnlyMountSettings } from './facts.ts';
 import type { MountRecord } from './facts.generated.ts';
 import { systemLeaseTtlSeconds, mountHeaderLengthMax, mountHeadersMax } from './limits.ts';
 import { authMethodsWithLockout, parseLockoutConfig } from './mount-lockout.ts';
@@ -14,7 +14,7 @@ export interface MountConfig {
   readonly tokenKind: string | undefined;
   /** The lockout settings that the request specified. */
   readonly lockout: Partial<StoredLockoutSettings>;
-  readonly compatibility: Partial<StoredOnlyMountSettings>;
+  readonly compatibility: Partial<CompatibilityOnlyMountSettings>;
 }
 
 export const mountHeadersField: FieldSpec<readonly string[] | undefined> = listField({
@@ -71,7 +71,7 @@ export function parseMountConfig(raw: JsonObject): MountConfig {
   };
 }
 
-function parseCompatibilitySettings(raw: JsonObject): Partial<StoredOnlyMountSettings> {
+function parseCompatibilitySettings(raw: JsonObject): Partial<CompatibilityOnlyMountSettings> {
   const headers = (name: string): readonly string[] | undefined =>
     raw[name] === undefined || raw[name] === null ? undefined : mountHeadersField.parse(name, raw[name]);
   const requestHeaders = headers('passthrough_request_headers');

@@ -11,7 +11,7 @@ const route = createRouteFactory<SystemFact>();
  */
 const backupPaths = ['rekey/backup', 'rekey/recovery-key-backup', 'rotate/root/backup', 'rotate/recovery/backup'];
 
-export const shareBackupRoutes: readonly Route<SystemFact>[] = backupPaths.flatMap((path) => [
+export const keyShareBackupRoutes: readonly Route<SystemFact>[] = backupPaths.flatMap((path) => [
   route({
     operation: 'read',
     path,

@@ -5,7 +5,7 @@ import { type FieldSpecs, textField } from '@lockstep/contract/fields';
 import { wrapKey } from './ciphers.ts';
 import { selectExportVersions } from './export-key.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
-import { requireWrappingHash } from './import-key.ts';
+import { requireOaepHash } from './import-key.ts';
 import type { KeyType } from './key-types.ts';
 import { encodeMlDsaPkcs8 } from './ml-dsa.ts';
 import { formatKeysByVersion } from './read-key.ts';
@@ -36,7 +36,7 @@ export async function exportWrappedKey(call: Call, request: ByokExportRequest): 
   if (destination.type.family !== 'rsa')
     throw new LockstepError('invalid-input', `key wrapping is not supported for key type ${destination.type.name}`);
   const key = loadPublicKey(selectEncryptionVersion(destination, 0).version);
-  const oaepHash = requireWrappingHash(request.hash);
+  const oaepHash = requireOaepHash(request.hash);
   const wrapVersion = (version: KeyVersion): string => {
     const ephemeralKey = call.random(32);
     const encryptedEphemeralKey = publicEncrypt(

@@ -1,5 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { attributeToField, LockstepError } from '@lockstep/contract/errors';
+import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
 import type { FieldSpecs } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBase64 } from './base64.ts';
@@ -19,7 +19,7 @@ import {
   type UsableKey,
   selectDecryptionVersion,
 } from './usable-key.ts';
-import { decodeVersionedPayload, parseVersionedText } from './versioned-text.ts';
+import { decodeVersionedPayload, parseVersionPrefixedValue } from './versioned-text.ts';
 
 interface CiphertextItem {
   readonly ciphertext: string | undefined;
@@ -74,10 +74,10 @@ async function decryptItem(call: Call, key: UsableKey, item: CiphertextItem): Pr
   const context = requireBase64('context', item.context);
   const associatedData = requireBase64('associated_data', item.associated_data);
   const { ciphertext } = item;
-  const parsed = attributeToField('ciphertext', () => parseVersionedText(ciphertext, 'ciphertext'));
-  const { version } = attributeToField('ciphertext', () => selectDecryptionVersion(key, parsed.version, 'ciphertext'));
+  const parsed = withFieldNameInErrors('ciphertext', () => parseVersionPrefixedValue(ciphertext, 'ciphertext'));
+  const { version } = withFieldNameInErrors('ciphertext', () => selectDecryptionVersion(key, parsed.version, 'ciphertext'));
   requireDerivationContext(key.settings, context);
-  const sealed = attributeToField('ciphertext', () => decodeVersionedPayload(parsed, 'ciphertext'));
+  const sealed = withFieldNameInErrors('ciphertext', () => decodeVersionedPayload(parsed, 'ciphertext'));
   const { type, settings } = key;
   if (type.family === 'rsa') {
     requireNoAssociatedData(type.name, associatedData);

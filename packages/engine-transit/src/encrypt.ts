@@ -22,7 +22,7 @@ import {
   type UsableKey,
   selectEncryptionVersion,
 } from './usable-key.ts';
-import { formatVersionedText } from './versioned-text.ts';
+import { formatVersionPrefixedValue } from './versioned-text.ts';
 
 interface PlaintextItem {
   readonly plaintext: string | undefined;
@@ -106,7 +106,7 @@ export function encryptPlaintext(call: Call, key: UsableKey, request: SealReques
   const chosen = selectEncryptionVersion(key, request.key_version);
   requireDerivationContext(key.settings, context);
   const sealed = sealWith(call, key, chosen, { plaintext: request.plaintext, context, associatedData });
-  return { ciphertext: formatVersionedText(chosen.number, sealed), key_version: chosen.number };
+  return { ciphertext: formatVersionPrefixedValue(chosen.number, sealed), key_version: chosen.number };
 }
 
 export function requireEncryptionSupport({ type }: UsableKey): void {

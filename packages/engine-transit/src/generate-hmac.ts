@@ -1,5 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { attributeToField, LockstepError } from '@lockstep/contract/errors';
+import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
@@ -9,7 +9,7 @@ import type { TransitFact } from './facts.generated.ts';
 import { requireHashAlgorithm } from './hashes.ts';
 import { createInputField, keyVersionField, keyNameField } from './input-fields.ts';
 import { computeHmac, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
-import { formatVersionedText } from './versioned-text.ts';
+import { formatVersionPrefixedValue } from './versioned-text.ts';
 
 interface MacItem {
   readonly input: string | undefined;
@@ -35,14 +35,14 @@ export const hmacRequestFields: FieldSpecs<HmacRequest> = {
 /** Computes an HMAC. Works with any key type, because every key version has an HMAC key. */
 export async function generateHmac(call: Call, request: HmacRequest): Promise<Decision<TransitFact>> {
   const key = requireUsableKey(call, request.name);
-  const hash = attributeToField('algorithm', () =>
+  const hash = withFieldNameInErrors('algorithm', () =>
     requireHashAlgorithm(request.urlalgorithm ?? request.algorithm, { sha1: true }),
   );
   const { number, version } = selectEncryptionVersion(key, request.key_version);
   const processItem = ({ input }: MacItem): JsonObject => {
     if (input === undefined) throw new LockstepError('invalid-input', 'missing input for HMAC');
     const bytes = requireBase64('input', input, 'unable to decode input as base64: ');
-    return { hmac: formatVersionedText(number, computeHmac(hash, version.hmacKey, bytes)) };
+    return { hmac: formatVersionPrefixedValue(number, computeHmac(hash, version.hmacKey, bytes)) };
   };
   if (request.batch_input === undefined) return { reply: { data: processItem(request) } };
   const fields = { ...itemFields, reference: batchItemReferenceField };

@@ -200,7 +200,7 @@ export async function requireConsistentKeyPair(call: Call, type: KeyType, { secr
     throw new LockstepError('invalid-input', 'this is not a valid key: its halves do not match');
 }
 
-export const wrappingHashes: { readonly [name: string]: string } = {
+export const oaepHashesByName: { readonly [name: string]: string } = {
   SHA1: 'sha1',
   SHA224: 'sha224',
   SHA256: 'sha256',
@@ -208,15 +208,15 @@ export const wrappingHashes: { readonly [name: string]: string } = {
   SHA512: 'sha512',
 };
 
-export function requireWrappingHash(name: string): string {
-  const hash = Object.hasOwn(wrappingHashes, name.toUpperCase()) ? wrappingHashes[name.toUpperCase()] : undefined;
+export function requireOaepHash(name: string): string {
+  const hash = Object.hasOwn(oaepHashesByName, name.toUpperCase()) ? oaepHashesByName[name.toUpperCase()] : undefined;
   if (hash === undefined)
-    throw new LockstepError('invalid-input', `hash function must be one of ${Object.keys(wrappingHashes).join(', ')}`);
+    throw new LockstepError('invalid-input', `hash function must be one of ${Object.keys(oaepHashesByName).join(', ')}`);
   return hash;
 }
 
 async function unwrapImportedKey(call: Call, ciphertext: Buffer, hashName: string): Promise<Buffer> {
-  const hash = requireWrappingHash(hashName);
+  const hash = requireOaepHash(hashName);
   const wrapping = readWrappingKey(call.state);
   if (wrapping === undefined)
     throw new LockstepError('invalid-input', 'there is no wrapping key yet; read wrapping_key first');

@@ -1,6 +1,6 @@
 import type { KeyObject } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { attributeToField, LockstepError } from '@lockstep/contract/errors';
+import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
@@ -23,7 +23,7 @@ import {
   type UsableKey,
   selectEncryptionVersion,
 } from './usable-key.ts';
-import { formatVersionedText } from './versioned-text.ts';
+import { formatVersionPrefixedValue } from './versioned-text.ts';
 
 /** Signature parameters, shared by all items in a batch. */
 export interface SignatureSchemeRequest {
@@ -87,7 +87,7 @@ export function parseSignatureScheme(type: KeyType, request: SignatureSchemeRequ
     refuse('hash_algorithm', 'hash_algorithm=none requires both prehashed=true and signature_algorithm=pkcs1v15');
   const hash = isBare
     ? undefined
-    : attributeToField('hash_algorithm', () => requireHashAlgorithm(name, { sha1: true }));
+    : withFieldNameInErrors('hash_algorithm', () => requireHashAlgorithm(name, { sha1: true }));
   return {
     // EdDSA, ML-DSA and SLH-DSA hash the message internally and ignore the requested hash.
     ...(hashesItself ? { hash: undefined, isPrehashed: false } : { hash, isPrehashed: prehashed }),
@@ -186,7 +186,7 @@ async function signItem(
       'invalid-input',
       'the input cannot be signed with these parameters; check its length, hash_algorithm and salt_length',
     );
-  const text = formatVersionedText(number, Buffer.from(signature), scheme.isJws ? 'base64url' : 'base64');
+  const text = formatVersionPrefixedValue(number, Buffer.from(signature), scheme.isJws ? 'base64url' : 'base64');
   const derivedFields = key.settings.isDerived ? { public_key: derivePublicKey(version, context) } : {};
   return { signature: text, key_version: number, ...derivedFields };
 }

@@ -1,6 +1,6 @@
 import { type KeyObject, timingSafeEqual } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { attributeToField, LockstepError } from '@lockstep/contract/errors';
+import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
 import type { FieldSpecs } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
@@ -28,7 +28,7 @@ import {
   type UsableKey,
   selectDecryptionVersion,
 } from './usable-key.ts';
-import { decodeVersionedPayload, parseVersionedText, type VersionedText } from './versioned-text.ts';
+import { decodeVersionedPayload, parseVersionPrefixedValue, type VersionPrefixedValue } from './versioned-text.ts';
 
 interface VerifyItem {
   readonly input: string | undefined;
@@ -91,8 +91,8 @@ function createSignatureVerifier(call: Call, key: UsableKey, request: SignatureS
     const input = requireBase64('input', item.input ?? '', 'unable to decode input as base64: ');
     const context = requireBase64('context', item.context);
     requireDerivationContext(key.settings, context);
-    const { version, signature } = attributeToField('signature', () => {
-      const parsed = parseVersionedText(item.signature ?? '', 'signature');
+    const { version, signature } = withFieldNameInErrors('signature', () => {
+      const parsed = parseVersionPrefixedValue(item.signature ?? '', 'signature');
       return {
         ...selectDecryptionVersion(key, parsed.version, 'signature'),
         signature: decodeSignature(key, parsed, scheme),
@@ -109,7 +109,7 @@ function createSignatureVerifier(call: Call, key: UsableKey, request: SignatureS
   };
 }
 
-function decodeSignature({ type }: UsableKey, parsed: VersionedText, scheme: SignatureScheme): Buffer {
+function decodeSignature({ type }: UsableKey, parsed: VersionPrefixedValue, scheme: SignatureScheme): Buffer {
   const bytes = scheme.isJws ? decodeBase64Url(parsed.text) : decodeVersionedPayload(parsed, 'signature');
   if (bytes === undefined) throw new LockstepError('invalid-input', 'invalid base64 signature value');
   // A DER ECDSA signature starts with a SEQUENCE tag. Report anything else as malformed input, not as a failed
@@ -126,11 +126,11 @@ function getVerificationKey({ settings }: UsableKey, version: KeyVersion, contex
 }
 
 function createHmacVerifier(key: UsableKey, request: SignatureSchemeRequest): Verifier {
-  const hash = attributeToField('hash_algorithm', () => requireHashAlgorithm(resolveHashName(request), { sha1: true }));
+  const hash = withFieldNameInErrors('hash_algorithm', () => requireHashAlgorithm(resolveHashName(request), { sha1: true }));
   return (item) => {
     const input = requireBase64('input', item.input ?? '', 'unable to decode input as base64: ');
-    const { version, given } = attributeToField('hmac', () => {
-      const parsed = parseVersionedText(item.hmac ?? '', 'HMAC to verify');
+    const { version, given } = withFieldNameInErrors('hmac', () => {
+      const parsed = parseVersionPrefixedValue(item.hmac ?? '', 'HMAC to verify');
       return {
         ...selectDecryptionVersion(key, parsed.version, 'HMAC'),
         given: decodeVersionedPayload(parsed, 'HMAC to verify'),

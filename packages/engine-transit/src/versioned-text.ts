@@ -4,12 +4,12 @@ import { decodeBase64 } from './base64.ts';
 
 const prefix = 'vault:v';
 
-export interface VersionedText {
+export interface VersionPrefixedValue {
   readonly version: number;
   readonly text: string;
 }
 
-export function formatVersionedText(
+export function formatVersionPrefixedValue(
   version: number,
   bytes: Buffer,
   encoding: 'base64' | 'base64url' = 'base64',
@@ -20,7 +20,7 @@ export function formatVersionedText(
 /**
  * Splits a value into its key version and payload. `label`, such as `ciphertext`, names the value in error messages.
  */
-export function parseVersionedText(text: string, label: string): VersionedText {
+export function parseVersionPrefixedValue(text: string, label: string): VersionPrefixedValue {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', `invalid ${label}: ${rule}`);
   };
@@ -32,7 +32,7 @@ export function parseVersionedText(text: string, label: string): VersionedText {
   return { version: Number(digits), text: text.slice(colon + 1) };
 }
 
-export function decodeVersionedPayload({ text }: VersionedText, label: string): Buffer {
+export function decodeVersionedPayload({ text }: VersionPrefixedValue, label: string): Buffer {
   const bytes = decodeBase64(text);
   if (bytes === undefined) throw new LockstepError('invalid-input', `invalid ${label}: could not decode base64`);
   return bytes;

@@ -1,6 +1,6 @@
 import { readCounter } from '@lockstep/contract/counter';
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { attributeToField, LockstepError } from '@lockstep/contract/errors';
+import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { responseWrappingPolicyName, rootPolicyName } from './built-in.ts';
@@ -23,7 +23,7 @@ export function writePolicy(
   const text = decodeIfBase64(request.text);
   if (text.trim() === '')
     throw new LockstepError('invalid-input', "'policy' parameter not supplied or empty", { field: 'policy' });
-  attributeToField('policy', () => compilePolicy(text));
+  withFieldNameInErrors('policy', () => compilePolicy(text));
   // Reject newer policy keywords until all nodes are upgraded. An older node could not compile the policy, and would
   // deny every token that has it.
   const [newKeyword] = /"scan"|"subscribe"|subscribe_event_types/.exec(text) ?? [];

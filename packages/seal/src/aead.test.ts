@@ -1,7 +1,7 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BatchSealer, type RecordContext, RecordOpener, recordOverheadBytes } from './aead.ts';
+import { RecordBatchEncryptor, type RecordEncryptionContext, RecordDecryptor, recordOverheadBytes } from './aead.ts';
 import {
   encryptionContextFieldBytesMax,
   derivedKeyCacheSize,
@@ -13,17 +13,17 @@ import { createPooledRandom } from './random.ts';
 const random = createPooledRandom();
 const key = createSecretKey(Buffer.alloc(32, 7));
 const otherKey = createSecretKey(Buffer.alloc(32, 8));
-const context: RecordContext = { clusterId: 'c1', purpose: 'state' };
+const context: RecordEncryptionContext = { clusterId: 'c1', purpose: 'state' };
 const location = 's/root/kv1/a';
 
-const createSealer = (overrides: { context?: RecordContext; version?: number; key?: KeyObject } = {}): BatchSealer =>
-  new BatchSealer({
+const createSealer = (overrides: { context?: RecordEncryptionContext; version?: number; key?: KeyObject } = {}): RecordBatchEncryptor =>
+  new RecordBatchEncryptor({
     purposeKey: { version: overrides.version ?? 3, key: overrides.key ?? key },
     context: overrides.context ?? context,
     salt: random(24),
   });
-const createOpener = (overrides: { context?: RecordContext; key?: KeyObject } = {}): RecordOpener =>
-  new RecordOpener({
+const createOpener = (overrides: { context?: RecordEncryptionContext; key?: KeyObject } = {}): RecordDecryptor =>
+  new RecordDecryptor({
     context: overrides.context ?? context,
     getKey: (version) => (version >= 3 && version < 9 ? (overrides.key ?? key) : undefined),
   });
@@ -37,7 +37,7 @@ describe('a sealed record', () => {
   it('matches a test vector generated with Python hashlib and cryptography', () => {
     const use = Buffer.from('fc802984d0d80e45f3d413d98e853613b775629a46d443242050c92850223530', 'hex');
     const salt = Buffer.from(Array.from({ length: 24 }, (_, i) => 100 + i));
-    const sealer = new BatchSealer({ purposeKey: { version: 1, key: createSecretKey(use) }, context, salt });
+    const sealer = new RecordBatchEncryptor({ purposeKey: { version: 1, key: createSecretKey(use) }, context, salt });
     const sealed = sealer.seal('s/root/kv1/a', Buffer.from('hello'));
     expect(sealed.toString('hex')).toBe(
       `01${'00000001'}${salt.toString('hex')}b6a04feec218936010f667bb87bf98d0${'00000001'}f46470f3b4c2d33c86d9db3c739a6fda4034dfa5e0`,

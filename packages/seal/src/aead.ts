@@ -46,7 +46,7 @@ export interface VersionedSubkey {
 }
 
 /** The cluster and purpose that a record is bound to. Decryption fails in any other context. */
-export interface RecordContext {
+export interface RecordEncryptionContext {
   readonly clusterId: string;
   readonly purpose: string;
 }
@@ -62,18 +62,18 @@ interface DerivedKey {
 }
 
 /** Encrypts a batch of records under one derived key. Do not reuse an instance for another batch. */
-export class BatchSealer {
+export class RecordBatchEncryptor {
   readonly #derived: DerivedKey;
   readonly #keyVersion: number;
   readonly #head: Buffer;
-  readonly #aad: AdditionalData;
+  readonly #aad: AeadAdditionalDataBuilder;
   readonly #nonce = Buffer.alloc(12);
   #counter = 0;
 
   /** `options.salt` must be 24 bytes and unique to this batch. */
   constructor(options: {
     readonly purposeKey: VersionedSubkey;
-    readonly context: RecordContext | AdditionalData;
+    readonly context: RecordEncryptionContext | AeadAdditionalDataBuilder;
     readonly salt: Uint8Array;
   }) {
     const { purposeKey, context, salt } = options;
@@ -118,14 +118,14 @@ export class BatchSealer {
  * Decrypts the records of one context. Keeps a bounded cache of derived keys, because a batch's records are often read
  * together.
  */
-export class RecordOpener {
+export class RecordDecryptor {
   readonly #getKey: (version: number) => KeyObject | undefined;
-  readonly #aad: AdditionalData;
+  readonly #aad: AeadAdditionalDataBuilder;
   readonly #derived = new Map<string, DerivedKey>();
   readonly #nonce = Buffer.alloc(12);
 
   constructor(options: {
-    readonly context: RecordContext | AdditionalData;
+    readonly context: RecordEncryptionContext | AeadAdditionalDataBuilder;
     readonly getKey: (version: number) => KeyObject | undefined;
   }) {
     this.#getKey = options.getKey;
@@ -202,11 +202,11 @@ function createOpenError(reason: string): LockstepError {
  * Builds a context's additional authenticated data (AAD) in a reused buffer. Each result is valid only until the next
  * call.
  */
-export class AdditionalData {
+export class AeadAdditionalDataBuilder {
   readonly #buffer: Buffer;
   readonly #locationOffset: number;
 
-  constructor(context: RecordContext) {
+  constructor(context: RecordEncryptionContext) {
     const clusterId = encodeName(context.clusterId, 'cluster id');
     const purpose = encodeName(context.purpose, 'purpose');
     const head = Buffer.concat([Buffer.from([formatVersion, 0, 0, 0, 0]), clusterId, purpose]);
@@ -229,8 +229,8 @@ export class AdditionalData {
   }
 }
 
-function toAdditionalData(context: RecordContext | AdditionalData): AdditionalData {
-  return context instanceof AdditionalData ? context : new AdditionalData(context);
+function toAdditionalData(context: RecordEncryptionContext | AeadAdditionalDataBuilder): AeadAdditionalDataBuilder {
+  return context instanceof AeadAdditionalDataBuilder ? context : new AeadAdditionalDataBuilder(context);
 }
 
 function encodeName(name: string, label: string): Buffer {

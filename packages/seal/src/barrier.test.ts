@@ -5,7 +5,7 @@ import { Barrier } from './barrier.ts';
 import { initialiseSeals, type InitialSealState } from './initialise.ts';
 import { transactionsPerEntryMax } from './limits.ts';
 import { createPooledRandom } from './random.ts';
-import { openRootKey } from './open-root-key.ts';
+import { unwrapRootKeyWithAutoSeals } from './open-root-key.ts';
 import { wrapRootKey, type SealMethod, unwrapRootKeyWithShamirKey } from './root-key.ts';
 import {
   decodeSealConfiguration,
@@ -110,17 +110,17 @@ describe('initialise', () => {
 
   it('auto-unseals only with the same key, set ID and seal kind', async () => {
     const { configuration } = await init();
-    const rootKey = await openRootKey(configuration, [createTestSeal(1)], signal);
+    const rootKey = await unwrapRootKeyWithAutoSeals(configuration, [createTestSeal(1)], signal);
     const barrier = new Barrier({ clusterId, random });
     barrier.unseal(configuration, rootKey);
-    await expect(openRootKey(configuration, [createTestSeal(2)], signal)).rejects.toMatchObject({ code: 'denied' });
+    await expect(unwrapRootKeyWithAutoSeals(configuration, [createTestSeal(2)], signal)).rejects.toMatchObject({ code: 'denied' });
     await expect(
-      openRootKey(withFirstSeal(configuration, { setId: random(16) }), [createTestSeal(1)], signal),
+      unwrapRootKeyWithAutoSeals(withFirstSeal(configuration, { setId: random(16) }), [createTestSeal(1)], signal),
     ).rejects.toMatchObject({
       code: 'denied',
     });
     await expect(
-      openRootKey(withFirstSeal(configuration, { kind: 'aws-kms' }), [createTestSeal(1)], signal),
+      unwrapRootKeyWithAutoSeals(withFirstSeal(configuration, { kind: 'aws-kms' }), [createTestSeal(1)], signal),
     ).rejects.toMatchObject({
       code: 'failed-precondition',
     });
@@ -256,7 +256,7 @@ describe('barrier', () => {
     expect(barrier.openEntry({ ...position, sealed: before }).timeMs).toBe(1);
     expect(barrier.openEntry({ ...position, sealed: after }).timeMs).toBe(1);
     const other = new Barrier({ clusterId, random });
-    other.unseal(next, await openRootKey(next, [createTestSeal(1)], signal));
+    other.unseal(next, await unwrapRootKeyWithAutoSeals(next, [createTestSeal(1)], signal));
     expect(other.openEntry({ ...position, sealed: after }).timeMs).toBe(1);
   });
 
@@ -277,10 +277,10 @@ describe('barrier', () => {
     const { barrier, configuration } = await createUnsealedBarrier();
     const { barrier: follower } = await (async () => {
       const other = new Barrier({ clusterId, random });
-      other.unseal(configuration, await openRootKey(configuration, [createTestSeal(1)], signal));
+      other.unseal(configuration, await unwrapRootKeyWithAutoSeals(configuration, [createTestSeal(1)], signal));
       return { barrier: other };
     })();
-    const oldRootKey = await openRootKey(configuration, [createTestSeal(1)], signal);
+    const oldRootKey = await unwrapRootKeyWithAutoSeals(configuration, [createTestSeal(1)], signal);
     const rootKey = new Secret(Buffer.from(random(32)));
     const method = { kind: 'auto', seal: createTestSeal(1) } as const;
     const rekeyed = await barrier.prepareRekey(rootKey, async () => [
@@ -291,7 +291,7 @@ describe('barrier', () => {
     for (const one of [barrier, follower]) one.adopt(rotated);
     const sealed = barrier.entryEncoder()!.encode(position, 5, transactions);
     expect(follower.openEntry({ ...position, sealed }).timeMs).toBe(5);
-    expect((await openRootKey(rotated, [createTestSeal(1)], signal)).equals(rootKey)).toBe(true);
+    expect((await unwrapRootKeyWithAutoSeals(rotated, [createTestSeal(1)], signal)).equals(rootKey)).toBe(true);
     expect(() => new Barrier({ clusterId, random }).unseal(rotated, oldRootKey)).toThrow(/another key/);
   });
 

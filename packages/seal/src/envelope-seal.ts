@@ -3,7 +3,7 @@ import { SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { WireError } from '@lockstep/contract/wire';
 import { type EnvelopedRootKey, envelopedRootKeyCodec } from '@lockstep/contract/log.generated';
-import { BatchSealer, RecordOpener, saltBytes } from './aead.ts';
+import { RecordBatchEncryptor, RecordDecryptor, saltBytes } from './aead.ts';
 import { generateSymmetricKey, symmetricKeyBytes } from './keyring.ts';
 import { createKmsError } from './kms-error.ts';
 import { toKeyObject } from './key-object.ts';
@@ -20,7 +20,7 @@ export interface EncryptedKey {
  * A key management service (KMS) that encrypts small values with a key it never reveals. Each method makes one attempt,
  * honors `signal` and throws `SealError`.
  */
-export interface KeyService {
+export interface KeyManagementService {
   readonly name: string;
   readonly kind: string;
   readonly encrypt: (key: Secret, signal: AbortSignal) => Promise<EncryptedKey>;
@@ -31,7 +31,7 @@ export interface KeyService {
  * Creates an auto seal that uses envelope encryption: a fresh data key encrypts the root key, and the KMS encrypts only
  * the data key. The encryption context is authenticated locally, because not every KMS supports associated data.
  */
-export function createEnvelopeSeal(service: KeyService, random: Random): AutoSeal {
+export function createEnvelopeSeal(service: KeyManagementService, random: Random): AutoSeal {
   const { name, kind } = service;
   const context = { clusterId: 'envelope', purpose: 'root-key' };
   return {
@@ -41,7 +41,7 @@ export function createEnvelopeSeal(service: KeyService, random: Random): AutoSea
       const key = generateSymmetricKey(random);
       try {
         const { keyId, ciphertext: encryptedKey } = await mapUnexpectedErrors(name, service.encrypt(key, signal));
-        const sealer = new BatchSealer({
+        const sealer = new RecordBatchEncryptor({
           purposeKey: { version: 0, key: toKeyObject(key) },
           context,
           salt: random(saltBytes),
@@ -62,7 +62,7 @@ export function createEnvelopeSeal(service: KeyService, random: Random): AutoSea
         if (key.reveal().length !== symmetricKeyBytes)
           throw new SealError('invalid-response', `seal "${name}" decrypted to a key of the wrong length`);
         const useKey = toKeyObject(key);
-        return new Secret(new RecordOpener({ context, getKey: () => useKey }).open(associatedData, sealedRootKey));
+        return new Secret(new RecordDecryptor({ context, getKey: () => useKey }).open(associatedData, sealedRootKey));
       } catch (cause) {
         if (cause instanceof SealError) throw cause;
         throw new SealError('invalid-response', `the key that seal "${name}" returned does not open the root key`, {

@@ -1,7 +1,7 @@
 import { createSecretKey, hkdfSync, type KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
-import { BatchSealer, RecordOpener, recordOverheadBytes, saltBytes, type VersionedSubkey } from './aead.ts';
+import { RecordBatchEncryptor, RecordDecryptor, recordOverheadBytes, saltBytes, type VersionedSubkey } from './aead.ts';
 import { keyringVersionsMax } from './limits.ts';
 import type { Random } from './random.ts';
 
@@ -148,7 +148,7 @@ export function sealKeyring(options: {
   const { keyring, rootKey, random } = options;
   const { clusterId } = keyring;
   const key = deriveKeyForPurpose(rootKey, { clusterId, use: keyringPurpose });
-  const sealer = new BatchSealer({
+  const sealer = new RecordBatchEncryptor({
     purposeKey: { version: 0, key },
     context: { clusterId, purpose: keyringPurpose },
     salt: random(saltBytes),
@@ -169,7 +169,7 @@ export function openKeyring(options: {
 }): Keyring {
   const { sealed, rootKey, clusterId } = options;
   const key = deriveKeyForPurpose(rootKey, { clusterId, use: keyringPurpose });
-  const opener = new RecordOpener({
+  const opener = new RecordDecryptor({
     context: { clusterId, purpose: keyringPurpose },
     getKey: (version) => (version === 0 ? key : undefined),
   });

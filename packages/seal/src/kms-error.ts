@@ -1,7 +1,7 @@
-import { SealError, type SealFault } from '@lockstep/contract/seal';
+import { SealError, type SealFailureReason } from '@lockstep/contract/seal';
 
 /** Maps an HTTP status to a seal failure category, for responses without a more specific error code. */
-export function classifyHttpStatus(status: number): SealFault {
+export function classifyHttpStatus(status: number): SealFailureReason {
   if (status === 429) return 'throttled';
   if (status === 408 || status === 504) return 'timeout';
   if (status >= 500) return 'unreachable';
@@ -13,7 +13,7 @@ export function classifyHttpStatus(status: number): SealFault {
  * they may contain a key.
  */
 export function createKmsError(
-  kind: SealFault,
+  kind: SealFailureReason,
   options: { readonly name: string; readonly error: unknown },
 ): SealError {
   const { name, error } = options;
@@ -26,7 +26,7 @@ export function createKmsError(
 /** Maximum length of a quoted service error, which could otherwise be an entire HTML page. */
 const detailCharsMax = 300;
 
-const descriptions: { readonly [cause in SealFault]: string } = {
+const descriptions: { readonly [cause in SealFailureReason]: string } = {
   unreachable: 'is unavailable',
   throttled: 'is rate-limiting requests',
   forbidden: 'denied access',

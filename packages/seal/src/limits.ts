@@ -19,7 +19,7 @@ export const recordLocationBytesMax: number = 4 * KiB;
 export const encryptionContextFieldBytesMax = 64;
 
 /**
- * Number of derived keys that a `RecordOpener` caches, at about 300 bytes each. Records of one batch are often read
+ * Number of derived keys that a `RecordDecryptor` caches, at about 300 bytes each. Records of one batch are often read
  * together.
  */
 export const derivedKeyCacheSize = 1024;

@@ -1,12 +1,12 @@
 import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { BatchSealer } from './aead.ts';
+import type { RecordBatchEncryptor } from './aead.ts';
 import { peerMessagesPerDerivedKeyMax } from './limits.ts';
 import type { Keyring } from './keyring.ts';
 import type { RecordSealer } from './record-sealer.ts';
 
 interface Batch {
-  readonly sealer: BatchSealer;
+  readonly sealer: RecordBatchEncryptor;
   sealed: number;
 }
 

@@ -20,7 +20,7 @@ export function findMatchingSeals(
  * Calls all matching seals concurrently and returns the first root key that is unwrapped. Throws `failed-precondition`
  * if no seal matches, or the seals' errors if all fail.
  */
-export async function openRootKey(
+export async function unwrapRootKeyWithAutoSeals(
   configuration: SealConfiguration,
   localSeals: readonly AutoSeal[],
   signal: AbortSignal,

@@ -1,5 +1,5 @@
 import { assert } from '@lockstep/contract/errors';
-import { AdditionalData, BatchSealer, type RecordLocation, RecordOpener, saltBytes } from './aead.ts';
+import { AeadAdditionalDataBuilder, RecordBatchEncryptor, type RecordLocation, RecordDecryptor, saltBytes } from './aead.ts';
 import type { Keyring, KeyPurpose } from './keyring.ts';
 import type { Random } from './random.ts';
 
@@ -8,16 +8,16 @@ export class RecordSealer {
   #keyring: Keyring;
   readonly #use: KeyPurpose;
   readonly #random: Random;
-  readonly #context: AdditionalData;
-  readonly #opener: RecordOpener;
+  readonly #context: AeadAdditionalDataBuilder;
+  readonly #opener: RecordDecryptor;
 
   constructor(options: { readonly keyring: Keyring; readonly use: KeyPurpose; readonly random: Random }) {
     const { keyring, use, random } = options;
     this.#keyring = keyring;
     this.#use = use;
     this.#random = random;
-    this.#context = new AdditionalData({ clusterId: keyring.clusterId, purpose: use });
-    this.#opener = new RecordOpener({
+    this.#context = new AeadAdditionalDataBuilder({ clusterId: keyring.clusterId, purpose: use });
+    this.#opener = new RecordDecryptor({
       context: this.#context,
       getKey: (version) => this.#keyring.getPurposeKey(use, version)?.key,
     });
@@ -30,13 +30,13 @@ export class RecordSealer {
   }
 
   /** Returns a cipher that encrypts one batch of records. It uses the active key version by default. */
-  startBatch(version: number = this.#keyring.activeVersion): BatchSealer {
+  startBatch(version: number = this.#keyring.activeVersion): RecordBatchEncryptor {
     const useKey = this.#keyring.getPurposeKey(this.#use, version);
     assert(useKey !== undefined, 'the key version must exist in the keyring');
-    return new BatchSealer({ purposeKey: useKey, context: this.#context, salt: this.#random(saltBytes) });
+    return new RecordBatchEncryptor({ purposeKey: useKey, context: this.#context, salt: this.#random(saltBytes) });
   }
 
-  /** Decrypts a record. See `RecordOpener.open` for errors. */
+  /** Decrypts a record. See `RecordDecryptor.open` for errors. */
   open(location: RecordLocation, record: Uint8Array): Buffer {
     return this.#opener.open(location, record);
   }

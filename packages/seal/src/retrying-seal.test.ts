@@ -1,4 +1,4 @@
-import { type AutoSeal, SealError, type SealFault } from '@lockstep/contract/seal';
+import { type AutoSeal, SealError, type SealFailureReason } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { describe, expect, test } from 'vitest';
 import { autoSealRetryBackoffMs, autoSealCallAttemptsMax } from './limits.ts';
@@ -8,7 +8,7 @@ const key = new Secret(Buffer.alloc(32, 1));
 const context = Buffer.from('c');
 
 /** Creates a retrying seal whose calls fail with each of `faults` in turn and then succeed. */
-function createFailingSeal(...faults: SealFault[]): {
+function createFailingSeal(...faults: SealFailureReason[]): {
   seal: AutoSeal;
   calls: AutoSealAttemptResult[];
   pauses: number[];

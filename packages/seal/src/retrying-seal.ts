@@ -1,4 +1,4 @@
-import { type AutoSeal, SealError, type SealFault } from '@lockstep/contract/seal';
+import { type AutoSeal, SealError, type SealFailureReason } from '@lockstep/contract/seal';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { autoSealRetryBackoffMs, autoSealCallAttemptsMax, autoSealCallTimeoutMs } from './limits.ts';
 
@@ -6,7 +6,7 @@ import { autoSealRetryBackoffMs, autoSealCallAttemptsMax, autoSealCallTimeoutMs 
 export interface AutoSealAttemptResult {
   readonly seal: string;
   readonly operation: 'wrap' | 'unwrap';
-  readonly outcome: 'ok' | SealFault;
+  readonly outcome: 'ok' | SealFailureReason;
   readonly seconds: number;
 }
 
@@ -21,7 +21,7 @@ export interface SealRetryOptions {
 }
 
 /** Failures that a retry may resolve. */
-const transientFaults: ReadonlySet<SealFault> = new Set(['unreachable', 'throttled', 'timeout']);
+const transientFaults: ReadonlySet<SealFailureReason> = new Set(['unreachable', 'throttled', 'timeout']);
 
 /** Adds per-attempt timeouts and retries with exponential backoff to a seal. Reports each attempt to `onCall`. */
 export function createRetryingSeal(seal: AutoSeal, options: SealRetryOptions): AutoSeal {

@@ -1,10 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { type AutoSeal, SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
-import { BatchSealer, RecordOpener, saltBytes } from './aead.ts';
+import { RecordBatchEncryptor, RecordDecryptor, saltBytes } from './aead.ts';
 import { deriveKeyForPurpose, generateSymmetricKey, symmetricKeyBytes } from './keyring.ts';
 import type { Random } from './random.ts';
-import { shareSetIdBytes, shamirSealType } from './seal-configuration.ts';
+import { keyShareSetIdBytes, shamirSealType } from './seal-configuration.ts';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { checkShareCounts } from './shamir/share-counts.ts';
 import { splitKey } from './shamir/split-key.ts';
@@ -42,7 +42,7 @@ export async function wrapRootKey(options: {
   if (by.kind === 'shamir') return splitRootKey({ rootKey, clusterId, by, random });
   const { name, kind } = by.seal;
   if (kind === shamirSealType) throw new LockstepError('invalid-input', 'an auto seal must not be called shamir');
-  const setId = Buffer.from(random(shareSetIdBytes));
+  const setId = Buffer.from(random(keyShareSetIdBytes));
   const wrappedRootKey = await by.seal.wrap(rootKey, buildWrapContext({ clusterId, setId }), signal);
   const guarded = { name, kind, shares: 0, threshold: 0, setId, wrappedRootKey };
   // Test unwrapping now. If the seal is permitted to encrypt but not to decrypt, the node could not unseal after a
@@ -64,7 +64,7 @@ export function splitRootKey(options: {
   const { rootKey, clusterId, random } = options;
   const { shares: count, threshold } = options.by;
   checkShareCounts({ shares: count, threshold });
-  const setId = Buffer.from(random(shareSetIdBytes));
+  const setId = Buffer.from(random(keyShareSetIdBytes));
   const wrappingKey = generateSymmetricKey(random);
   try {
     const wrappedRootKey = wrapWithKey({ rootKey, wrappingKey, binding: { clusterId, setId }, random });
@@ -88,7 +88,7 @@ function wrapWithKey(options: {
   const { rootKey, wrappingKey, binding, random } = options;
   const { clusterId } = binding;
   const useKey = { version: 0, key: deriveKeyForPurpose(wrappingKey, { clusterId, use: purpose }) };
-  const sealer = new BatchSealer({ purposeKey: useKey, context: { clusterId, purpose }, salt: random(saltBytes) });
+  const sealer = new RecordBatchEncryptor({ purposeKey: useKey, context: { clusterId, purpose }, salt: random(saltBytes) });
   return sealer.seal(binding.setId, rootKey.reveal());
 }
 
@@ -99,7 +99,7 @@ export function unwrapRootKeyWithShamirKey(
 ): Secret {
   const { setId, wrappedRootKey } = guarded;
   const key = deriveKeyForPurpose(wrappingKey, { clusterId, use: purpose });
-  const opener = new RecordOpener({
+  const opener = new RecordDecryptor({
     context: { clusterId, purpose },
     getKey: (version) => (version === 0 ? key : undefined),
   });

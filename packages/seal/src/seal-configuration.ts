@@ -34,7 +34,7 @@ export interface SealConfiguration {
   readonly encryptedNewRootKey: Uint8Array;
 }
 
-export const shareSetIdBytes = 16;
+export const keyShareSetIdBytes = 16;
 export const shamirSealType = 'shamir';
 
 /**
@@ -112,7 +112,7 @@ export const sealNamePattern: RegExp = /^[a-z0-9][a-z0-9-]{0,31}$/;
 function checkSeal({ name, kind, shares, threshold, setId, wrappedRootKey }: WrappedRootKey): void {
   requireValid(sealNamePattern.test(name), 'name must be a short lower-case name');
   requireValid(/^[a-z][a-z0-9-]{0,31}$/.test(kind), 'kind must be a short lower-case name');
-  requireValid(setId.length === shareSetIdBytes, `set_id must have ${shareSetIdBytes} bytes`);
+  requireValid(setId.length === keyShareSetIdBytes, `set_id must have ${keyShareSetIdBytes} bytes`);
   if (kind === shamirSealType) {
     checkShareCounts({ shares, threshold });
     requireValid(

@@ -52,7 +52,7 @@ export const slowWorkerTaskQueueMax = 64;
  * Time per event loop turn that may be spent starting unauthenticated requests. It is short, so that a flood does not
  * delay Raft heartbeats.
  */
-export const unauthenticatedTimeSliceMs = 5;
+export const unauthenticatedWorkPerTickMs = 5;
 /**
  * Maximum number of steps in an operation on an external system. Each step writes a log entry, and a password rotation
  * needs three.
@@ -64,7 +64,7 @@ export const concurrentExternalJobsMax = 1_024;
  * Number of concurrent jobs that any external system may use. Beyond it, a job starts only if its system has no running
  * job. This stops an unresponsive system from starving the others.
  */
-export const sharedScheduledJobSlotsMax = 64;
+export const externalJobFairnessThreshold = 64;
 /** Maximum concurrent scheduled jobs per external system, such as one database connection. */
 export const jobsPerExternalSystemMax = 16;
 /**
@@ -119,9 +119,9 @@ export const tokensScannedPerCleanupMax = 256;
  */
 export const revokedTokensPerCleanupMax = 128;
 /** Maximum dependents of each kind in the first read for each of these tokens. Bounds the keys that a round discards. */
-export const dependentsPerProbeMax = 16;
+export const tokenDependentsFirstReadMax = 16;
 /** Maximum overdue keys that a metrics scrape counts in each index. A larger backlog is reported as this number. */
-export const backlogCountedMax = 50_000;
+export const backlogGaugeValueMax = 50_000;
 /** Maximum disabled mounts purged per cleanup round. */
 export const mountsPurgedPerCleanupMax = 1;
 /**
@@ -228,7 +228,7 @@ export const auditSpaceWarnBytesMax: number = 2 * 1024 ** 3;
  * Maximum number of log entries after a restore that may still be encrypted with the pre-restore keys. The leader can
  * append such entries while the restore is being committed.
  */
-export const skippedEntriesAfterRestoreMax = 10_000;
+export const oldKeyLogEntriesAfterRestoreMax = 10_000;
 /** Number of storage keys that `sys/internal/counters` reads before it yields to other requests. */
 export const usageCountBatchSize = 1_000;
 

@@ -1,9 +1,9 @@
 // Entry point of a node process. Usage: `node main.ts --config FILE`.
 import { parseArgs } from 'node:util';
-import { handleUncaughtDriverError } from '@lockstep/contract/driver-errors';
+import { handleUncaughtDatabaseDriverError } from '@lockstep/contract/driver-errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { type ConfigSource, type NodeConfig, readLogFlagsAndEnvironment, readStartConfig } from './node/config.ts';
-import { OutdatedBuild } from './apply/outdated-build.ts';
+import { OutdatedBuildError } from './apply/outdated-build.ts';
 import { shutdownTimeoutMs } from './limits.ts';
 import { exitCodeDiskFailure, exitCodeOutdatedBuild } from './node/exit-codes.ts';
 import { toErrorLogFields, type Logger } from './telemetry/log.ts';
@@ -30,10 +30,10 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
     if (isFatal) return;
     isFatal = true;
     log.error('fatal', toErrorLogFields(error));
-    process.exit(error instanceof OutdatedBuild ? exitCodeOutdatedBuild : exitCodeDiskFailure);
+    process.exit(error instanceof OutdatedBuildError ? exitCodeOutdatedBuild : exitCodeDiskFailure);
   };
   const onUncaught = (error: unknown): void => {
-    if (handleUncaughtDriverError(error)) log.error('driver-failed', toErrorLogFields(error));
+    if (handleUncaughtDatabaseDriverError(error)) log.error('driver-failed', toErrorLogFields(error));
     else onFatal(error);
   };
   process.on('uncaughtException', onUncaught);
@@ -93,11 +93,11 @@ export interface ServerOptions extends LogFlags {
    * Callback that applies the initial configuration of an automatically initialized cluster. It runs at every node
    * start. It can no longer make changes once the initial root token is revoked.
    */
-  readonly firstStart?: ((cluster: FirstStartContext) => Promise<void>) | undefined;
+  readonly firstStart?: ((cluster: FirstStartCallbackContext) => Promise<void>) | undefined;
 }
 
 /** Address and credentials passed to the `firstStart` callback, which configures a self-initializing cluster. */
-export interface FirstStartContext {
+export interface FirstStartCallbackContext {
   /** The URL of this process's HTTP listener. */
   readonly address: string;
   readonly rootToken: Secret;
@@ -108,7 +108,7 @@ export interface FirstStartContext {
 async function runFirstStart(
   node: RunningNode,
   { autoJoin, isJoining, clusterId, http }: NodeConfig,
-  { log, firstStart }: { readonly log: Logger; readonly firstStart: (cluster: FirstStartContext) => Promise<void> },
+  { log, firstStart }: { readonly log: Logger; readonly firstStart: (cluster: FirstStartCallbackContext) => Promise<void> },
 ): Promise<void> {
   if (autoJoin === undefined) return;
   const rootToken = deriveInitialRootToken(autoJoin, clusterId);

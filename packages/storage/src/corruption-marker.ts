@@ -49,7 +49,7 @@ export class CorruptionMarker {
  * Records a missing state database as corruption. Otherwise the node would start with an empty database and appear to
  * be new.
  */
-export async function markStateMissing(directory: string): Promise<void> {
+export async function markMissingStateAsCorrupt(directory: string): Promise<void> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   new CorruptionMarker(directory).mark('the state is missing from its directory');
 }

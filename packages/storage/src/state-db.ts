@@ -24,7 +24,7 @@ import {
   type StateMetadata,
 } from './state-directory.ts';
 import { CorruptionMarker } from './corruption-marker.ts';
-import { StateIntegrity } from './state-integrity.ts';
+import { StateIntegrityTracker } from './state-integrity.ts';
 import { mountPrefix } from './state-key.ts';
 import type { SealConfigRecord, LastRestoreRecord } from './state-records.ts';
 import type { StateOptions } from './state-options.ts';
@@ -61,7 +61,7 @@ export class StateDb {
   readonly #options: StateOptions;
   readonly #queue: WriteQueue;
   readonly #values: StateValueReader;
-  readonly integrity: StateIntegrity;
+  readonly integrity: StateIntegrityTracker;
   readonly #snapshots: SnapshotFolder;
   readonly #mounts = new Map<string, ReadableState>();
   #database: StateDatabase;
@@ -95,7 +95,7 @@ export class StateDb {
       onFatal: options.onFatal,
       onCaughtUp: () => options.onCaughtUp?.(),
     });
-    this.integrity = new StateIntegrity(
+    this.integrity = new StateIntegrityTracker(
       {
         ...options,
         onCorruption: (reason) => options.onCorruption?.(reason),

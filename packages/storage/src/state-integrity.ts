@@ -14,7 +14,7 @@ import type { VersionedValue } from './stored-value.ts';
 /** Rate limiter that a state scan awaits after each chunk. The result determines whether the scan continues. */
 export type ScanThrottle = (bytes: number) => Promise<'continue' | 'stop'>;
 
-export interface StateIntegrityOptions {
+export interface StateIntegrityTrackerOptions {
   readonly directory: string;
   readonly values: () => RecordSealer | undefined;
   readonly hashKey: () => KeyObject | undefined;
@@ -26,12 +26,12 @@ export interface StateIntegrityOptions {
 }
 
 /** Tracks the state's incremental digest and any detected corruption. */
-export class StateIntegrity {
-  readonly #options: StateIntegrityOptions;
+export class StateIntegrityTracker {
+  readonly #options: StateIntegrityTrackerOptions;
   readonly #marker: CorruptionMarker;
   #hash: StateHash;
 
-  constructor(options: StateIntegrityOptions, metadata: StateMetadata) {
+  constructor(options: StateIntegrityTrackerOptions, metadata: StateMetadata) {
     this.#options = options;
     this.#marker = new CorruptionMarker(options.directory);
     this.#hash = new StateHash(metadata);

@@ -5,10 +5,10 @@ import {
   scrubPollIntervalMs,
   urgentScrubBytesPerSecond,
 } from './limits.ts';
-import type { StateIntegrity } from './state-integrity.ts';
+import type { StateIntegrityTracker } from './state-integrity.ts';
 
 export interface StateScrubberOptions {
-  readonly integrity: Pick<StateIntegrity, 'scan' | 'isDigestKnown' | 'corruption'>;
+  readonly integrity: Pick<StateIntegrityTracker, 'scan' | 'isDigestKnown' | 'corruption'>;
   readonly isUnsealed: () => boolean;
   readonly nowMs: () => number;
   readonly setTimer: (ms: number, run: () => void) => () => void;

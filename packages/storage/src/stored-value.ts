@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { emptyValue } from '@lockstep/contract/state';
-import type { BatchSealer } from '@lockstep/seal/aead';
+import type { RecordBatchEncryptor } from '@lockstep/seal/aead';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 
 // A value is stored as a 64-bit version followed by the data. Both are encrypted together. If the data is empty, only
@@ -17,7 +17,7 @@ export interface VersionedValue {
 
 const versionBytes = 8;
 
-export function sealStateValue(batch: BatchSealer, fullKey: string, cell: VersionedValue): Uint8Array {
+export function sealStateValue(batch: RecordBatchEncryptor, fullKey: string, cell: VersionedValue): Uint8Array {
   const plain = Buffer.allocUnsafe(versionBytes + cell.value.length);
   plain.writeUInt32BE(Math.floor(cell.version / 2 ** 32));
   plain.writeUInt32BE(cell.version % 2 ** 32, 4);

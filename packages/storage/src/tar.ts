@@ -1,4 +1,4 @@
-export const tarBlock = 512;
+export const tarBlockBytes = 512;
 
 /** Builds a tar archive in memory. Names must be at most 100 ASCII characters. Only the owner can read the files. */
 export function createTarArchive(files: ReadonlyMap<string, string>, modifiedMs: number): Buffer {
@@ -6,16 +6,16 @@ export function createTarArchive(files: ReadonlyMap<string, string>, modifiedMs:
     const body = Buffer.from(text);
     return [tarHeader(name, body.length, modifiedMs), body, Buffer.alloc(padToBlock(body.length) - body.length)];
   });
-  return Buffer.concat([...entries, Buffer.alloc(2 * tarBlock)]);
+  return Buffer.concat([...entries, Buffer.alloc(2 * tarBlockBytes)]);
 }
 
 export function padToBlock(bytes: number): number {
-  return Math.ceil(bytes / tarBlock) * tarBlock;
+  return Math.ceil(bytes / tarBlockBytes) * tarBlockBytes;
 }
 
 /** Builds a ustar header (POSIX.1-2017, pax). Sizes of 8 GiB or more use GNU tar's base-256 encoding. */
 export function tarHeader(name: string, bytes: number, modifiedMs = 0): Buffer {
-  const header = Buffer.alloc(tarBlock);
+  const header = Buffer.alloc(tarBlockBytes);
   const octal = (value: number, offset: number, digits: number): void => {
     header.write(value.toString(8).padStart(digits, '0'), offset, 'latin1');
   };

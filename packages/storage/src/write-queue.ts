@@ -11,7 +11,7 @@ import {
 } from './state-records.ts';
 
 /** Writes to store. Each key includes its mount prefix, and each value is encoded. An undefined value is a deletion. */
-export type StoredWrites = ReadonlyMap<string, Uint8Array | undefined>;
+export type EncodedWriteBatch = ReadonlyMap<string, Uint8Array | undefined>;
 
 interface Batch {
   readonly writes: Map<string, Uint8Array | undefined>;
@@ -85,7 +85,7 @@ export class WriteQueue {
   }
 
   /** Queues an entry's writes and the resulting state digest, if known. */
-  add(applied: LogIndex, writes: StoredWrites, digest: Uint8Array | undefined): void {
+  add(applied: LogIndex, writes: EncodedWriteBatch, digest: Uint8Array | undefined): void {
     this.#applied = applied;
     const batch = this.#nextBatch();
     batch.digest = digest;

@@ -44,7 +44,7 @@ export function checkSpki(der: Uint8Array, field: string): void {
 /** Checks an RSAPublicKey (RFC 8017, appendix A.1.1). */
 export function checkPkcs1PublicKey(der: Uint8Array, field: string): void {
   const key = enterKey(der, field);
-  checkRsaNumbers({ n: key.positiveInteger(), e: key.positiveInteger() }, field);
+  checkRsaKeyComponents({ n: key.positiveInteger(), e: key.positiveInteger() }, field);
   key.finish();
 }
 
@@ -77,7 +77,7 @@ function checkPkcs1PrivateKey(der: Uint8Array, field: string): void {
   const key = enterKey(der, field);
   key.next(0x02);
   const next = (): Uint8Array => key.positiveInteger();
-  checkRsaNumbers({ n: next(), e: next(), d: next(), crt: Array.from({ length: 5 }, next) }, field);
+  checkRsaKeyComponents({ n: next(), e: next(), d: next(), crt: Array.from({ length: 5 }, next) }, field);
   if (!key.isAtEnd) throw fieldError(field, 'must be an RSA key with two primes');
 }
 
@@ -106,7 +106,7 @@ export function checkJwk(jwk: { readonly [name: string]: unknown }, field: strin
   const { kty, crv } = jwk;
   if (kty === 'RSA') {
     const crt = ['p', 'q', 'dp', 'dq', 'qi'].map(member);
-    return checkRsaNumbers({ n: member('n'), e: member('e'), d: member('d'), crt }, field);
+    return checkRsaKeyComponents({ n: member('n'), e: member('e'), d: member('d'), crt }, field);
   }
   if (kty === 'OKP' && (crv === 'Ed25519' || crv === 'Ed448')) return checkEdwardsPoint(crv, member('x'), field);
   if (kty !== 'EC' || (crv !== 'P-256' && crv !== 'P-384' && crv !== 'P-521'))
@@ -116,7 +116,7 @@ export function checkJwk(jwk: { readonly [name: string]: unknown }, field: strin
 }
 
 /** The components of an RSA key, as unsigned big-endian integers. `crt` holds p, q, dP, dQ and qInv. */
-export interface RsaNumbers {
+export interface RsaKeyComponents {
   readonly n: Uint8Array;
   readonly e: Uint8Array;
   readonly d?: Uint8Array;
@@ -127,7 +127,7 @@ export interface RsaNumbers {
  * Rejects an RSA key whose components are invalid or large enough to make operations slow. The caller enforces the
  * minimum key size.
  */
-export function checkRsaNumbers({ n, e, d, crt = [] }: RsaNumbers, field: string, bitsMax: number = rsaBitsMax): void {
+export function checkRsaKeyComponents({ n, e, d, crt = [] }: RsaKeyComponents, field: string, bitsMax: number = rsaBitsMax): void {
   const bits = bitLength(n);
   if (bits > bitsMax) throw fieldError(field, `must have at most ${bitsMax} bits`);
   if ((n.at(-1) ?? 0) % 2 === 0) throw fieldError(field, 'is not a valid key: an RSA modulus must be odd');

@@ -74,7 +74,7 @@ export const pemBlocksMax = 320;
  * Maximum PEM blocks in a TLS client's chain or key. The limit is low because they are parsed together with a CA
  * bundle, which alone can take 100 ms.
  */
-export const clientChainBlocksMax = 16;
+export const clientChainPemBlocksMax = 16;
 /** Maximum length of the PEM CA bundle for an outbound connection: more than twice that of Mozilla's root store. */
 export const caBundleLengthMax: number = 512 * 1024;
 /**

@@ -5,7 +5,7 @@ import { DerReader } from './der-reader.ts';
 import { ocspCertIdsMax } from './limits.ts';
 import * as oids from './oids.ts';
 import { isIssuedBy, type ParsedCertificate, parseCertificate, getCertificatePublicKey } from './parse-certificate.ts';
-import { parsePathCertificate } from './path/path-certificate.ts';
+import { parseCertificateForPathValidation } from './path/path-certificate.ts';
 import { findSignatureAlgorithm, verifySignature } from './sign-der.ts';
 
 /** Identifies a certificate by its issuer and serial number (lowercase hex). */
@@ -91,7 +91,7 @@ function readCertificates(list: DerReader): readonly ParsedCertificate[] {
 }
 
 function canSignOcsp({ der }: ParsedCertificate): boolean {
-  return parsePathCertificate(der, what).purposes?.has(oids.ocspSigning.toString('hex')) === true;
+  return parseCertificateForPathValidation(der, what).purposes?.has(oids.ocspSigning.toString('hex')) === true;
 }
 
 function readStatus(tbs: DerReader, query: OcspQuery): OcspStatus {

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { fieldError } from '@lockstep/contract/errors';
-import { checkEdwardsPoint, checkRsaNumbers, unsupportedAlgorithmMessage } from './key-checks.ts';
+import { checkEdwardsPoint, checkRsaKeyComponents, unsupportedAlgorithmMessage } from './key-checks.ts';
 import { pgpEd448SelfSignaturesMax, pgpPacketBytesMax, pgpPacketsMax, pgpSelfSignaturesMax } from './limits.ts';
 
 // OpenPGP packet tags and public key algorithm IDs (RFC 9580, sections 5 and 9.1).
@@ -59,7 +59,7 @@ function checkKeyPacket({ tag, body }: Packet, field: string): number {
   if (algorithms.rsa.includes(algorithm)) {
     const n = readMpi(key, 0);
     const e = readMpi(key, 2 + n.length);
-    checkRsaNumbers({ n, e }, field);
+    checkRsaKeyComponents({ n, e }, field);
     length = 4 + n.length + e.length;
   } else if (algorithm === algorithms.ecdsa || algorithm === algorithms.legacyEd25519) {
     const oidEnd = 1 + key.readUInt8(0);

@@ -75,7 +75,7 @@ const rsaPss: { readonly [bits: number]: SignatureAlgorithm } = {
   512: pss('SHA512WithRSAPSS', 'sha512', oids.sha512),
 };
 
-export const signatureBitsAllowed: readonly number[] = [0, 256, 384, 512];
+export const allowedSignatureHashBits: readonly number[] = [0, 256, 384, 512];
 
 export interface SignatureOptions {
   /** Hash size for RSA signatures. 0 selects SHA-256. Ignored for other key types. */

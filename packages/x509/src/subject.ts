@@ -41,7 +41,7 @@ export interface SubjectOrganisation {
 }
 
 /** Subject attributes that are specific to one certificate. */
-export interface SubjectIdentity {
+export interface PerCertificateSubjectAttributes {
   readonly commonName: string | undefined;
   readonly serialNumber: string | undefined;
   readonly userIds: readonly string[];
@@ -78,7 +78,7 @@ export function encodeOrganisationAttributes(organisation: SubjectOrganisation):
 }
 
 /** Builds a complete subject name. Throws `invalid-input` if a value is too long or has invalid characters. */
-export function buildSubjectName(organisation: readonly Der[], identity: SubjectIdentity): Der {
+export function buildSubjectName(organisation: readonly Der[], identity: PerCertificateSubjectAttributes): Der {
   const attributes: Der[] = [];
   if (identity.commonName !== undefined) attributes.push(attribute('common_name', identity.commonName));
   if (identity.serialNumber !== undefined) attributes.push(attribute('serial_number', identity.serialNumber));

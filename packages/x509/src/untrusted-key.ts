@@ -14,14 +14,14 @@ import {
   checkSpki,
   unsupportedAlgorithmMessage,
 } from './key-checks.ts';
-import { certificateBytesMax, clientChainBlocksMax, pemBlocksMax } from './limits.ts';
+import { certificateBytesMax, clientChainPemBlocksMax, pemBlocksMax } from './limits.ts';
 import { encodePem, type PemBlock, parsePemBlocks } from './pem.ts';
 import { isPrivateKeyConsistent } from './key-consistency.ts';
 
 export { caBundleLengthMax } from './limits.ts';
 
 // Key checks for the formats that node:crypto does not parse: SSH and OpenPGP.
-export { checkEdwardsPoint, checkRsaNumbers } from './key-checks.ts';
+export { checkEdwardsPoint, checkRsaKeyComponents } from './key-checks.ts';
 export { checkPgpKey } from './pgp-key-checks.ts';
 
 /** PEM text, DER, or a JSON Web Key. */
@@ -116,7 +116,7 @@ export function checkTlsCertificates(text: string, field: string): string {
 
 /** Like `checkTlsCertificates`, for a client's chain, which must be much shorter than a CA bundle. */
 export function checkTlsClientChain(text: string, field: string): string {
-  splitPem(text, field, clientChainBlocksMax);
+  splitPem(text, field, clientChainPemBlocksMax);
   return checkTlsCertificates(text, field);
 }
 
@@ -125,7 +125,7 @@ export function checkTlsPrivateKey(text: string, field: string): string {
   if (text === '') return text;
   parseUntrustedPrivateKey(text, field);
   // Validate the other PEM blocks too, because OpenSSL decodes every block while it searches for the key.
-  for (const block of splitPem(text, field, clientChainBlocksMax)) {
+  for (const block of splitPem(text, field, clientChainPemBlocksMax)) {
     if (isCertificate(block)) parseUntrustedCertificate(block.der, field);
     else if (!block.label.endsWith('PRIVATE KEY') && !(block.label === 'EC PARAMETERS' && block.der[0] === 0x06))
       throw fieldError(field, 'must hold only a private key and certificates');

@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
 import { type ScenarioCheckOptions, checkScenario } from './check-scenario.ts';
 import { secretSetupRequests } from './probes.ts';
-import { revertedFixes } from './reverted-fixes.ts';
+import { reintroducedBugPatches } from './reverted-fixes.ts';
 import type { Scenario } from './scenario.ts';
 import { aclParameterBypassScenario, aclPathBypassScenario } from './scenarios/acl.ts';
 import { entitiesScenario, externalGroupsScenario } from './scenarios/identity.ts';
@@ -43,7 +43,7 @@ Fails if Lockstep allows a request that OpenBao denies.
   --verbose        count the outcomes of each operation, including requests that only Lockstep denies
 
 Scenarios: ${scenarioNames.join(', ')}
-Fixes: ${revertedFixes.map(({ name }) => name).join(', ')}
+Fixes: ${reintroducedBugPatches.map(({ name }) => name).join(', ')}
 `;
 
 try {
@@ -64,7 +64,7 @@ try {
     process.stdout.write(usage);
     process.exit(0);
   }
-  const fix = revertedFixes.find(({ name }) => name === values.sabotage);
+  const fix = reintroducedBugPatches.find(({ name }) => name === values.sabotage);
   if (values.sabotage !== undefined && fix === undefined) throw new UsageError(`unknown fix "${values.sabotage}"`);
   const nodeArguments =
     fix === undefined ? [] : ['--import', `${new URL('./sabotage.mjs', import.meta.url).href}?${fix.name}`];

@@ -9,7 +9,7 @@ interface RevertedFix {
 
 const patch = (file: string, from: string, to: string): SourcePatch => ({ module: `/packages/${file}`, from, to });
 
-export const revertedFixes: readonly RevertedFix[] = [
+export const reintroducedBugPatches: readonly RevertedFix[] = [
   {
     name: 'user-path-case',
     scenario: 'paths',

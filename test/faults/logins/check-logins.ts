@@ -4,7 +4,7 @@ import { pollUntil } from '../../support/wait.ts';
 import { openNodeClient } from '../../support/pki-cluster.ts';
 import { type ExpectedLifetime, serverRequestTimeoutMs, type RequestTimeSpan } from './lifetime.ts';
 import type { TrackedLease, LoginLedger } from './login-ledger.ts';
-import { type RequestWithLostResponse, type UnclaimedCredential, findCredentialsWithoutRequest } from './unclaimed.ts';
+import { type RequestWithLostResponse, type UndeliveredCredential, findCredentialsWithoutRequest } from './unclaimed.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
 
 /** Time allowed for expired tokens to be deleted and their leases revoked. */
@@ -151,7 +151,7 @@ async function findUnexplainedTokens(
   accessors: readonly string[],
   lost: readonly RequestWithLostResponse[],
 ): Promise<readonly string[]> {
-  const created = await collectConcurrently(accessors, async (accessor): Promise<UnclaimedCredential | undefined> => {
+  const created = await collectConcurrently(accessors, async (accessor): Promise<UndeliveredCredential | undefined> => {
     const outcome = await client.request('write', 'auth/token/lookup-accessor', { accessor });
     if (outcome.kind !== 'applied' || outcome.data['path'] === 'auth/token/root') return undefined;
     const createdMs = Number(outcome.data['creation_time']) * 1_000;
@@ -165,7 +165,7 @@ async function findUnexplainedLeases(
   ids: readonly string[],
   lost: readonly RequestWithLostResponse[],
 ): Promise<readonly string[]> {
-  const created = await collectConcurrently(ids, async (id): Promise<UnclaimedCredential | undefined> => {
+  const created = await collectConcurrently(ids, async (id): Promise<UndeliveredCredential | undefined> => {
     const outcome = await client.request('write', 'sys/leases/lookup', { lease_id: id });
     if (outcome.kind !== 'applied') return undefined;
     const createdMs = Date.parse(requireStringField(outcome.data, 'issue_time'));
@@ -174,7 +174,7 @@ async function findUnexplainedLeases(
   return findCredentialsWithoutRequest(created, lost).map(formatUnexplained);
 }
 
-function formatUnexplained({ name, path, createdMs }: UnclaimedCredential): string {
+function formatUnexplained({ name, path, createdMs }: UndeliveredCredential): string {
   return `${name}, created by ${path} at ${new Date(createdMs).toISOString()}, matches no request`;
 }
 

@@ -2,8 +2,8 @@ import type { Client, JsonObject } from '@lockstep/client/client';
 import { PodTokenSigner } from '../pod-tokens.ts';
 
 /** TTLs of short-lived and long-lived tokens and leases, in seconds. */
-export const ttlSecondsByClass = { brief: 6, long: 3_600 } as const;
-export type TtlClass = keyof typeof ttlSecondsByClass;
+export const shortAndLongTtlSeconds = { brief: 6, long: 3_600 } as const;
+export type ShortOrLongTtl = keyof typeof shortAndLongTtlSeconds;
 
 /** Number of roles that issue leases. A prefix revocation covers one role. */
 export const workloadRoleCount = 8;
@@ -27,7 +27,7 @@ export async function enableAppRoleAndJwtAuth(client: Client): Promise<ServiceJw
   await post('sys/auth/approle', { type: 'approle' });
   await post('sys/auth/jwt', { type: 'jwt' });
   await post('auth/jwt/config', { jwt_validation_pubkeys: pods.publicKey });
-  for (const [ttlClass, seconds] of Object.entries(ttlSecondsByClass)) {
+  for (const [ttlClass, seconds] of Object.entries(shortAndLongTtlSeconds)) {
     const tokenSettings = { token_policies: 'service', token_ttl: `${seconds}s` };
     await post(`auth/approle/role/${ttlClass}`, { ...tokenSettings, role_id: ttlClass });
     await post(`auth/jwt/role/${ttlClass}`, {

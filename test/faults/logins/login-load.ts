@@ -2,7 +2,7 @@ import type { Client, JsonObject, Outcome } from '@lockstep/client/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { pause, pickRandom } from '../../support/wait.ts';
 import { openFailoverClient, transports } from '../../support/pki-cluster.ts';
-import { workloadRoleCount, type ServiceJwtSigner, type TtlClass, ttlSecondsByClass } from './enable-logins.ts';
+import { workloadRoleCount, type ServiceJwtSigner, type ShortOrLongTtl, shortAndLongTtlSeconds } from './enable-logins.ts';
 import { ExpectedLifetime, type RequestTimeSpan } from './lifetime.ts';
 import { type TrackedLease, type TrackedToken, LoginLedger } from './login-ledger.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
@@ -67,14 +67,14 @@ export class LoginWorkload {
   }
 
   async #runService(service: string): Promise<void> {
-    const ttlClass: TtlClass = this.#chance(0.5) ? 'brief' : 'long';
+    const ttlClass: ShortOrLongTtl = this.#chance(0.5) ? 'brief' : 'long';
     const held = await this.#logIn(service, ttlClass);
     if (held === undefined) return;
     const children: TrackedToken[] = [];
     const leases: TrackedLease[] = [];
     if (this.#chance(0.3)) await this.#times(childrenMax, async () => children.push(...(await this.#makeChild(held))));
     if (this.#chance(0.4)) await this.#times(leasesMax, async () => leases.push(...(await this.#getLease(held))));
-    if (this.#chance(0.6)) await this.#times(renewalsMax, async () => this.#renew(held, ttlSecondsByClass[ttlClass]));
+    if (this.#chance(0.6)) await this.#times(renewalsMax, async () => this.#renew(held, shortAndLongTtlSeconds[ttlClass]));
     for (const lease of leases) if (this.#chance(0.3)) await this.#revoke('sys/leases/revoke', lease);
     for (const child of children) if (this.#chance(0.2)) await this.#revoke('auth/token/revoke', child);
     if (this.#chance(0.4)) return;
@@ -84,7 +84,7 @@ export class LoginWorkload {
       await this.#revoke(pickRandom(['auth/token/revoke', 'auth/token/revoke-accessor', 'self'], this.#random), held);
   }
 
-  async #logIn(service: string, ttlClass: TtlClass): Promise<TrackedToken | undefined> {
+  async #logIn(service: string, ttlClass: ShortOrLongTtl): Promise<TrackedToken | undefined> {
     if (this.#chance(0.5)) {
       const path = 'auth/jwt/login';
       return this.#requestToken({
@@ -108,8 +108,8 @@ export class LoginWorkload {
 
   async #makeChild(parent: TrackedToken): Promise<readonly TrackedToken[]> {
     const { service } = parent;
-    const ttlClass: TtlClass = this.#chance(0.3) ? 'brief' : 'long';
-    const body = { ttl: `${ttlSecondsByClass[ttlClass]}s`, policies: ['service'], meta: { service } };
+    const ttlClass: ShortOrLongTtl = this.#chance(0.3) ? 'brief' : 'long';
+    const body = { ttl: `${shortAndLongTtlSeconds[ttlClass]}s`, policies: ['service'], meta: { service } };
     const created = await this.#requestToken({ service, path: 'auth/token/create', ttlClass, body, parent });
     return created === undefined ? [] : [created];
   }
@@ -117,7 +117,7 @@ export class LoginWorkload {
   async #requestToken(options: {
     readonly service: string;
     readonly path: string;
-    readonly ttlClass: TtlClass;
+    readonly ttlClass: ShortOrLongTtl;
     readonly body: JsonObject;
     readonly parent?: TrackedToken;
   }): Promise<TrackedToken | undefined> {
@@ -140,7 +140,7 @@ export class LoginWorkload {
   }
 
   async #getLease(holder: TrackedToken): Promise<readonly TrackedLease[]> {
-    const ttlClass: TtlClass = this.#chance(0.3) ? 'brief' : 'long';
+    const ttlClass: ShortOrLongTtl = this.#chance(0.3) ? 'brief' : 'long';
     const path = `${ttlClass}/creds/${Math.floor(this.#random() * workloadRoleCount)}`;
     const [outcome, issued] = await this.#write(path, { ip: '127.0.0.1' }, holder.token);
     if (outcome.kind === 'unknown') this.ledger.lostLeases.push({ path, span: issued });
@@ -153,7 +153,7 @@ export class LoginWorkload {
   }
 
   async #renew(held: TrackedToken, seconds: number): Promise<void> {
-    await pause(this.#random() * ttlSecondsByClass.brief * 750);
+    await pause(this.#random() * shortAndLongTtlSeconds.brief * 750);
     const result = await this.#write('auth/token/renew-self', {}, held.token);
     const [outcome, span] = result;
     this.#judgeUse(held, result);

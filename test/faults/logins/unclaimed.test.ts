@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { serverRequestTimeoutMs } from './lifetime.ts';
-import { type RequestWithLostResponse, type UnclaimedCredential, findCredentialsWithoutRequest } from './unclaimed.ts';
+import { type RequestWithLostResponse, type UndeliveredCredential, findCredentialsWithoutRequest } from './unclaimed.ts';
 
 const lost = (requestedMs: number, respondedMs: number, path = 'login'): RequestWithLostResponse => ({
   path,
   span: { requestedMs, respondedMs },
 });
-const created = (name: string, createdMs: number, path = 'login'): UnclaimedCredential => ({
+const created = (name: string, createdMs: number, path = 'login'): UndeliveredCredential => ({
   name,
   path,
   createdMs,

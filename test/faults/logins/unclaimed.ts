@@ -7,7 +7,7 @@ export interface RequestWithLostResponse {
 }
 
 /** A token or lease that exists in the cluster but that no client holds. */
-export interface UnclaimedCredential {
+export interface UndeliveredCredential {
   readonly name: string;
   readonly path: string;
   readonly createdMs: number;
@@ -21,9 +21,9 @@ const clockToleranceMs = 2_000;
  * Each request matches at most one credential.
  */
 export function findCredentialsWithoutRequest(
-  credentials: readonly UnclaimedCredential[],
+  credentials: readonly UndeliveredCredential[],
   lost: readonly RequestWithLostResponse[],
-): readonly UnclaimedCredential[] {
+): readonly UndeliveredCredential[] {
   const left = [...lost].sort((a, b) => a.span.respondedMs - b.span.respondedMs);
   return [...credentials]
     .sort((a, b) => a.createdMs - b.createdMs)

@@ -5,7 +5,7 @@ import { parseArgs } from 'node:util';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { haproxyProgram } from '../../support/haproxy.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
-import { runOperations } from './run-operations.ts';
+import { runOperatorProcedureTests } from './run-operations.ts';
 
 const usage = `usage: npm run test:system -- operations [--packages FOLDER]
 
@@ -38,7 +38,7 @@ try {
     report('building the packages');
     execFileSync('npm', ['run', 'package', '--', '--out', packages], { cwd: repositoryRoot, stdio: 'pipe' });
   }
-  await runOperations({ packages, directory: folder.path, report });
+  await runOperatorProcedureTests({ packages, directory: folder.path, report });
   folder.remove();
 } catch (error) {
   folder.keep();

@@ -12,7 +12,7 @@ import {
   configureCluster,
   configureInvitedNode,
   issueCertificate,
-  openSite,
+  startTestInfrastructure,
   readCodeBlocks,
   type Site,
 } from './site.ts';
@@ -38,9 +38,9 @@ interface Run extends Site {
  * Runs the documented procedures in order, while clients write through the load balancer. Throws if a command fails, an
  * acknowledged write is missing, a write survives a restore that must undo it, or a node logs an error.
  */
-export async function runOperations({ packages, directory, report }: OperationsOptions): Promise<void> {
+export async function runOperatorProcedureTests({ packages, directory, report }: OperationsOptions): Promise<void> {
   await using resources = new AsyncDisposableStack();
-  const site = await openSite(directory, resources);
+  const site = await startTestInfrastructure(directory, resources);
   const current = await install(site, packages);
   const load = await startFirstCluster(site);
   resources.defer(() => load.stop());

@@ -46,7 +46,7 @@ ssh() { curl -sSf "$MACHINES/$3/\${1%%.*}"; }
  * Starts the load balancer and the key service, but no node. Disposing `resources` stops both, and any nodes started
  * later.
  */
-export async function openSite(directory: string, resources: AsyncDisposableStack): Promise<Site> {
+export async function startTestInfrastructure(directory: string, resources: AsyncDisposableStack): Promise<Site> {
   const env = { PATH: '/usr/bin:/bin', HOME: directory, NODE_COMPILE_CACHE: join(directory, 'cache'), ...passwords };
   const kms = resources.adopt(await openRealNode(), (node) => node.close());
   await kms.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } });

@@ -1,8 +1,8 @@
 // `npm run test:system -- revocation` checks that revocations and policy restrictions apply immediately on every node,
 // including paused and lagging ones.
 import { parseArgs } from 'node:util';
-import { trialFaults } from './trial-fault.ts';
-import { runRevocationTrials } from './run-trials.ts';
+import { revocationTestFaults } from './trial-fault.ts';
+import { runRevocationTests } from './run-trials.ts';
 
 const usage = `usage: npm run test:system -- revocation [--trials N] [--seed N] [--sabotage stale-reads]
 
@@ -54,12 +54,12 @@ const {
   tallies,
   violations: gotThrough,
   failedTrials,
-} = await runRevocationTrials({ trials, seed, basePort: 19_200, sabotage: sabotage !== undefined }, report);
+} = await runRevocationTests({ trials, seed, basePort: 19_200, sabotage: sabotage !== undefined }, report);
 const columns = ['trials', 'asked', 'denied', 'inconclusive', 'served'] as const;
 const row = (name: string, cells: readonly (string | number)[]): string =>
   `  ${name.padEnd(16)}${cells.map((cell) => String(cell).padStart(10)).join('')}`;
 console.log(`\n${row('fault', columns)}`);
-for (const fault of trialFaults) {
+for (const fault of revocationTestFaults) {
   const tally = tallies.get(fault);
   if (tally !== undefined)
     console.log(

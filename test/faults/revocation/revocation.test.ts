@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { runRevocationTrials } from './run-trials.ts';
+import { runRevocationTests } from './run-trials.ts';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // Runs 30 trials. `npm run test:system -- revocation` runs 1,000.
 test('denies revoked access on every node, including paused and lagging ones, for every revocation method', async () => {
-  const result = await runRevocationTrials({ trials: 30, seed: 7, basePort: nextBasePort() }, () => undefined);
+  const result = await runRevocationTests({ trials: 30, seed: 7, basePort: nextBasePort() }, () => undefined);
   expect(result.violations).toEqual([]);
   const trialCounts = [...result.tallies].map(([fault, tally]) => [fault, tally.trials]);
   expect(trialCounts).toEqual([

@@ -6,8 +6,8 @@ import { openNodeClient } from '../../support/pki-cluster.ts';
 import { createSeededRandom } from '../../support/random.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { openProbeClients } from './probe-clients.ts';
-import { type TrialFault, trialFaults } from './trial-fault.ts';
-import { runRevocationTrial, type TrialContext, type TrialPlan } from './trial.ts';
+import { type RevocationTestFault, revocationTestFaults } from './trial-fault.ts';
+import { runRevocationTest, type RevocationTestContext, type RevocationTestPlan } from './trial.ts';
 
 export interface RevocationOptions {
   readonly trials: number;
@@ -17,7 +17,7 @@ export interface RevocationOptions {
   readonly sabotage?: boolean;
 }
 
-export interface TrialCounts {
+export interface RevocationTestCounts {
   trials: number;
   asked: number;
   denied: number;
@@ -27,7 +27,7 @@ export interface TrialCounts {
 }
 
 export interface RevocationResult {
-  readonly tallies: ReadonlyMap<TrialFault, TrialCounts>;
+  readonly tallies: ReadonlyMap<RevocationTestFault, RevocationTestCounts>;
   /** One message for each request that succeeded although its access had been revoked. */
   readonly violations: readonly string[];
   /** Number of trials with at least one violation. */
@@ -40,7 +40,7 @@ const leaderEvery = 20;
 const releaseMsMax = 40;
 
 /** Repeatedly revokes access through one node and checks that the other nodes deny it. */
-export async function runRevocationTrials(
+export async function runRevocationTests(
   options: RevocationOptions,
   report: (line: string) => void,
 ): Promise<RevocationResult> {
@@ -76,16 +76,16 @@ async function runTrials(proxied: ProxiedCluster, { options, random, report }: R
   const clients = new Map(
     proxied.cluster.nodes.map((node) => [node.name, openNodeClient(proxied.cluster, node, 'grpc')]),
   );
-  const tallies = new Map<TrialFault, TrialCounts>(trialFaults.map((one) => [one, emptyTally()]));
+  const tallies = new Map<RevocationTestFault, RevocationTestCounts>(revocationTestFaults.map((one) => [one, emptyTally()]));
   const violations: string[] = [];
   const failed = new Set<number>();
   try {
-    const parts: TrialContext = { proxied, probeClients, clients, decoy: await prepare(proxied) };
+    const parts: RevocationTestContext = { proxied, probeClients, clients, decoy: await prepare(proxied) };
     for (let trial = 0; trial < options.trials; trial++) {
       const plan = planTrial(proxied, { trial, leader: await proxied.cluster.waitForLeader(), random });
       const tally = tallies.get(plan.fault) ?? emptyTally();
       tally.trials++;
-      for (const { result: response, where } of await runRevocationTrial(parts, plan)) {
+      for (const { result: response, where } of await runRevocationTest(parts, plan)) {
         tally.asked++;
         tally[response]++;
         if (response !== 'served') continue;
@@ -121,7 +121,7 @@ async function prepare(proxied: ProxiedCluster): Promise<AccessProbe> {
 function planTrial(
   proxied: ProxiedCluster,
   { trial, leader, random }: { readonly trial: number; readonly leader: DevNode; readonly random: () => number },
-): TrialPlan {
+): RevocationTestPlan {
   const followers = proxied.cluster.nodes.filter((node) => node !== leader);
   const fault = selectFault(trial);
   const follower = pick(followers, random);
@@ -137,7 +137,7 @@ function planTrial(
   };
 }
 
-function selectFault(trial: number): TrialFault {
+function selectFault(trial: number): RevocationTestFault {
   const round = Math.floor(trial / leaderEvery);
   if (trial % leaderEvery === leaderEvery - 1) return round % 2 === 0 ? 'paused leader' : 'lagging leader';
   const simple = ['paused', 'lagging', 'none'] as const;
@@ -150,6 +150,6 @@ function pick<T>(from: readonly T[], random: () => number): T {
   return picked;
 }
 
-function emptyTally(): TrialCounts {
+function emptyTally(): RevocationTestCounts {
   return { trials: 0, asked: 0, denied: 0, inconclusive: 0, served: 0 };
 }

@@ -3,8 +3,8 @@ import type { ProxiedCluster } from '../chaos/proxied-cluster.ts';
 import { isProcessStopped, countUnreadSocketBytes } from '../chaos/process-state.ts';
 
 /** Faults applied to one node while access is revoked through another. */
-export const trialFaults = ['none', 'paused', 'paused leader', 'lagging', 'lagging leader'] as const;
-export type TrialFault = (typeof trialFaults)[number];
+export const revocationTestFaults = ['none', 'paused', 'paused leader', 'lagging', 'lagging leader'] as const;
+export type RevocationTestFault = (typeof revocationTestFaults)[number];
 
 export interface FaultedNode {
   readonly node: DevNode;
@@ -15,9 +15,9 @@ export interface FaultedNode {
 
 const timeoutMs = 5_000;
 
-export async function injectTrialFault(
+export async function injectRevocationTestFault(
   proxied: ProxiedCluster,
-  kind: TrialFault,
+  kind: RevocationTestFault,
   node: DevNode,
 ): Promise<FaultedNode | undefined> {
   switch (kind) {

@@ -4,12 +4,12 @@ import type { ProxiedCluster } from '../chaos/proxied-cluster.ts';
 import { grantRevocableAccess } from '../grants/grant.ts';
 import type { AccessProbeResult, AccessProbe } from '../grants/access-probe.ts';
 import type { ProbeClient } from './probe-clients.ts';
-import { type FaultedNode, injectTrialFault, type TrialFault } from './trial-fault.ts';
+import { type FaultedNode, injectRevocationTestFault, type RevocationTestFault } from './trial-fault.ts';
 
-export interface TrialPlan {
+export interface RevocationTestPlan {
   readonly name: string;
   readonly change: string;
-  readonly fault: TrialFault;
+  readonly fault: RevocationTestFault;
   readonly faultedNode: DevNode;
   /** Healthy node through which access is revoked. */
   readonly revokingNode: DevNode;
@@ -17,7 +17,7 @@ export interface TrialPlan {
   readonly releaseAfterMs: number;
 }
 
-export interface TrialContext {
+export interface RevocationTestContext {
   readonly proxied: ProxiedCluster;
   readonly probeClients: readonly ProbeClient[];
   /** Root client for each node, by node name. */
@@ -42,12 +42,12 @@ const rounds = 3;
  * Runs one revocation test. Grants access, revokes it through one node, then tries to use it on every node. If a node
  * is paused, also queues requests for that node before the revocation.
  */
-export async function runRevocationTrial(context: TrialContext, plan: TrialPlan): Promise<readonly ProbeRecord[]> {
+export async function runRevocationTest(context: RevocationTestContext, plan: RevocationTestPlan): Promise<readonly ProbeRecord[]> {
   const client = context.clients.get(plan.revokingNode.name);
   if (client === undefined) throw new Error(`no client for ${plan.revokingNode.name}`);
   const grant = await grantRevocableAccess(client, plan.change, plan.name);
   for (const probeClient of context.probeClients) await waitUntilServed(probeClient, grant.probe);
-  const faulted = await injectTrialFault(context.proxied, plan.fault, plan.faultedNode);
+  const faulted = await injectRevocationTestFault(context.proxied, plan.fault, plan.faultedNode);
   const others = context.probeClients.filter(({ node }) => node !== faulted?.node);
   const faultedClients = context.probeClients.filter(({ node }) => node === faulted?.node);
   try {

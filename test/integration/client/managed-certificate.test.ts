@@ -8,11 +8,11 @@ import { inspect, promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
 import { type Client, manageCertificate, type ManagedCertificate } from '@lockstep/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { patience, RotationCluster } from './rotation.fixture.ts';
+import { patience, CredentialRotationFixture } from './rotation.fixture.ts';
 
-let cluster: RotationCluster;
+let cluster: CredentialRotationFixture;
 beforeAll(async () => {
-  cluster = await RotationCluster.start();
+  cluster = await CredentialRotationFixture.start();
 });
 afterAll(() => cluster.close());
 

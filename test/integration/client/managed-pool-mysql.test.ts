@@ -2,12 +2,12 @@ import { type MariadbTestServer, startMariadb } from '@lockstep/engine-database/
 import { createPool, type Pool, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, beforeEach } from 'vitest';
 import { definePoolTests } from './managed-pool.fixture.ts';
-import { RotationCluster } from './rotation.fixture.ts';
+import { CredentialRotationFixture } from './rotation.fixture.ts';
 
-let cluster: RotationCluster;
+let cluster: CredentialRotationFixture;
 let server: MariadbTestServer | undefined;
 beforeAll(async () => {
-  [cluster, server] = await Promise.all([RotationCluster.start(), startMariadb()]);
+  [cluster, server] = await Promise.all([CredentialRotationFixture.start(), startMariadb()]);
   if (server === undefined) return;
   await cluster.write('sys/mounts/database', { type: 'database' });
   const connection = { plugin_name: 'mysql-database-plugin', connection_url: server.connectionUrl };

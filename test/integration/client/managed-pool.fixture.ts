@@ -2,11 +2,11 @@ import { inspect } from 'node:util';
 import { type DatabaseCredentials, type DatabasePool, type JsonObject, managePool } from '@lockstep/client';
 import { expect, test } from 'vitest';
 import { pause, pollUntil } from '../../support/wait.ts';
-import { patience, type RotationCluster } from './rotation.fixture.ts';
+import { patience, type CredentialRotationFixture } from './rotation.fixture.ts';
 
 /** A database server that is configured as the connection `database/config/test`, and its driver. */
 export interface PoolTestTarget<Pool extends DatabasePool> {
-  readonly cluster: RotationCluster;
+  readonly cluster: CredentialRotationFixture;
   readonly creationStatements: string;
   /** Creates a pool of one connection. */
   readonly createPool: (credentials: DatabaseCredentials) => Pool;

@@ -3,12 +3,12 @@ import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-dat
 import pg from 'pg';
 import { afterAll, beforeAll, test } from 'vitest';
 import { definePoolTests } from './managed-pool.fixture.ts';
-import { patience, RotationCluster } from './rotation.fixture.ts';
+import { patience, CredentialRotationFixture } from './rotation.fixture.ts';
 
-let cluster: RotationCluster;
+let cluster: CredentialRotationFixture;
 let server: PostgresqlTestServer;
 beforeAll(async () => {
-  [cluster, server] = await Promise.all([RotationCluster.start(), startPostgresql()]);
+  [cluster, server] = await Promise.all([CredentialRotationFixture.start(), startPostgresql()]);
   await cluster.write('sys/mounts/database', { type: 'database' });
   const connection = { plugin_name: 'postgresql-database-plugin', connection_url: server.connectionUrl };
   await cluster.write('database/config/test', { ...connection, ...server.admin, allowed_roles: '*' });

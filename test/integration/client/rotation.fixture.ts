@@ -13,7 +13,7 @@ import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts'
 export const patience: { readonly timeout: number } = { timeout: 18_000 };
 
 /** A node with AppRole logins, for the tests of the client's rotation functions. */
-export class RotationCluster {
+export class CredentialRotationFixture {
   readonly node: RealNode;
   readonly admin: GrpcClient;
 
@@ -22,8 +22,8 @@ export class RotationCluster {
     this.admin = openClient({ addresses: [`http://${node.files.grpc}`], token: node.rootToken });
   }
 
-  static async start(): Promise<RotationCluster> {
-    const cluster = new RotationCluster(await openRealNode());
+  static async start(): Promise<CredentialRotationFixture> {
+    const cluster = new CredentialRotationFixture(await openRealNode());
     await cluster.write('sys/auth/approle', { type: 'approle' });
     return cluster;
   }

@@ -8,13 +8,13 @@ import { RequestError, requireApplied } from '@lockstep/client/request-error';
 import type { ErrorCode as ServerErrorCode } from '@lockstep/contract/errors';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, onTestFinished, test } from 'vitest';
 import type { RealNode } from '../../support/real-node.fixture.ts';
-import { openGrpcNode } from '../listeners/grpc-node.fixture.ts';
+import { startGrpcTestNode } from '../listeners/grpc-node.fixture.ts';
 
 let node: RealNode;
 let client: GrpcClient;
 
 beforeAll(async () => {
-  node = await openGrpcNode();
+  node = await startGrpcTestNode();
   client = openClient({ addresses: [node.files.grpc], caFile: node.caFile, token: node.rootToken, deadlineMs: 30_000 });
 }, 120_000);
 afterAll(async () => {

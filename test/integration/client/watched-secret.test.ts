@@ -1,11 +1,11 @@
 import { inspect } from 'node:util';
 import { watchSecret } from '@lockstep/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { patience, RotationCluster } from './rotation.fixture.ts';
+import { patience, CredentialRotationFixture } from './rotation.fixture.ts';
 
-let cluster: RotationCluster;
+let cluster: CredentialRotationFixture;
 beforeAll(async () => {
-  cluster = await RotationCluster.start();
+  cluster = await CredentialRotationFixture.start();
   await cluster.write('sys/mounts/secret', { type: 'kv', options: { version: '2' } });
 });
 afterAll(() => cluster.close());

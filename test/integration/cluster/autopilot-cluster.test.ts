@@ -1,17 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type DynamicTestNode, DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { type DynamicMembershipTestNode, DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 
 // Tests autopilot and its status API against node processes. Dead server cleanup is tested in `core`, because it would
 // take a minute here.
-const cluster = new DynamicTestCluster();
+const cluster = new DynamicMembershipTestCluster();
 const timeoutMs = 180_000;
 const configuration = 'sys/storage/raft/autopilot/configuration';
 const state = 'sys/storage/raft/autopilot/state';
-let first: DynamicTestNode;
-let second: DynamicTestNode;
-let third: DynamicTestNode;
+let first: DynamicMembershipTestNode;
+let second: DynamicMembershipTestNode;
+let third: DynamicMembershipTestNode;
 
 beforeAll(async () => {
   first = await cluster.bootstrap('node-1');
@@ -30,17 +30,17 @@ interface Server {
   readonly [name: string]: unknown;
 }
 
-async function listServers(node: DynamicTestNode): Promise<readonly Server[]> {
+async function listServers(node: DynamicMembershipTestNode): Promise<readonly Server[]> {
   const { servers } = await node.data('GET', state);
   return Object.values(servers as { readonly [id: string]: Server });
 }
 
-async function readAutopilotAuditLines(node: DynamicTestNode): Promise<readonly string[]> {
+async function readAutopilotAuditLines(node: DynamicMembershipTestNode): Promise<readonly string[]> {
   const lines = readFileSync(join(node.folder, 'audit.log'), 'utf8').trim().split('\n');
   return lines.filter((line) => line.includes('"display_name":"autopilot"'));
 }
 
-async function readMetric(node: DynamicTestNode, name: string): Promise<string | undefined> {
+async function readMetric(node: DynamicMembershipTestNode, name: string): Promise<string | undefined> {
   const { text } = await node.call('GET', 'sys/metrics');
   return new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1];
 }

@@ -8,11 +8,11 @@ import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 import { NodeImpersonator } from './node-impersonator.fixture.ts';
 
 // A fourth node joins a statically configured three-node cluster with a token, then an original node leaves.
-const cluster = new DynamicTestCluster();
+const cluster = new DynamicMembershipTestCluster();
 const timeoutMs = 240_000;
 const pollIntervalMs = 50;
 let files: ClusterFiles;

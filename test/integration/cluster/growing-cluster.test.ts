@@ -1,8 +1,8 @@
 import { afterAll, expect, test } from 'vitest';
-import { DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 
 // One node bootstraps a cluster, two more join by invitation, and the first node leaves.
-const cluster = new DynamicTestCluster();
+const cluster = new DynamicMembershipTestCluster();
 afterAll(() => cluster.close());
 
 test('a cluster grows from one node to three and keeps serving after the first node leaves', {

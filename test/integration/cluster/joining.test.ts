@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { decodeJoinToken, encodeJoinToken } from '@lockstep/server/features/cluster/join-token';
 import { failedJoinsPerAddressMax, unusedInvitesMax } from '@lockstep/server/features/cluster/limits';
-import { type DynamicTestNode, DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { type DynamicMembershipTestNode, DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 
 // Tests node admission, rejection and dry runs. Each node runs in its own process.
-const cluster = new DynamicTestCluster();
+const cluster = new DynamicMembershipTestCluster();
 const timeoutMs = 180_000;
-let first: DynamicTestNode;
-let second: DynamicTestNode;
+let first: DynamicMembershipTestNode;
+let second: DynamicMembershipTestNode;
 
 beforeAll(async () => {
   first = await cluster.bootstrap('node-1');
@@ -29,12 +29,12 @@ async function createInvitation(fields: { readonly [name: string]: unknown } = {
 }
 
 /** Sends a join token to a waiting node over gRPC, and returns the response or the error text. */
-async function sendJoinToken(node: DynamicTestNode, token: string, isDryRun = false): Promise<unknown> {
+async function sendJoinToken(node: DynamicMembershipTestNode, token: string, isDryRun = false): Promise<unknown> {
   return await node.grpc('Join', { token, dry_run: isDryRun }, 'anybody').catch((error: unknown) => String(error));
 }
 
 describe('rejects a joining node', { timeout: timeoutMs }, () => {
-  let candidate: DynamicTestNode;
+  let candidate: DynamicMembershipTestNode;
   beforeAll(async () => {
     candidate = await cluster.createNode('candidate');
     candidate.process.start();

@@ -1,9 +1,9 @@
 import { get } from 'node:https';
 import { afterAll, expect, test } from 'vitest';
-import { DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 import { openTlsSocket } from '../listeners/tls-client.fixture.ts';
 
-const cluster = new DynamicTestCluster();
+const cluster = new DynamicMembershipTestCluster();
 afterAll(() => cluster.close());
 
 test('a node that waits to join honors uninitcode', { timeout: 180_000 }, async () => {

@@ -15,7 +15,7 @@ import { readTestConfig } from '@lockstep/server/node/config.fixture';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { createCertificate, openTlsSocket, sendRequest, type Transport, transports } from './tls-client.fixture.ts';
@@ -108,7 +108,7 @@ test.each<[string, string, (directory: string) => void]>([
 });
 
 test('a node renews its own certificate with the same key, names and CA, but not a forged one', async () => {
-  const cluster = new DynamicTestCluster();
+  const cluster = new DynamicMembershipTestCluster();
   onTestFinished(() => cluster.close());
   const member = await cluster.bootstrap('node-1');
   const identity = join(member.folder, 'data/identity');

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
 /** Opens a node with TLS on its gRPC listener, and with each engine and auth method at the default path of its RPCs. */
-export async function openGrpcNode(): Promise<RealNode> {
+export async function startGrpcTestNode(): Promise<RealNode> {
   const node = await openRealNode({
     change: ({ peer, ...config }) => ({
       ...config,

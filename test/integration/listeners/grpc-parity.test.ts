@@ -9,7 +9,7 @@ import { getServiceDefinition, listMethods, loadDescriptors, loadProtos } from '
 import { type RpcRoute, rpcTable } from '@lockstep/server/listeners/grpc/rpc-table';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { RealNode } from '../../support/real-node.fixture.ts';
-import { openGrpcNode } from './grpc-node.fixture.ts';
+import { startGrpcTestNode } from './grpc-node.fixture.ts';
 
 type Fields = { readonly [name: string]: unknown };
 
@@ -45,7 +45,7 @@ let auditFile: number;
 let openApi: { readonly [path: string]: { readonly [verb: string]: OpenApiOperation } };
 
 beforeAll(async () => {
-  node = await openGrpcNode();
+  node = await startGrpcTestNode();
   const credentials = ChannelCredentials.createSsl(readFileSync(node.caFile));
   client = new Client(node.files.grpc, credentials, { 'grpc.ssl_target_name_override': 'localhost' });
   auditFile = openSync(node.auditFile, 'r');

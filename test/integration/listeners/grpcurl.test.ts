@@ -3,13 +3,13 @@ import { promisify } from 'node:util';
 import { rpcTable } from '@lockstep/server/listeners/grpc/rpc-table';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { RealNode } from '../../support/real-node.fixture.ts';
-import { openGrpcNode } from './grpc-node.fixture.ts';
+import { startGrpcTestNode } from './grpc-node.fixture.ts';
 
 const isInstalled = spawnSync('grpcurl', ['-version']).status === 0;
 let node: RealNode;
 
 beforeAll(async () => {
-  node = await openGrpcNode();
+  node = await startGrpcTestNode();
 }, 120_000);
 beforeEach(({ skip }) => skip(!isInstalled, 'grpcurl is not installed'));
 afterAll(async () => await node.close());

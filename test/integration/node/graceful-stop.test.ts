@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { afterAll, expect, test } from 'vitest';
-import { type DynamicTestNode, DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { type DynamicMembershipTestNode, DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 
-const cluster = new DynamicTestCluster();
+const cluster = new DynamicMembershipTestCluster();
 afterAll(() => cluster.close());
 
 /** Starts a write and holds its body back. The returned function sends the body and resolves with the status. */
-async function beginWrite(node: DynamicTestNode, key: string): Promise<() => Promise<unknown>> {
+async function beginWrite(node: DynamicMembershipTestNode, key: string): Promise<() => Promise<unknown>> {
   const sent = request(`${node.address}/v1/load/${key}`, {
     method: 'POST',
     ca: readFileSync(node.caFile),
@@ -31,7 +31,7 @@ test('on SIGTERM a leader under load transfers leadership, then finishes its req
   await Promise.all(followers.map((node) => node.joinThrough(leader)));
   for (const node of followers) await node.waitUntilVoter(leader);
   await leader.data('POST', 'sys/mounts/load', { type: 'kv' });
-  const isLeader = async (node: DynamicTestNode): Promise<boolean> =>
+  const isLeader = async (node: DynamicMembershipTestNode): Promise<boolean> =>
     (await node.call('GET', 'sys/leader')).body['is_self'] === true;
   await leader.until('it leads', async () => {
     if (await isLeader(leader)) return true;

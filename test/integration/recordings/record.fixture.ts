@@ -19,7 +19,7 @@ import {
   waitForCondition,
 } from '../../support/recorded-node.fixture.ts';
 import { computeSnapshotDigest, type Recording, writeRecording } from '../../support/recording.fixture.ts';
-import { RecordingScenario } from './scenario.fixture.ts';
+import { BackwardCompatibilityScenario } from './scenario.fixture.ts';
 
 const membership: Membership = {
   voters: [recordedNodeId],
@@ -62,7 +62,7 @@ async function recordIn(directory: string, target: { readonly folder: string; re
     'the cluster is initialized',
     () => !first.sealController.isSealed && first.state.appliedIndex > 1,
   );
-  const scenario = new RecordingScenario(first, rootToken);
+  const scenario = new BackwardCompatibilityScenario(first, rootToken);
   await scenario.runBeforeSnapshot();
   const taken = await takeSnapshot(first.state);
   const snapshot = readFileSync(snapshotFilePath(directory, taken.id));
@@ -130,7 +130,7 @@ function appendMembershipChanges(image: MemoryLogImage): MemoryLogImage {
 }
 
 async function collectResponses(node: RecordedNode, token: string): Promise<Recording['answers']> {
-  const queries = await new RecordingScenario(node, token).listQueries();
+  const queries = await new BackwardCompatibilityScenario(node, token).listQueries();
   const responses: Recording['answers'][number][] = [];
   for (const query of queries) {
     const { data } = await node.send({ ...query, token });

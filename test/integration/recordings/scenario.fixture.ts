@@ -29,7 +29,7 @@ import {
  * Produces every type of fact, log entry and precondition, for backward compatibility tests. When you add a type, add
  * it here and run `npm run generate -- recording`. Keep the earlier recordings.
  */
-export class RecordingScenario {
+export class BackwardCompatibilityScenario {
   readonly #node: RecordedNode;
   readonly #rootToken: string;
   #savedFile: Buffer | undefined;

@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findMoto, type MotoServer, startMoto } from '@lockstep/seal/aws-kms/moto.fixture';
+import { findMotoServerCommand, type MotoServer, startMoto } from '@lockstep/seal/aws-kms/moto.fixture';
 import { type FakeAzure, startFakeAzure } from '@lockstep/seal/azure-key-vault/azure.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
@@ -20,7 +20,7 @@ let moto: MotoServer | undefined;
 let cluster: DevCluster;
 
 beforeAll(async () => {
-  const program = findMoto();
+  const program = findMotoServerCommand();
   moto = program === undefined ? undefined : await startMoto(program);
   azure = await startFakeAzure();
   const seal = [...(moto === undefined ? [] : [await awsSeal(moto)]), azureSeal()];

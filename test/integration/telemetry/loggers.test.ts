@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { DynamicTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 
 let node: RealNode;
 beforeAll(async () => {
@@ -38,7 +38,7 @@ test('changes the level of one logger, and reverts it', async () => {
 });
 
 test('SIGHUP reloads log_level, and an invalid level changes nothing', { timeout: 90_000 }, async () => {
-  const cluster = new DynamicTestCluster();
+  const cluster = new DynamicMembershipTestCluster();
   onTestFinished(() => cluster.close());
   const member = await cluster.bootstrap('node-1');
   const reload = async (level: string, event: string): Promise<void> => {

@@ -1,10 +1,10 @@
 import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { assertInvariant } from '../violation.ts';
-import { LogView } from './log-view.ts';
+import { RaftLogModel } from './log-view.ts';
 import type { ObservedNodeState } from './node-view.ts';
 
 /** Asserts that no log entry has a term greater than the persisted current term. */
-export function assertNoEntryAboveCurrentTerm(id: number, { lastTerm, term }: LogView): void {
+export function assertNoEntryAboveCurrentTerm(id: number, { lastTerm, term }: RaftLogModel): void {
   assertInvariant(
     '14 no entry has a term above the persisted term',
     lastTerm <= term,
@@ -14,7 +14,7 @@ export function assertNoEntryAboveCurrentTerm(id: number, { lastTerm, term }: Lo
 
 /** Asserts that a crash preserved exactly the fsynced writes plus a prefix of the unsynced ones. */
 export function assertSyncedWritesSurvivedCrash(node: ObservedNodeState, image: MemoryLogImage): void {
-  const after = LogView.fromImage(image);
+  const after = RaftLogModel.fromImage(image);
   assertNoEntryAboveCurrentTerm(node.id, after);
   const { durable, unsynced } = node;
   const matchesImage = (): boolean =>

@@ -3,7 +3,7 @@ import type { Entry, PersistBatch, SnapshotMeta } from '@lockstep/core/raft/type
 import { hashBytes } from '../hashing.ts';
 
 /** The checker's model of a log: the term and data hash of each entry, plus the payloads of membership entries. */
-export class LogView {
+export class RaftLogModel {
   #begin = 0;
   #beginTerm = 0;
   #terms: number[] = [];
@@ -12,8 +12,8 @@ export class LogView {
   term = 0;
   vote = 0;
 
-  static fromImage(image: MemoryLogImage): LogView {
-    const view = new LogView();
+  static fromImage(image: MemoryLogImage): RaftLogModel {
+    const view = new RaftLogModel();
     view.#reset(image.snapshot);
     for (const entry of image.entries) view.#append(entry);
     view.term = image.hardState.term;

@@ -1,7 +1,7 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import type { PersistBatch, RaftStatus } from '@lockstep/core/raft/types';
-import { LogView } from './log-view.ts';
+import { RaftLogModel } from './log-view.ts';
 import type { VotingConfig } from './membership-model.ts';
 import { ReadIndexChecker } from './read-rounds.ts';
 import { FollowerCommitIndexChecker } from './follower-commit-bound.ts';
@@ -12,9 +12,9 @@ export interface ObservedNodeState {
   /** Number of times that the node has started. */
   readonly run: number;
   /** The log as seen by the Raft core. */
-  readonly log: LogView;
+  readonly log: RaftLogModel;
   /** The part of the log that has been fsynced. */
-  readonly durable: LogView;
+  readonly durable: RaftLogModel;
   /** The durable entries that were truncated since the node started, each as `term/index`. */
   readonly truncated: Set<string>;
   readonly reads: ReadIndexChecker;
@@ -50,11 +50,11 @@ export function createObservedNodeState(
   params: { readonly id: NodeId; readonly run: number; readonly applied: number },
   image: MemoryLogImage,
 ): ObservedNodeState {
-  const log = LogView.fromImage(image);
+  const log = RaftLogModel.fromImage(image);
   return {
     ...params,
     log,
-    durable: LogView.fromImage(image),
+    durable: RaftLogModel.fromImage(image),
     truncated: new Set(),
     reads: new ReadIndexChecker(),
     commitBound: new FollowerCommitIndexChecker(

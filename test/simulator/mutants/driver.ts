@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts';
 
 /** Deliberate bugs in the Raft driver's proposal handling, which the simulator must detect. */
-export const driverMutants: readonly Mutant[] = [
+export const raftDriverMutants: readonly Mutant[] = [
   {
     name: 'resend-unknown',
     description: 'resends a transaction whose outcome is unknown',

@@ -1,4 +1,4 @@
-import { driverMutants } from './driver.ts';
+import { raftDriverMutants } from './driver.ts';
 import { electionMutants } from './elections.ts';
 import { logMutants } from './log.ts';
 import { membershipMutants } from './membership.ts';
@@ -12,5 +12,5 @@ export const mutants: readonly Mutant[] = [
   ...logMutants,
   ...readMutants,
   ...membershipMutants,
-  ...driverMutants,
+  ...raftDriverMutants,
 ];

@@ -1,16 +1,16 @@
 import { setImmediate } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
-import { type PathCertificate, parsePathCertificate } from '@lockstep/x509/path/path-certificate';
+import { type PathValidationCertificate, parseCertificateForPathValidation } from '@lockstep/x509/path/path-certificate';
 import { trustedCertificateCodec } from './facts.generated.ts';
 
-const getCache = memoizeParser((): { anchors?: readonly PathCertificate[] } => ({}));
+const getCache = memoizeParser((): { anchors?: readonly PathValidationCertificate[] } => ({}));
 
 /**
  * Returns the trusted certificates of the role stored at `key`. Yields to the event loop after parsing, so that a login
  * that tries many roles does not block other requests.
  */
-export async function loadTrustAnchors(state: ReadableState, key: string): Promise<readonly PathCertificate[]> {
+export async function loadTrustAnchors(state: ReadableState, key: string): Promise<readonly PathValidationCertificate[]> {
   const stored = state.get(key);
   if (stored === undefined) return [];
   const cache = getCache(stored);
@@ -25,10 +25,10 @@ export async function loadTrustAnchors(state: ReadableState, key: string): Promi
 }
 
 /** Parses DER certificates, omitting those that are malformed or have an unsupported key. */
-export function parseSupportedCertificates(certificates: readonly Uint8Array[]): readonly PathCertificate[] {
+export function parseSupportedCertificates(certificates: readonly Uint8Array[]): readonly PathValidationCertificate[] {
   return certificates.flatMap((der) => {
     try {
-      return [parsePathCertificate(der, 'certificate')];
+      return [parseCertificateForPathValidation(der, 'certificate')];
     } catch (error) {
       if (error instanceof LockstepError) return [];
       throw error;

@@ -11,7 +11,7 @@ import { textField } from '@lockstep/contract/fields';
 import { memoizeParser } from '@lockstep/contract/state';
 import { readCrl } from '@lockstep/x509/crl';
 import { canonicalizeDistinguishedName } from '@lockstep/x509/path/distinguished-name';
-import type { PathCertificate } from '@lockstep/x509/path/path-certificate';
+import type { PathValidationCertificate } from '@lockstep/x509/path/path-certificate';
 import { parsePemBlocks } from '@lockstep/x509/pem';
 import { roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type StoredCrl, storedCrlCodec } from './facts.generated.ts';
@@ -32,7 +32,7 @@ const indexCrl = memoizeParser((stored) => {
  */
 export async function loadRevocationChecker(
   call: Call,
-): Promise<{ readonly isRevoked: (certificate: PathCertificate) => boolean; readonly unchanged: Expectation }> {
+): Promise<{ readonly isRevoked: (certificate: PathValidationCertificate) => boolean; readonly unchanged: Expectation }> {
   // Read the CRL version first, so that the login is re-evaluated if a CRL changes while the CRLs are loading.
   const crlsUnchanged = expectUnchanged(call.state, crlVersionStorageKey);
   const keys = await call.state.keys({ prefix: crlPrefix, limit: crlsPerMountMax });

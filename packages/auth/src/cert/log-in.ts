@@ -6,7 +6,7 @@ import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import * as oids from '@lockstep/x509/oids';
 import { ChainBuilder } from '@lockstep/x509/path/chain-builder';
-import { type PathCertificate, parsePathCertificate } from '@lockstep/x509/path/path-certificate';
+import { type PathValidationCertificate, parseCertificateForPathValidation } from '@lockstep/x509/path/path-certificate';
 import { parseUntrustedCertificate } from '@lockstep/x509/untrusted-key';
 import type { FoundRole } from '../roles/find-role.ts';
 import { roleStorageKey, rolePrefix } from '../roles/role-name.ts';
@@ -23,11 +23,11 @@ import { LoginFailedError } from '@lockstep/contract/login-failure';
 
 /** The certificates that a client presented in its handshake. */
 interface PresentedChain {
-  readonly leaf: PathCertificate;
+  readonly leaf: PathValidationCertificate;
   /** The leaf certificate, parsed by node:crypto. */
   readonly certificate: X509Certificate;
   readonly names: CertificateNames;
-  readonly intermediates: readonly PathCertificate[];
+  readonly intermediates: readonly PathValidationCertificate[];
   /**
    * Certificate chain builder. One instance serves all roles that the login tries, which caps the total work per
    * request.
@@ -74,7 +74,7 @@ function requirePresentedChain({ from, now }: Pick<Call, 'from' | 'now'>): Prese
 }
 
 function parsePresented(der: Uint8Array, issuers: readonly Uint8Array[], nowMs: number): PresentedChain {
-  const leaf = parsePathCertificate(der, 'client certificate');
+  const leaf = parseCertificateForPathValidation(der, 'client certificate');
   const intermediates = parseSupportedCertificates(issuers);
   const chains = new ChainBuilder({ leaf, intermediates, purpose: oids.clientAuth, nowMs });
   const certificate = parseUntrustedCertificate(der, 'client certificate');

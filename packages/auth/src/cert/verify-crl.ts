@@ -5,7 +5,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { readCrl } from '@lockstep/x509/crl';
 import { isSignedBy } from '@lockstep/x509/parse-certificate';
 import { canonicalizeDistinguishedName } from '@lockstep/x509/path/distinguished-name';
-import type { PathCertificate } from '@lockstep/x509/path/path-certificate';
+import type { PathValidationCertificate } from '@lockstep/x509/path/path-certificate';
 import { rolePrefix } from '../roles/role-name.ts';
 import { loadTrustAnchors } from './anchors.ts';
 import { clockSkewMs, rolesTriedPerLoginMax } from './limits.ts';
@@ -39,7 +39,7 @@ export async function verifyCrl(call: Call, der: Uint8Array, previousDer?: Uint8
 const invalidCrlError = (reason: string): LockstepError =>
   new LockstepError('invalid-input', `the downloaded CRL ${reason}`);
 
-async function* iterateAnchors(state: ReadableState): AsyncGenerator<PathCertificate> {
+async function* iterateAnchors(state: ReadableState): AsyncGenerator<PathValidationCertificate> {
   for (let from: string | undefined = rolePrefix; from !== undefined; ) {
     const keys: readonly string[] = await state.keys({ prefix: rolePrefix, from, limit: rolesTriedPerLoginMax + 1 });
     for (const key of keys.slice(0, rolesTriedPerLoginMax)) yield* await loadTrustAnchors(state, key);

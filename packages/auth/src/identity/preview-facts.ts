@@ -3,7 +3,7 @@ import { applyIdentityFact } from './apply.ts';
 import type { IdentityFact } from './facts.generated.ts';
 
 /** Returns a view of the state as it will be after `facts` are applied. Does not modify `state`. */
-export function overlayPendingFacts(
+export function previewStateAfterFacts(
   state: Pick<ReadableState, 'get'>,
   facts: readonly IdentityFact[],
   factVersion: number,

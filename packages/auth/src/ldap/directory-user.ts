@@ -18,7 +18,7 @@ export interface DirectoryUser {
  * Reports whether the mount can look up a user without the user's password, using a service account or an anonymous
  * search.
  */
-export function usesUserSearch({ discoversDn, bindDn, bindPassword }: LdapConfig): boolean {
+export function canFindUserWithoutPassword({ discoversDn, bindDn, bindPassword }: LdapConfig): boolean {
   return discoversDn || (bindDn !== '' && bindPassword !== '');
 }
 
@@ -37,7 +37,7 @@ export async function authenticateUser(
   config: LdapConfig,
   { name, password, mayTry }: Attempt,
 ): Promise<DirectoryUser | { readonly reason: string }> {
-  if (usesUserSearch(config)) {
+  if (canFindUserWithoutPassword(config)) {
     await bindForSearch(directory, config);
     const found = await lookUp(directory, config, name);
     if (found === undefined)

@@ -18,7 +18,7 @@ import {
 import { findConfig } from './config.ts';
 import { withLdapConnection } from './directory.ts';
 import type { LdapConfig, LdapFact } from './facts.generated.ts';
-import { findDirectoryUser, usesUserSearch, type DirectoryUser, authenticateUser } from './directory-user.ts';
+import { findDirectoryUser, canFindUserWithoutPassword, type DirectoryUser, authenticateUser } from './directory-user.ts';
 import { groupPrefix, userPrefix } from './keys.ts';
 import { findGroup, findUser, normalizeName } from './policies.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
@@ -77,7 +77,7 @@ function refuse(reason: string): Decision<LdapFact> {
 export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<LdapFact>> {
   const { config, unchanged: sameConfig } = findConfig(call);
   const before = ldapLogin.decode(held.payload);
-  const person = usesUserSearch(config)
+  const person = canFindUserWithoutPassword(config)
     ? await withLdapConnection(call, config, (directory) => findDirectoryUser(directory, config, before.name))
     : before.person;
   if (person === undefined || person.alias !== before.person?.alias)

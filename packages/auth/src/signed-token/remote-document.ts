@@ -7,7 +7,7 @@ import type { ParsedToken } from './parse-token.ts';
 import { parseJwks, selectMatchingPublicKeys, type VerificationKey } from './verify-signature.ts';
 
 /** Location of an issuer's JWKS or discovery document. */
-export interface DocumentSource {
+export interface IssuerDocumentLocation {
   readonly url: string;
   /** CA certificate in PEM, or undefined for the system trust store. */
   readonly ca: string | undefined;
@@ -36,7 +36,7 @@ export class RemoteDocumentCache<T> {
    * Returns the document, refetching it if it is older than `freshMs`. If the fetch fails, returns a cached copy
    * younger than `staleJwksAgeMsMax` or throws `unavailable`.
    */
-  async get(call: Call, source: DocumentSource, freshMs: number): Promise<T> {
+  async get(call: Call, source: IssuerDocumentLocation, freshMs: number): Promise<T> {
     const sourceKey = JSON.stringify([source.url, source.ca]);
     if (sourceKey !== this.#sourceKey) {
       this.#sourceKey = sourceKey;
@@ -53,7 +53,7 @@ export class RemoteDocumentCache<T> {
     }
   }
 
-  async #fetchOnce(call: Call, source: DocumentSource): Promise<CacheEntry<T>> {
+  async #fetchOnce(call: Call, source: IssuerDocumentLocation): Promise<CacheEntry<T>> {
     const inFlight = this.#inFlight;
     if (inFlight !== undefined) {
       try {
@@ -74,7 +74,7 @@ export class RemoteDocumentCache<T> {
     }
   }
 
-  async #fetch(call: Call, { url, ca, bearer }: DocumentSource): Promise<CacheEntry<T>> {
+  async #fetch(call: Call, { url, ca, bearer }: IssuerDocumentLocation): Promise<CacheEntry<T>> {
     const response = await call.fetch(url, {
       timeoutMs: issuerRequestTimeoutMs,
       ca,
@@ -94,7 +94,7 @@ export class RemoteDocumentCache<T> {
 /** Returns the issuer's keys that could have signed the token. Refetches the JWKS if no cached key matches. */
 export async function fetchMatchingPublicKeys(
   call: Call,
-  { configKey, ...source }: DocumentSource & { readonly configKey: string },
+  { configKey, ...source }: IssuerDocumentLocation & { readonly configKey: string },
   token: ParsedToken,
 ): Promise<readonly VerificationKey[]> {
   const document = getConfigScopedCache(call, { name: 'keys', configKey }, () => new RemoteDocumentCache(readKeySet));

@@ -37,14 +37,14 @@ export function tokenHasDependentsStorageKey(id: string): string {
   return `held/${id}`;
 }
 
-export const pendingCleanupPrefix = 'ended/';
+export const tokenCleanupStoragePrefix = 'ended/';
 
 /**
  * Returns the storage key that marks a revoked token as needing cleanup of its child tokens, leases and cubbyhole. If
  * the stored value is `releasesChildren`, the child tokens are kept.
  */
 export function tokenCleanupStorageKey(id: string): string {
-  return `${pendingCleanupPrefix}${id}`;
+  return `${tokenCleanupStoragePrefix}${id}`;
 }
 
 export const rolePrefix = 'role/';

@@ -83,7 +83,7 @@ export function getTokenLineage(state: TokenState, token: Token): readonly Token
  * Reports whether a limited-use token predates the snapshot restore or recovery at `rollbackMs`. Its use count may have
  * been rolled back, so it must be treated as used up.
  */
-export function mayUseCountBeRolledBack({ numUses, createdMs }: Token, rollbackMs: number): boolean {
+export function isLimitedUseTokenFromBeforeRollback({ numUses, createdMs }: Token, rollbackMs: number): boolean {
   return numUses > 0 && createdMs < rollbackMs;
 }
 

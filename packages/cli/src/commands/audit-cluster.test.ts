@@ -2,14 +2,14 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../program.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { DynamicTestCluster, type DynamicTestNode } from '@lockstep/test/support/dynamic-cluster.fixture';
+import { DynamicMembershipTestCluster, type DynamicMembershipTestNode } from '@lockstep/test/support/dynamic-cluster.fixture';
 
 // The tests run in order: node-3 stops, and then rejoins with a new data directory and its old audit file.
-const cluster = new DynamicTestCluster();
+const cluster = new DynamicMembershipTestCluster();
 const timeout = 180_000;
-let first: DynamicTestNode;
-let second: DynamicTestNode;
-let third: DynamicTestNode;
+let first: DynamicMembershipTestNode;
+let second: DynamicMembershipTestNode;
+let third: DynamicMembershipTestNode;
 
 beforeAll(async () => {
   first = await cluster.bootstrap('node-1');
@@ -68,7 +68,7 @@ test('names a node that is down, and returns the results of the others', { timeo
 
 test('verifies a log that spans a replaced data disk, and still detects tampering', { timeout }, async () => {
   const node = third;
-  const readLines = ({ folder }: DynamicTestNode): string[] =>
+  const readLines = ({ folder }: DynamicMembershipTestNode): string[] =>
     readFileSync(join(folder, 'audit.log'), 'utf8').split(/(?<=\n)/);
   const before = readLines(node);
   rmSync(join(node.folder, 'data'), { recursive: true });

@@ -6,7 +6,7 @@ import { createApiClient, readFileOrStdin } from '../api.ts';
 import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { collectSupportBundle } from '../debug/collect.ts';
-import { listConfiguredAddresses, sanitizeNodeConfig, selectLogLines } from '../debug/local-files.ts';
+import { listConfiguredAddresses, sanitizeNodeConfig, extractRecentServerLogLines } from '../debug/local-files.ts';
 import { diagnoseLocalFiles } from '../doctor/machine.ts';
 import { createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson } from '../output.ts';
@@ -69,7 +69,7 @@ async function writeSupportBundle(
   const localFindings = options.config === undefined ? [] : diagnoseLocalFiles(options.config);
   files.set('doctor.json', formatJson([...findings, ...localFindings].map((finding) => ({ ...finding }))));
   if (config !== undefined) files.set('local/config.json', formatJson(sanitizeNodeConfig(config)));
-  if (log !== undefined) files.set('local/log.txt', selectLogLines(log));
+  if (log !== undefined) files.set('local/log.txt', extractRecentServerLogLines(log));
   const index = { time: now.toISOString(), nodes, files: [...files.keys()].toSorted(), missing };
   files.set('index.json', formatJson(index));
   const entries = new Map([...files].map(([name, text]) => [`lockstep-debug/${name}`, text]));

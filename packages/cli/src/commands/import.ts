@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import { readFileOrStdin } from '../api.ts';
 import { command } from '../command.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
-import { readSuppliedSecrets } from '../import/supplied-secrets.ts';
+import { readImportSecretsFile } from '../import/supplied-secrets.ts';
 import { importIdentity } from '../import/identity.ts';
 import { reportSkippedSettings } from '../import/skipped-settings.ts';
 import { importConcurrencyDefault, importConcurrencyMax } from '../import/limits.ts';
@@ -11,7 +11,7 @@ import { type MigrationContext, runAndReportFailure } from '../import/migration.
 import { importObjects } from '../import/objects.ts';
 import { importPolicies } from '../import/policies.ts';
 import { reportUnsupportedPathsInAuditLog } from '../import/used-paths.ts';
-import { reportTargetOnlyPaths, switchOverMount } from '../import/switch-over.ts';
+import { reportPathsMissingFromSource, switchOverMount } from '../import/switch-over.ts';
 import { ImportReport } from '../import/report.ts';
 import { ResponseError, createClientFromSettings } from '../import/migration-client.ts';
 import { formatJson } from '../output.ts';
@@ -100,7 +100,7 @@ async function runImport(migration: MigrationContext, options: ImportOptions, te
       );
       await importIdentity(migration);
       await reportSkippedSettings(migration);
-    } else if (migration.isDryRun) await reportTargetOnlyPaths(migration, options.mount);
+    } else if (migration.isDryRun) await reportPathsMissingFromSource(migration, options.mount);
   }
   if (options.used !== undefined) await reportUnsupportedPathsInAuditLog(migration, options.used);
 }
@@ -135,6 +135,6 @@ async function createMigration(options: ImportOptions, terminal: Terminal): Prom
     overwrites: options.overwrite === true,
     accepted: new Set(options.acceptLoss),
     trustsTimestamps: options.trustTimestamps === true,
-    given: readSuppliedSecrets(options.secrets, environment),
+    given: readImportSecretsFile(options.secrets, environment),
   };
 }

@@ -7,7 +7,7 @@ import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/client/client';
 import { Secret } from '@lockstep/contract/secret';
-import { type ConformanceSubject, createConformanceChecks } from '@lockstep/database-plugin/conformance';
+import { type ConformanceTestTarget, createConformanceChecks } from '@lockstep/database-plugin/conformance';
 import { openPlugin, type PluginDatabaseKind } from '@lockstep/database-plugin/open-plugin';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
@@ -134,7 +134,7 @@ function findPluginFile(folder: string, terminal: Terminal): string {
   return path;
 }
 
-function loadSubject(kind: PluginDatabaseKind, path: string): ConformanceSubject {
+function loadSubject(kind: PluginDatabaseKind, path: string): ConformanceTestTarget {
   const input = readJsonObject(path);
   const { password, ...fields } = isObject(input['connection']) ? input['connection'] : {};
   const statements = (name: string): readonly string[] => {

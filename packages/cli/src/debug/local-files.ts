@@ -44,7 +44,7 @@ const logLine = /^(?:\{"level":"[a-z]+","time":"[^"]+","node":"|\d{4}-\S+Z \[[A-
 const logLinesMax = 50_000;
 
 /** Returns the latest lines that a node's logger wrote. Other output, such as audit lines, is omitted. */
-export function selectLogLines(text: string): string {
+export function extractRecentServerLogLines(text: string): string {
   const lines = text.split('\n').filter((line) => logLine.test(line));
   return lines
     .slice(-logLinesMax)

@@ -20,7 +20,7 @@ export function diffFields(current: JsonObject, desired: JsonObject): readonly F
 }
 
 /** Like {@link diffFields}, but a map also differs if it has a key that is not declared. */
-export function diffFieldsAndMapKeys(current: JsonObject, desired: JsonObject): readonly FieldDifference[] {
+export function diffFieldsIncludingExtraMapKeys(current: JsonObject, desired: JsonObject): readonly FieldDifference[] {
   return Object.entries(desired).flatMap(([field, wanted]) => {
     const now = current[field];
     if (wanted === undefined || (isEquivalent(now, wanted) && !hasUndeclaredKey(now, wanted))) return [];
@@ -38,11 +38,11 @@ function hasUndeclaredKey(current: Json | undefined, desired: Json): boolean {
 
 /** Returns the fields of `desired` whose value in `current` is different. */
 export function pickChangedFields(current: JsonObject, desired: JsonObject): JsonObject {
-  return Object.fromEntries(diffFieldsAndMapKeys(current, desired).map(({ field, wanted }) => [field, wanted]));
+  return Object.fromEntries(diffFieldsIncludingExtraMapKeys(current, desired).map(({ field, wanted }) => [field, wanted]));
 }
 
 /** Compares fields literally. Used for secret values, in which `60` and `1m` are different. */
-export function diffFieldsExactly(current: JsonObject, desired: JsonObject): readonly FieldDifference[] {
+export function diffFieldsWithoutNormalizing(current: JsonObject, desired: JsonObject): readonly FieldDifference[] {
   return Object.entries(desired).flatMap(([field, value = null]) => {
     const isEqual = isGeneratedValue(value)
       ? isEquivalent(current[field], value)

@@ -8,7 +8,7 @@ import { getNestedObject, isConfigurationPath, type RouteSchema } from './writab
  *
  * @param current - The resource as read from the server. Fields that it lacks have no entry in the result.
  */
-export function getOmittedDefaults(
+export function getDefaultsForOmittedFields(
   { template, fields }: Pick<RouteSchema, 'template' | 'fields'>,
   { path, data }: { readonly path: string; readonly data: JsonObject },
   current: JsonObject,

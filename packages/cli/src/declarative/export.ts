@@ -5,12 +5,12 @@ import { stringify } from 'yaml';
 import { type ApiClient, isObject } from '../api.ts';
 import { formatValue } from '../output.ts';
 import { pickChangedFields } from './compare.ts';
-import { getOmittedDefaults } from './defaults.ts';
+import { getDefaultsForOmittedFields } from './defaults.ts';
 import { identityResourceHandler } from './kinds/identity.ts';
 import { toMountRequestConfig } from './kinds/mounts.ts';
 import { readIfExists } from './kinds/resource-handler.ts';
 import { genericResourceHandler } from './kinds/objects.ts';
-import { builtInPolicies, listResourceNames, listUserMounts } from './list-resources.ts';
+import { builtInPolicies, listResourceNames, listNonBuiltInMounts } from './list-resources.ts';
 import { isSensitiveField } from './sensitive.ts';
 import { type WritablePath, listWritablePaths } from './writable-paths.ts';
 
@@ -20,10 +20,10 @@ const heading = `# The cluster's configuration, for \`lockstep apply\`.
 
 /** Returns the current configuration as a YAML cluster file. Applying it to the same cluster changes nothing. */
 export async function exportClusterFile(api: ApiClient): Promise<string> {
-  const mounts = await listUserMounts(api, 'sys/mounts');
+  const mounts = await listNonBuiltInMounts(api, 'sys/mounts');
   const content: { readonly [section: string]: JsonObject } = {
     mounts: mapMounts(mounts, mountFields),
-    auth: mapMounts(await listUserMounts(api, 'sys/auth'), mountFields),
+    auth: mapMounts(await listNonBuiltInMounts(api, 'sys/auth'), mountFields),
     policies: await exportPolicies(api),
     pki: await exportCas(
       api,
@@ -31,7 +31,7 @@ export async function exportClusterFile(api: ApiClient): Promise<string> {
     ),
     objects: await exportObjects(api),
     identity: await exportGroups(api),
-    audit: mapMounts(await listUserMounts(api, 'sys/audit'), ({ type, description, options }) =>
+    audit: mapMounts(await listNonBuiltInMounts(api, 'sys/audit'), ({ type, description, options }) =>
       omitEmpty({ type, description, options: withoutCredentials(options) }),
     ),
   };
@@ -130,7 +130,7 @@ async function exportObjects(api: ApiClient): Promise<JsonObject> {
       if (current === undefined) continue;
       const data = getWritableFields(current, path);
       // An empty value must be exported too if the field's default is not empty.
-      const defaults = getOmittedDefaults(
+      const defaults = getDefaultsForOmittedFields(
         { template: isFolder ? `${folder}/{name}` : folder, fields: path.fields },
         { path: name, data },
         current,

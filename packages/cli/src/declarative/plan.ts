@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
-import { type FieldDifference, diffFields, diffFieldsAndMapKeys, diffFieldsExactly } from './compare.ts';
+import { type FieldDifference, diffFields, diffFieldsIncludingExtraMapKeys, diffFieldsWithoutNormalizing } from './compare.ts';
 import { caResourceHandler } from './kinds/certificate-authorities.ts';
 import { identityResourceHandler } from './kinds/identity.ts';
 import type { ResourceHandler } from './kinds/resource-handler.ts';
@@ -66,8 +66,8 @@ async function planResource(api: ApiClient, declared: DeclaredResource, isNew: b
 }
 
 function getComparator({ kind }: DeclaredResource): typeof diffFields {
-  if (kind === 'secret') return diffFieldsExactly;
-  return kind === 'mount' ? diffFields : diffFieldsAndMapKeys;
+  if (kind === 'secret') return diffFieldsWithoutNormalizing;
+  return kind === 'mount' ? diffFields : diffFieldsIncludingExtraMapKeys;
 }
 
 /**

@@ -1,7 +1,7 @@
 import { defaultPolicyName, defaultPolicyText } from '@lockstep/policy/built-in';
 import type { ApiClient } from '../api.ts';
 import { formatValue } from '../output.ts';
-import { builtInPolicies, listFolderEntries, listResourceNames, listUserMounts } from './list-resources.ts';
+import { builtInPolicies, listFolderEntries, listResourceNames, listNonBuiltInMounts } from './list-resources.ts';
 import { isSameResource } from './lockout/planned-state.ts';
 import type { DeclaredResource } from './read-file.ts';
 
@@ -78,7 +78,7 @@ function isMountTable(folder: string): boolean {
 
 async function listPrunable(api: ApiClient, folder: string): Promise<readonly string[]> {
   if (folder === 'sys/mounts') return await mountsWithoutSecrets(api);
-  if (isMountTable(folder)) return Object.keys(await listUserMounts(api, folder));
+  if (isMountTable(folder)) return Object.keys(await listNonBuiltInMounts(api, folder));
   if (!(await isPrunableFolder(api, folder))) return [];
   const names = await listResourceNames(api, folder);
   return folder === 'sys/policies/acl' ? names.filter((name) => !builtInPolicies.has(name)) : names;
@@ -86,7 +86,7 @@ async function listPrunable(api: ApiClient, folder: string): Promise<readonly st
 
 async function mountsWithoutSecrets(api: ApiClient): Promise<readonly string[]> {
   const found: string[] = [];
-  for (const [path, { type }] of Object.entries(await listUserMounts(api, 'sys/mounts'))) {
+  for (const [path, { type }] of Object.entries(await listNonBuiltInMounts(api, 'sys/mounts'))) {
     const lists = await Promise.all(
       (irreplaceable[formatValue(type)] ?? []).map((list) => listFolderEntries(api, `${path}/${list}`)),
     );
@@ -100,7 +100,7 @@ async function isPrunableFolder(api: ApiClient, folder: string): Promise<boolean
   if (/^(sys|identity|auth\/token)\//.test(folder)) return true;
   const isAuth = folder.startsWith('auth/');
   const within = isAuth ? folder.slice('auth/'.length) : folder;
-  const mounts = await listUserMounts(api, isAuth ? 'sys/auth' : 'sys/mounts');
+  const mounts = await listNonBuiltInMounts(api, isAuth ? 'sys/auth' : 'sys/mounts');
   return Object.entries(mounts).some(
     ([path, { type }]) =>
       within.startsWith(`${path}/`) && within !== `${path}/keys` && !secretTypes.has(formatValue(type)),

@@ -28,7 +28,7 @@ export const writeJournalPollIntervalMs = 200;
 /**
  * The importer recopies changed paths until at most this many remain. It then pauses client writes and copies the rest.
  */
-export const pathsCopiedDuringSwitchMax = 64;
+export const pathsCopiedWhileWritesPausedMax = 64;
 /**
  * Maximum number of times the importer recopies paths that clients changed during the import. Applies separately before
  * and after client writes are paused.

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { vaultFieldRules } from '@lockstep/contract/vault-fields';
+import { undeclaredVaultFieldRules } from '@lockstep/contract/vault-fields';
 import { diffFields, withLegacyFieldNames } from '../declarative/compare.ts';
 import { formatValue } from '../output.ts';
 import type { ImportableObjectKind } from './kinds.ts';
@@ -112,7 +112,7 @@ async function writeSupportedFields(to: MigrationClient, path: string, body: Jso
     await to.request('POST', path, body);
   } catch (error) {
     if (!(error instanceof ResponseError) || error.status !== 400) throw error;
-    const rules = vaultFieldRules.filter((rule) => rule.rejection !== undefined && rule.path.test(path));
+    const rules = undeclaredVaultFieldRules.filter((rule) => rule.rejection !== undefined && rule.path.test(path));
     const supported = Object.entries(body).filter(([name]) => !rules.some(({ fields }) => fields.includes(name)));
     if (supported.length === Object.keys(body).length) throw error;
     await to.request('POST', path, Object.fromEntries(supported));

@@ -7,7 +7,7 @@ import { createLocalError } from '../failure.ts';
  * Reads the `--secrets` file: fields that Vault does not return, keyed by API path. Values may be `env` or `file`
  * references.
  */
-export function readSuppliedSecrets(
+export function readImportSecretsFile(
   file: string | undefined,
   environment: { readonly [name: string]: string | undefined },
 ): ReadonlyMap<string, JsonObject> {

@@ -6,7 +6,7 @@ import { findChangedResource, listResourcePaths } from './changed-resources.ts';
 import { ForwardedWriteJournalReader } from './journal-reader.ts';
 import {
   importCatchUpRoundsMax,
-  pathsCopiedDuringSwitchMax,
+  pathsCopiedWhileWritesPausedMax,
   switchoverWritePauseSeconds,
   waitForInFlightWritesMs,
 } from './limits.ts';
@@ -57,7 +57,7 @@ export async function switchOverMount(
     for (let round = 1; round <= importCatchUpRoundsMax; round++) {
       const paths = await journal.take();
       await journal.pollDuring(copyChanges(context, paths));
-      if (paths.length <= pathsCopiedDuringSwitchMax) break;
+      if (paths.length <= pathsCopiedWhileWritesPausedMax) break;
     }
     await pauseWritesAndSwitch(context);
   } catch (error) {
@@ -112,7 +112,7 @@ async function findTargetOnlyPaths({ from, to }: MigrationContext, mount: Mount)
  * Reports a mount's secrets and roles that exist in Lockstep but not in the source Vault. Clients would lose access to
  * them if the migration were rolled back.
  */
-export async function reportTargetOnlyPaths(migration: MigrationContext, mountPath: string): Promise<void> {
+export async function reportPathsMissingFromSource(migration: MigrationContext, mountPath: string): Promise<void> {
   for (const mount of await listSourceMounts({ ...migration, report: new ImportReport(() => {}) }, mountPath))
     for (const path of await findTargetOnlyPaths(migration, mount))
       migration.report.addFinding(

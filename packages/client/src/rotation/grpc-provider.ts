@@ -2,7 +2,7 @@ import type { experimental } from '@grpc/grpc-js';
 import type { ManagedCertificate, TlsOptions } from './managed-certificate.ts';
 
 /** Adapts a managed certificate to the interface through which grpc-js reloads certificates. */
-export function createGrpcProvider(
+export function createGrpcCertificateProvider(
   certificate: Pick<ManagedCertificate, 'tlsOptions' | 'onChange'>,
 ): experimental.CertificateProvider {
   const subscriptions = new Map<object, () => void>();

@@ -102,7 +102,7 @@ const revokedAccountCodes: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns true if a driver's error may mean that the account was revoked. */
-export function suggestsRevocation(error: unknown): boolean {
+export function isPossiblyRevokedAccountError(error: unknown): boolean {
   // Check the cause too, because ORMs wrap the driver's error.
   return [error, error instanceof Error ? error.cause : undefined].some((one) =>
     revokedAccountCodes.has(getErrorCode(one)),

@@ -14,7 +14,7 @@ export const retryDelayMsMax = 30_000;
 /** Default interval between reads of a trust bundle or a watched secret. */
 export const refreshIntervalMsDefault = 60_000;
 /** Minimum number of trust bundle reads per certificate lifetime, so that peers learn of a new root in time. */
-export const trustRefreshesPerLifetimeMin = 10;
+export const trustBundleReadsPerCertTtlMin = 10;
 /** Default time that closing a pool waits for work in progress. Matches Kubernetes' termination grace period. */
 export const drainTimeoutMsDefault = 30_000;
 /** Time limit for the first query with new credentials. pg has no connection timeout by default. */

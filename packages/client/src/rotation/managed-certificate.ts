@@ -4,10 +4,10 @@ import type { SecureContextOptions, Server } from 'node:tls';
 import { type ChannelCredentials, experimental, type ServerCredentials, type VerifyOptions } from '@grpc/grpc-js';
 import type { CertificateRequest, Client } from '../client.ts';
 import { requireApplied } from '../request-error.ts';
-import { createGrpcProvider } from './grpc-provider.ts';
-import { refreshIntervalMsDefault, renewalDelayMsMin, trustRefreshesPerLifetimeMin } from './limits.ts';
-import { type BackgroundOptions, callGuarded, pickRenewalDelayMs, RefreshLoop, reportError } from './refresh-loop.ts';
-import { getTexts, requireText, rethrowWithAction } from './responses.ts';
+import { createGrpcCertificateProvider } from './grpc-provider.ts';
+import { refreshIntervalMsDefault, renewalDelayMsMin, trustBundleReadsPerCertTtlMin } from './limits.ts';
+import { type BackgroundOptions, invokeCallbackCatchingErrors, pickRenewalDelayMs, RefreshLoop, reportError } from './refresh-loop.ts';
+import { getStringListField, requireText, rethrowWithMessagePrefix } from './responses.ts';
 import { isSelfSigned, readTrustBundle } from './trust-bundle.ts';
 
 export interface ManagedCertificateOptions extends CertificateRequest, BackgroundOptions {
@@ -45,7 +45,7 @@ export async function manageCertificate(
     readTrustBundle: (callOptions) => readTrustBundle(client, trustMounts, callOptions),
     issue: async (callOptions) => {
       const data = requireApplied(await client.request('write', `${mount}/issue/${role}`, fields, callOptions));
-      const intermediates = getTexts(data, 'ca_chain').filter((pem) => !isSelfSigned(pem));
+      const intermediates = getStringListField(data, 'ca_chain').filter((pem) => !isSelfSigned(pem));
       const expiresMs = Number(data['expiration']) * 1_000;
       const lifetimeMs = expiresMs - Date.now();
       return {
@@ -60,10 +60,10 @@ export async function manageCertificate(
   };
   const trustBundle = await source
     .readTrustBundle({})
-    .catch((error: unknown) => rethrowWithAction(`read the issuers of ${trustMounts.join(', ')}`, error));
+    .catch((error: unknown) => rethrowWithMessagePrefix(`read the issuers of ${trustMounts.join(', ')}`, error));
   const identity = await source
     .issue({})
-    .catch((error: unknown) => rethrowWithAction(`issue a certificate from ${source.description}`, error));
+    .catch((error: unknown) => rethrowWithMessagePrefix(`issue a certificate from ${source.description}`, error));
   return new ManagedCertificate(source, identity, trustBundle);
 }
 
@@ -149,13 +149,13 @@ export class ManagedCertificate {
   /** Creates credentials for `Server.bindAsync` of `@grpc/grpc-js`. By default, they require a client certificate. */
   createGrpcServerCredentials(options: { readonly requireClientCertificate?: boolean } = {}): ServerCredentials {
     const { requireClientCertificate = true } = options;
-    const provider = createGrpcProvider(this);
+    const provider = createGrpcCertificateProvider(this);
     return experimental.createCertificateProviderServerCredentials(provider, provider, requireClientCertificate);
   }
 
   /** Creates credentials for a `@grpc/grpc-js` client. */
   createGrpcChannelCredentials(options: VerifyOptions = {}): ChannelCredentials {
-    const provider = createGrpcProvider(this);
+    const provider = createGrpcCertificateProvider(this);
     return experimental.createCertificateProviderChannelCredentials(provider, provider, options);
   }
 
@@ -194,13 +194,13 @@ export class ManagedCertificate {
   }
 
   #getTrustRefreshIntervalMs(): number {
-    const intervalMs = Math.min(refreshIntervalMsDefault, this.#identity.lifetimeMs / trustRefreshesPerLifetimeMin);
+    const intervalMs = Math.min(refreshIntervalMsDefault, this.#identity.lifetimeMs / trustBundleReadsPerCertTtlMin);
     return Math.max(renewalDelayMsMin, intervalMs);
   }
 
   #notify(): void {
     const report = (error: unknown): void =>
       reportError(this.#source, `apply the certificate from ${this.#source.description}`, error);
-    for (const listener of this.#listeners) callGuarded(() => listener(this.tlsOptions()), report);
+    for (const listener of this.#listeners) invokeCallbackCatchingErrors(() => listener(this.tlsOptions()), report);
   }
 }

@@ -2,10 +2,10 @@ import { randomUUID } from 'node:crypto';
 import type { AuthenticatedClient } from '../authenticated-client.ts';
 import type { Client } from '../client.ts';
 import { RequestError } from '../request-error.ts';
-import { type DatabaseCredentials, type DatabasePool, LeasedPool, suggestsRevocation } from './leased-pool.ts';
+import { type DatabaseCredentials, type DatabasePool, LeasedPool, isPossiblyRevokedAccountError } from './leased-pool.ts';
 import { drainTimeoutMsDefault, leaseCheckDelayMs } from './limits.ts';
 import { type BackgroundOptions, pickRenewalDelayMs, RefreshLoop, reportError } from './refresh-loop.ts';
-import { isTransientFailure, requireAppliedOutcome, requireText, rethrowWithAction } from './responses.ts';
+import { isTransientFailure, requireAppliedOutcome, requireText, rethrowWithMessagePrefix } from './responses.ts';
 
 export interface ManagedPoolOptions<Pool extends DatabasePool> extends BackgroundOptions {
   /** Mount path of the database engine. Defaults to `database`. */
@@ -94,7 +94,7 @@ class PoolRotator<Pool extends DatabasePool> {
 
   async start(): Promise<void> {
     const delayMs = await this.#replaceAccount().catch((error: unknown) =>
-      rethrowWithAction(`read ${this.#path}`, error),
+      rethrowWithMessagePrefix(`read ${this.#path}`, error),
     );
     const action = `renew the credentials from ${this.#path}`;
     const { onError } = this.#options;
@@ -180,7 +180,7 @@ class PoolRotator<Pool extends DatabasePool> {
 
   /** Schedules an early lease check if a query error suggests that the database account was revoked. */
   #checkLeaseAfter(error: unknown): void {
-    if (suggestsRevocation(error)) this.#renewal?.wake(leaseCheckDelayMs);
+    if (isPossiblyRevokedAccountError(error)) this.#renewal?.wake(leaseCheckDelayMs);
   }
 
   #retireCurrent(): void {

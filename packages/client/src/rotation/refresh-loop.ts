@@ -108,11 +108,11 @@ export function reportError({ onError }: BackgroundOptions, action: string, caus
   const error = new Error(`cannot ${action}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
   const warn = (): void => process.emitWarning(error.message, 'LockstepWarning');
   if (onError === undefined) warn();
-  else callGuarded(() => onError(error), warn);
+  else invokeCallbackCatchingErrors(() => onError(error), warn);
 }
 
 /** Calls an application's callback, and passes its exception or rejection to `onFailure`. */
-export function callGuarded(callback: () => unknown, onFailure: (error: unknown) => void): void {
+export function invokeCallbackCatchingErrors(callback: () => unknown, onFailure: (error: unknown) => void): void {
   new Promise((resolve) => resolve(callback())).catch(onFailure);
 }
 

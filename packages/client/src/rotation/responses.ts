@@ -9,7 +9,7 @@ export function requireAppliedOutcome(outcome: Outcome): AppliedOutcome {
 }
 
 /** Adds "cannot `action`" to the message of a `RequestError`, because a node's message may not name the path. */
-export function rethrowWithAction(action: string, error: unknown): never {
+export function rethrowWithMessagePrefix(action: string, error: unknown): never {
   if (!(error instanceof RequestError)) throw error;
   throw new RequestError({ ...error.outcome, message: `cannot ${action}: ${error.message || error.code}` });
 }
@@ -29,7 +29,7 @@ export function requireText(data: JsonObject, field: string): string {
 }
 
 /** Returns the strings of a list field, which may be absent. */
-export function getTexts(data: JsonObject, field: string): readonly string[] {
+export function getStringListField(data: JsonObject, field: string): readonly string[] {
   const value = data[field];
   return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : [];
 }

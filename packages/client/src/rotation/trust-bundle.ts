@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { Client } from '../client.ts';
 import { requireApplied } from '../request-error.ts';
-import { getTexts } from './responses.ts';
+import { getStringListField } from './responses.ts';
 
 /**
  * Returns the root certificates of all issuers of the PKI mounts, as PEM in a stable order. The bundle therefore has a
@@ -17,11 +17,11 @@ export async function readTrustBundle(
   const roots = new Set<string>();
   for (const mount of mounts) {
     const issuers = requireApplied(await client.request('list', `${mount}/issuers`, {}, options));
-    for (const id of getTexts(issuers, 'keys')) {
+    for (const id of getStringListField(issuers, 'keys')) {
       const outcome = await client.request('read', `${mount}/issuer/${id}/json`, {}, options);
       // The issuer was deleted after it was listed.
       if (outcome.kind === 'refused' && outcome.code === 'not-found') continue;
-      for (const pem of getTexts(requireApplied(outcome), 'ca_chain').filter(isSelfSigned))
+      for (const pem of getStringListField(requireApplied(outcome), 'ca_chain').filter(isSelfSigned))
         roots.add(`${pem.trim()}\n`);
     }
   }

@@ -3,8 +3,8 @@ import type { TypedMethods } from '../api.generated.ts';
 import type { JsonObject } from '../client.ts';
 import { requireApplied } from '../request-error.ts';
 import { refreshIntervalMsDefault, retryDelayMsMax } from './limits.ts';
-import { type BackgroundOptions, callGuarded, RefreshLoop, reportError } from './refresh-loop.ts';
-import { rethrowWithAction } from './responses.ts';
+import { type BackgroundOptions, invokeCallbackCatchingErrors, RefreshLoop, reportError } from './refresh-loop.ts';
+import { rethrowWithMessagePrefix } from './responses.ts';
 
 export interface WatchedSecretOptions extends BackgroundOptions {
   /** Mount path of a KV version 2 engine. Defaults to `secret`. */
@@ -34,7 +34,7 @@ export async function watchSecret(client: SecretClient, options: WatchedSecretOp
   const { data } = await client.kv
     .get({ mount, path })
     .then(requireApplied)
-    .catch((error: unknown) => rethrowWithAction(`read ${mount}/data/${path}`, error));
+    .catch((error: unknown) => rethrowWithMessagePrefix(`read ${mount}/data/${path}`, error));
   return new WatchedSecret(client, { ...options, mount }, data);
 }
 
@@ -82,7 +82,7 @@ export class WatchedSecret {
     const value = isDeleted ? undefined : requireApplied(outcome).data;
     if (signal.aborted || isDeepStrictEqual(value, this.#value)) return;
     this.#value = value;
-    callGuarded(
+    invokeCallbackCatchingErrors(
       () => onChange?.(value),
       (error) => reportError(this.#options, `apply a change of ${this.#dataPath}`, error),
     );

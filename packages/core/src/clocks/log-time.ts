@@ -1,7 +1,7 @@
 import { TimeMs } from '@lockstep/contract/ids';
 
 /**
- * Generates timestamps for new log entries on the leader. It uses the median of the voters' clocks (`MemberClocks`),
+ * Generates timestamps for new log entries on the leader. It uses the median of the voters' clocks (`MemberClockTracker`),
  * but never returns a time earlier than one that this node has already issued or applied.
  */
 export class RaftLogTimestampSource {

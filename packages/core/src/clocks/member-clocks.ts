@@ -13,7 +13,7 @@ interface Reading {
   readonly readMs: number;
 }
 
-export interface MemberClocksOptions {
+export interface MemberClockTrackerOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly clock: Clock;
@@ -28,8 +28,8 @@ export interface MemberClocksOptions {
  * has no effect, even the leader's. Each reading is stored as an offset from the local monotonic clock, and is
  * discarded if its round trip took too long.
  */
-export class MemberClocks {
-  readonly #options: MemberClocksOptions;
+export class MemberClockTracker {
+  readonly #options: MemberClockTrackerOptions;
   readonly #readings = new Map<NodeId, Reading>();
   /** Send time of each recent request for the voters' clocks, by request ID. */
   readonly #pollSentMs = new Map<number, number>();
@@ -40,7 +40,7 @@ export class MemberClocks {
   #isSkewed = false;
   #wasSkewed = false;
 
-  constructor(options: MemberClocksOptions) {
+  constructor(options: MemberClockTrackerOptions) {
     this.#options = options;
   }
 

@@ -10,7 +10,7 @@ import type { PeerMessage } from '../peers/peers.ts';
 import { getVoters } from '../raft/core.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Message, PersistBatch } from '../raft/types.ts';
-import { DiskRollbackQuarantine, type DiskRollbackClaimVerdict } from './quarantine.ts';
+import { DiskRollbackQuarantine, type DiskRollbackReportAuthenticity } from './quarantine.ts';
 import type { RaftTimings } from '../clocks/timings.ts';
 import { DiskFullWriteGuard } from '../proposals/write-gate.ts';
 
@@ -20,7 +20,7 @@ export interface DiskHealthMonitorOptions {
   readonly timings: RaftTimings;
   readonly memberships: MembershipHistory;
   readonly send: (to: NodeId, message: PeerMessage) => void;
-  readonly verifyClaim: (claimant: NodeId) => DiskRollbackClaimVerdict;
+  readonly verifyClaim: (claimant: NodeId) => DiskRollbackReportAuthenticity;
   /** Stops this node from voting and acknowledging entries. */
   readonly stopParticipating: () => void;
 }

@@ -1,9 +1,9 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
-import type { MemberClocks } from '../clocks/member-clocks.ts';
+import type { MemberClockTracker } from '../clocks/member-clocks.ts';
 import type { LeaderRequestService } from '../proposals/leader-requests.ts';
 import type { MemberListAnnouncer } from '../members/roster-announcer.ts';
-import type { LocalMembership } from '../members/local-membership.ts';
+import type { AppliedMembershipTracker } from '../members/local-membership.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { ProposalQueue } from '../proposals/proposals.ts';
 import type { Message } from '../raft/types.ts';
@@ -19,11 +19,11 @@ export interface PeerMessageHandlers {
   readonly hasProvenKeys: (from: NodeId) => boolean;
   readonly proposals: ProposalQueue;
   readonly reads: ReadIndexQueue;
-  readonly clocks: MemberClocks;
+  readonly clocks: MemberClockTracker;
   readonly disk: DiskHealthMonitor;
   readonly state: StateHealthMonitor;
   readonly leaderRequests: LeaderRequestService;
-  readonly membership: LocalMembership;
+  readonly membership: AppliedMembershipTracker;
   readonly introductions: MemberListAnnouncer;
 }
 

@@ -5,15 +5,15 @@ import { createRaftCore } from './create-raft-core.ts';
 import { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import type { PeerMessageHandlers } from './dispatch.ts';
 import { CampaignPolicy, type CampaignConditions } from './electability.ts';
-import { type DurableWrite, GroupCommit } from '../proposals/group-commit.ts';
+import { type PersistedBatchResult, GroupCommit } from '../proposals/group-commit.ts';
 import { LeaderRequestService } from '../proposals/leader-requests.ts';
 import { LeaderReadiness } from './leadership.ts';
 import { raftReadyBatchesPerLoopMax } from '../limits.ts';
 import { RaftLogTimestampSource } from '../clocks/log-time.ts';
-import { MemberClocks } from '../clocks/member-clocks.ts';
+import { MemberClockTracker } from '../clocks/member-clocks.ts';
 import { buildBootstrapMembership } from '../members/bootstrap.ts';
 import { MemberListAnnouncer } from '../members/roster-announcer.ts';
-import { LocalMembership } from '../members/local-membership.ts';
+import { AppliedMembershipTracker } from '../members/local-membership.ts';
 import type { PeerEvents, PeerMessage, PeerTransport } from '../peers/peers.ts';
 import { collectRaftDriverCounters } from './node-load.ts';
 import type { NodeStatusWithMetrics, NodeOptions } from '../node-options.ts';
@@ -45,9 +45,9 @@ export class Driver {
   readonly #options: NodeOptions;
   readonly #timings: RaftTimings;
   readonly #commits: GroupCommit;
-  readonly membership: LocalMembership;
+  readonly membership: AppliedMembershipTracker;
   readonly #campaignPolicy: CampaignPolicy;
-  readonly #clocks: MemberClocks;
+  readonly #clocks: MemberClockTracker;
   readonly #offers: FollowerSnapshotProvider;
   readonly #install: SnapshotInstaller;
   readonly #peers: PeerTransport;
@@ -71,7 +71,7 @@ export class Driver {
     this.#roles = new RoleTracker(options.log);
     this.#campaignPolicy = new CampaignPolicy(() => this.#getCampaignConditions());
     this.core = createRaftCore(options, this.#timings, start, () => this.#campaignPolicy.isElectable());
-    this.membership = new LocalMembership({ ...options, stored, core: this.core });
+    this.membership = new AppliedMembershipTracker({ ...options, stored, core: this.core });
     this.#commits = new GroupCommit(store, (durable) => enter(() => this.#handleDurable(durable)));
     if (start.firstWrite !== undefined) this.#commits.add(start.firstWrite, []);
     const onApplied = (entries: readonly Entry[]): void => this.compaction.applied(entries);
@@ -231,9 +231,9 @@ export class Driver {
     return { raft, onPeerRequest, hasProvenKeys, ...parts, clocks: this.#clocks, disk: this.#disk };
   }
 
-  #newClocks(): MemberClocks {
+  #newClocks(): MemberClockTracker {
     const { id, clock, log } = this.#options;
-    return new MemberClocks({
+    return new MemberClockTracker({
       id,
       core: this.core,
       clock,
@@ -357,7 +357,7 @@ export class Driver {
     this.membership.reset(snapshot.index, snapshot.membership);
   }
 
-  #handleDurable({ sequence, messages }: DurableWrite): void {
+  #handleDurable({ sequence, messages }: PersistedBatchResult): void {
     // Notify the Raft core that the write is durable. Skip the startup recovery write (sequence 0), which the core did
     // not request.
     if (sequence > 0) this.core.persisted(sequence);

@@ -1,7 +1,7 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { consecutiveSkippedHeartbeatsMax } from '../limits.ts';
-import { HeartbeatFilter } from './heartbeat-filter.ts';
+import { RedundantHeartbeatFilter } from './heartbeat-filter.ts';
 import type { Message } from '../raft/types.ts';
 
 const [n1, n2, n3] = [NodeId(1), NodeId(2), NodeId(3)];
@@ -29,8 +29,8 @@ function heartbeatReply(readPosition: number): Message {
 }
 
 /** Returns a filter whose peer has already acknowledged one heartbeat and some entries. */
-function createActiveFilter(): HeartbeatFilter {
-  const filter = new HeartbeatFilter();
+function createActiveFilter(): RedundantHeartbeatFilter {
+  const filter = new RedundantHeartbeatFilter();
   filter.shouldSend(n2, heartbeat());
   filter.recordReceived(n2, heartbeatReply(0));
   filter.shouldSend(n2, entries());
@@ -44,7 +44,7 @@ test('suppresses one heartbeat after the peer acknowledges entries', () => {
   expect(filter.shouldSend(n2, heartbeat())).toBe(true);
 });
 
-const requiredCases: readonly (readonly [when: string, quiet: (filter: HeartbeatFilter) => Message])[] = [
+const requiredCases: readonly (readonly [when: string, quiet: (filter: RedundantHeartbeatFilter) => Message])[] = [
   ['with a new read position', () => heartbeat(1)],
   ['in another term', () => heartbeat(0, 4)],
   [

@@ -21,7 +21,7 @@ interface PeerActivity {
  * Skipping is safe because Raft tolerates lost messages. Only a few heartbeats are skipped in a row. Heartbeats that
  * confirm a ReadIndex request are never skipped.
  */
-export class HeartbeatFilter {
+export class RedundantHeartbeatFilter {
   readonly #activity = new Map<NodeId, PeerActivity>();
 
   /** Records an outgoing message and returns false if it is a redundant heartbeat. */

@@ -1,7 +1,7 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { AppendMessage, PeerMessage, PeerTransport } from '../peers/peers.ts';
 import { CommitIndexUpdateTracker } from './commit-update-tracker.ts';
-import { HeartbeatFilter } from './heartbeat-filter.ts';
+import { RedundantHeartbeatFilter } from './heartbeat-filter.ts';
 import type { Message } from '../raft/types.ts';
 
 type AppendReply = Extract<Message, { type: 'append-reply' }>;
@@ -20,7 +20,7 @@ export class PeerOutbox {
   readonly #deferredAcks = new Map<NodeId, PeerMessage>();
   readonly #deferredCommits = new Map<NodeId, { readonly kind: 'raft'; readonly message: AppendMessage }>();
   readonly #commitTracker = new CommitIndexUpdateTracker();
-  readonly #heartbeats = new HeartbeatFilter();
+  readonly #heartbeats = new RedundantHeartbeatFilter();
 
   add(to: NodeId, message: PeerMessage): void {
     if (message.kind === 'raft' && !this.#heartbeats.shouldSend(to, message.message)) return;

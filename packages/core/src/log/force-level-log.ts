@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
 import { type BootstrapMember, buildBootstrapMembership, fillMissingMemberDetails } from '../members/bootstrap.ts';
-import { type ForcedMembership, planForcedMembership } from '../members/force-membership.ts';
+import { type ForcedRecoveryPlan, planForcedMembership } from '../members/force-membership.ts';
 import { decodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Entry } from '../raft/types.ts';
 import {
@@ -23,12 +23,12 @@ import {
 } from './log-records.ts';
 import type { StoredLog } from './log-store.ts';
 import { SyncedLogStateFile } from './marker.ts';
-import { RecordLog } from './record-log.ts';
+import { PackedLogEntryStore } from './record-log.ts';
 import { scanLevelDb } from './scan-leveldb.ts';
 
 /** The changes that `forceSingleNodeMembership` would make to a validated log. */
 export interface ForceMembershipPlan {
-  readonly forced: ForcedMembership;
+  readonly forced: ForcedRecoveryPlan;
   readonly stored: StoredLog;
   /** All entries of type `control` (cluster-level operations, such as initialization and restore) in the log. */
   readonly controls: readonly Entry[];
@@ -54,7 +54,7 @@ export interface ForceMembershipOptions {
  * @throws {LockstepError} If the log is missing, corrupt or open in another process, or if the node is already the only
  * voter or is not a member.
  */
-export async function forceSingleNodeMembership(options: ForceMembershipOptions): Promise<ForcedMembership> {
+export async function forceSingleNodeMembership(options: ForceMembershipOptions): Promise<ForcedRecoveryPlan> {
   try {
     return await validateAndForce(options);
   } catch (error) {
@@ -68,7 +68,7 @@ async function validateAndForce({
   initialMembers,
   decide,
   ...options
-}: ForceMembershipOptions): Promise<ForcedMembership> {
+}: ForceMembershipOptions): Promise<ForcedRecoveryPlan> {
   await scanLevelDb(directory, { gapBetweenLogs: 'accept', tables: 'check' });
   const database = await openLogDatabase(directory);
   let marker: SyncedLogStateFile | undefined;
@@ -118,12 +118,12 @@ async function writeForcedMembership(
     readonly meta: LogMeta;
     readonly recovered: RecoveredLog;
   },
-  { place, after, hardState, impossibleTerm }: ForcedMembership,
+  { place, after, hardState, impossibleTerm }: ForcedRecoveryPlan,
   data: Uint8Array,
 ): Promise<void> {
   const { database, marker, recovered } = log;
   const size = { entriesMax: defaultLogStorageTuning.recordEntriesMax, bytesMax: logRecordBytesMax };
-  const records = new RecordLog({ database, recovered, chain: log.meta.chain, size });
+  const records = new PackedLogEntryStore({ database, recovered, chain: log.meta.chain, size });
   const meta = { ...log.meta, membership: after, appliedMembershipIndex: place.index };
   const batch = database.batch();
   records.append({ ...place, type: 'control', data });

@@ -2,7 +2,7 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
 import { deletesPerBatchMax, syncedIndexSaveIntervalMs, logStoreQueueLengthMax } from './limits.ts';
-import type { SpaceReclaimer } from './space-reclaimer.ts';
+import type { LevelDbSpaceReclaimer } from './space-reclaimer.ts';
 import type { LogDatabase, RecoveredLog } from './log-recovery.ts';
 import {
   encodeHardState,
@@ -14,7 +14,7 @@ import {
 } from './log-records.ts';
 import type { LogStore, LogStoreStats } from './log-store.ts';
 import type { SyncedLogState, SyncedLogStateFile } from './marker.ts';
-import { RecordLog, type RecordSizeLimits, type WriteBatch } from './record-log.ts';
+import { PackedLogEntryStore, type RecordSizeLimits, type WriteBatch } from './record-log.ts';
 
 interface LevelLogParts {
   readonly database: LogDatabase;
@@ -22,7 +22,7 @@ interface LevelLogParts {
   readonly meta: LogMeta;
   readonly recovered: RecoveredLog;
   readonly recordSize: RecordSizeLimits;
-  readonly reclaimer: SpaceReclaimer;
+  readonly reclaimer: LevelDbSpaceReclaimer;
   readonly onFatal: (error: Error) => void;
   readonly now: () => number;
   readonly onSync: (ms: number) => void;
@@ -50,8 +50,8 @@ export class LevelDbLogStore implements LogStore {
   readonly #now: () => number;
   readonly #onSync: (ms: number) => void;
   readonly #key = new LogEntryKeyEncoder();
-  readonly #log: RecordLog;
-  readonly #reclaimer: SpaceReclaimer;
+  readonly #log: PackedLogEntryStore;
+  readonly #reclaimer: LevelDbSpaceReclaimer;
   readonly #calls: QueuedCall[] = [];
   /** Number of queued calls, excluding internal maintenance. */
   #waiting = 0;
@@ -82,7 +82,7 @@ export class LevelDbLogStore implements LogStore {
     this.#reclaimer = opened.reclaimer;
     this.#hardState = recovered.stored.hardState;
     const { database, recordSize: size } = opened;
-    this.#log = new RecordLog({ database, recovered, chain: opened.meta.chain, size });
+    this.#log = new PackedLogEntryStore({ database, recovered, chain: opened.meta.chain, size });
     // All recovered entries are already durable, because LevelDB syncs them when it opens the database.
     this.#syncedIndex = this.#log.lastIndex;
     this.#markedMs = opened.now();

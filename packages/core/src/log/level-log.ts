@@ -6,7 +6,7 @@ import { Level } from 'level';
 import type { HardState, Membership } from '../raft/types.ts';
 import { LevelDbLogStore } from './level-log-store.ts';
 import { getRootCauseMessage, isLevelDbCorruption } from './leveldb-error.ts';
-import { SpaceReclaimer } from './space-reclaimer.ts';
+import { LevelDbSpaceReclaimer } from './space-reclaimer.ts';
 import {
   levelDbBlockBytes,
   levelDbBlockCacheBytes,
@@ -131,7 +131,7 @@ async function validateAndOpen(options: LevelLogOptions): Promise<OpenedLog> {
       await database.put(logMetadataStorageKey, encodeLogMeta(header.meta), { sync: true });
     marker ??= await createInitialMarker(directory, recovered.stored);
     const recordSize = { entriesMax: layout.recordEntriesMax, bytesMax: logRecordBytesMax };
-    const reclaimer = new SpaceReclaimer(database, layout.reclaimBytesMin);
+    const reclaimer = new LevelDbSpaceReclaimer(database, layout.reclaimBytesMin);
     const parts = { database, recordSize, marker, meta: header.meta, recovered, reclaimer };
     const store = new LevelDbLogStore({ ...parts, onFatal, now, onSync });
     return { stored: recovered.stored, store, identity: header.meta.identity };

@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
 /** Maps the file number of each LevelDB table in use to its size in bytes. */
-export type LiveTables = ReadonlyMap<number, number>;
+export type LevelDbTableSizesByFileNumber = ReadonlyMap<number, number>;
 
 /*
  * A manifest is a log of version edits (db/version_edit.cc), each a list of tagged fields. Only added and deleted
@@ -19,7 +19,7 @@ const previousLogNumber = 9;
 /**
  * Replays the changes recorded in a LevelDB manifest and returns the tables in use. Throws if a record is malformed.
  */
-export function listLiveTables(file: string, edits: readonly Uint8Array[]): LiveTables {
+export function listLiveTables(file: string, edits: readonly Uint8Array[]): LevelDbTableSizesByFileNumber {
   const live = new Map<number, number>();
   for (const edit of edits) applyEdit(live, new LevelDbFieldReader(file, edit));
   return live;

@@ -5,7 +5,7 @@ import { readPreviousRecordChecksum, decodeLogRecord, type LogEntryRecord, LogRe
 import { logBytesPerRead, logRecordsPerRead } from './limits.ts';
 import type { LogDatabase, RecoveredLog } from './log-recovery.ts';
 import { createCorruptionError, LogEntryKeyEncoder, decodeLogIndexFromKey } from './log-records.ts';
-import { RecordStartIndexes } from './record-starts.ts';
+import { LogRecordFirstIndexes } from './record-starts.ts';
 
 export type WriteBatch = ReturnType<LogDatabase['batch']>;
 
@@ -27,10 +27,10 @@ interface LogBase {
  * Stores log entries in LevelDB, packing each write into as few records as the size limits allow. After a compaction,
  * the first record may include compacted entries. Callers must not read while a write is in flight.
  */
-export class RecordLog {
+export class PackedLogEntryStore {
   readonly #database: LogDatabase;
   readonly #size: RecordSizeLimits;
-  readonly #starts: RecordStartIndexes;
+  readonly #starts: LogRecordFirstIndexes;
   readonly #key = new LogEntryKeyEncoder();
   readonly #encoder = new LogRecordEncoder();
   #base: LogBase;
@@ -50,7 +50,7 @@ export class RecordLog {
     const { stored, starts, lastTerm, lastChecksum } = options.recovered;
     this.#database = options.database;
     this.#size = options.size;
-    this.#starts = new RecordStartIndexes(starts);
+    this.#starts = new LogRecordFirstIndexes(starts);
     this.#base = { index: stored.snapshot.index, term: stored.snapshot.term, chain: options.chain };
     this.#lastIndex = stored.lastIndex;
     this.#lastTerm = lastTerm;

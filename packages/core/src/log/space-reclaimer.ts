@@ -7,7 +7,7 @@ import { LogEntryKeyEncoder } from './log-records.ts';
  * LevelDB compacts a level only when it is full, and each level is ten times larger than the last, so a 100 MB log can
  * retain gigabytes of deleted data. Compacting a fully deleted range reads it but rewrites nothing.
  */
-export class SpaceReclaimer {
+export class LevelDbSpaceReclaimer {
   readonly #database: LogDatabase;
   readonly #bytesMin: number;
   /**

@@ -9,7 +9,7 @@ import { isRemovedMember } from '../raft/roster.ts';
 import type { HardState, Member, Membership, MembershipChange } from '../raft/types.ts';
 
 /** Plan for a forced recovery that reduces the cluster to one node. */
-export interface ForcedMembership {
+export interface ForcedRecoveryPlan {
   readonly before: Membership;
   readonly after: Membership;
   /** Last log index. The recovery commits every entry, even if no quorum stored it. */
@@ -41,7 +41,7 @@ export function planForcedMembership(
   stored: StoredLog,
   node: NodeId,
   pending: readonly MembershipChange[] = [],
-): ForcedMembership {
+): ForcedRecoveryPlan {
   const before = stored.membership;
   const refuse = (rule: string): never => {
     throw new LockstepError('failed-precondition', `node ${node} ${rule}`);

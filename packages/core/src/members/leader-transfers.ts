@@ -14,7 +14,7 @@ interface PendingTransfer {
 }
 
 /** Runs requested leadership transfers on the leader and reports the new leader. */
-export class LeaderTransfers {
+export class LeaderTransferHandler {
   readonly #options: { readonly id: NodeId; readonly core: Raft; readonly clock: Clock; readonly timings: RaftTimings };
   #pending: PendingTransfer[] = [];
 

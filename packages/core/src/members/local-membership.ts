@@ -16,7 +16,7 @@ import {
   getMembershipStatus,
 } from './membership-status.ts';
 
-export interface LocalMembershipOptions extends Pick<NodeFencingOptions, 'machine' | 'incarnation'> {
+export interface AppliedMembershipTrackerOptions extends Pick<NodeFencingOptions, 'machine' | 'incarnation'> {
   readonly id: NodeId;
   readonly core: Raft;
   readonly stored: Pick<StoredLog, 'appliedMembershipIndex' | 'membership'>;
@@ -27,10 +27,10 @@ export interface LocalMembershipOptions extends Pick<NodeFencingOptions, 'machin
 }
 
 /** Tracks the applied memberships, and derives this node's peers and membership status from the latest one. */
-export class LocalMembership {
+export class AppliedMembershipTracker {
   readonly history: MembershipHistory;
   readonly fencing: NodeFencing;
-  readonly #options: LocalMembershipOptions;
+  readonly #options: AppliedMembershipTrackerOptions;
   #peers: PeerTransport | undefined;
   #onRemoved: (index: LogIndex) => void = () => undefined;
   /** This node's status, such as `removed`, as reported by a peer that refused its connection. */
@@ -41,7 +41,7 @@ export class LocalMembership {
   #isRosterProven = false;
   #status: MembershipStatus;
 
-  constructor(options: LocalMembershipOptions) {
+  constructor(options: AppliedMembershipTrackerOptions) {
     const { stored, id } = options;
     this.#options = options;
     this.fencing = new NodeFencing({ ...options, membership: this });

@@ -4,7 +4,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { PeerHandshakeValidator, buildHelloFrame, type PeerIdentity } from './handshake.ts';
 import { removedPeerGraceMs, handshakeTimeoutMs } from './limits.ts';
 import { createPeerDialer, type PeerDialer } from './peer-dialer.ts';
-import { type PeerLog, RefusalLog } from './peer-log.ts';
+import { type PeerLog, RefusedConnectionLogger } from './peer-log.ts';
 import { type AuthenticatedPeerCall, openPeerServer, type PeerServer, refuseCall } from './peer-server.ts';
 import type { RemovedNodes, PeerAddress, PeerEvents, PeerMessage, PeerTransport } from './peers.ts';
 import type { PeerTls } from './pinned-credentials.ts';
@@ -75,7 +75,7 @@ export async function openGrpcPeers(options: GrpcPeersOptions): Promise<GrpcPeer
 
 /** All streams of one node, in both directions. */
 class PeerConnections {
-  readonly refusals: RefusalLog;
+  readonly refusals: RefusedConnectionLogger;
   server: PeerServer | undefined;
   /** Pinned TLS public key hashes of current and removed members. Checked on every connection and call. */
   readonly pins: Map<NodeId, string> = new Map();
@@ -93,7 +93,7 @@ class PeerConnections {
     this.#options = options;
     this.#handshake = new PeerHandshakeValidator(options.self);
     this.#dialer = createPeerDialer(options.tls, this.pins);
-    this.refusals = new RefusalLog(options.log, options.now ?? (() => performance.now()));
+    this.refusals = new RefusedConnectionLogger(options.log, options.now ?? (() => performance.now()));
   }
 
   send(to: NodeId, messages: readonly PeerMessage[]): void {

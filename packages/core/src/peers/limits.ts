@@ -38,7 +38,7 @@ export const encodedClusterIdBytesMax = 64;
  * Log entries are copied out of a received buffer if they occupy less than this fraction of it. Otherwise a few small
  * cached entries would keep a large buffer in memory.
  */
-export const entryCopyThresholdRatio = 0.25;
+export const entryCopyFrameFractionMax = 0.25;
 
 /** Oldest supported peer protocol version. Earlier versions let an attacker write data with only a stolen TLS key. */
 export const peerProtocolVersionMin = 3;

@@ -16,7 +16,7 @@ import {
 } from './snapshot-transfer.ts';
 
 /** A frame in flight. */
-export interface MemoryDelivery {
+export interface InFlightFrame {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly kind: 'messages' | 'snapshot-request' | 'snapshot-chunk' | 'refusal';
@@ -81,7 +81,7 @@ function isStaleSender(sender: Member, target: Member): boolean {
  * encoded and decoded as on a real stream.
  */
 export class MemoryNetwork {
-  readonly #deliver: (delivery: MemoryDelivery) => void;
+  readonly #deliver: (delivery: InFlightFrame) => void;
   readonly #members = new Map<NodeId, Member>();
   #runs = 0;
 
@@ -89,7 +89,7 @@ export class MemoryNetwork {
    * @param deliver - Called for each frame. It may call the frame's `arrive` later or never; calling it synchronously
    * is safe only if the nodes' handlers are reentrant.
    */
-  constructor(deliver: (delivery: MemoryDelivery) => void) {
+  constructor(deliver: (delivery: InFlightFrame) => void) {
     this.#deliver = deliver;
   }
 
@@ -208,7 +208,7 @@ export class MemoryNetwork {
 
   #deliverTo(
     target: Member,
-    sent: { from: NodeId; kind: MemoryDelivery['kind']; frame: Uint8Array | string },
+    sent: { from: NodeId; kind: InFlightFrame['kind']; frame: Uint8Array | string },
     receive: () => void,
   ): void {
     const arrive = (): void => {

@@ -1,6 +1,6 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { type MemoryDelivery, type MemoryEndpoint, MemoryNetwork } from './memory-peers.fixture.ts';
+import { type InFlightFrame, type MemoryEndpoint, MemoryNetwork } from './memory-peers.fixture.ts';
 import type { PeerMessage } from './peers.ts';
 import type { SnapshotSource } from './snapshot-transfer.ts';
 
@@ -34,8 +34,8 @@ function heartbeat(from: NodeId, to: NodeId, readPosition = 1): PeerMessage {
   return { kind: 'raft', message: { type: 'heartbeat', from, to, term: Term(1), commit: LogIndex(0), readPosition } };
 }
 
-function network(): { net: MemoryNetwork; sent: MemoryDelivery[]; arriveAll: () => void } {
-  const sent: MemoryDelivery[] = [];
+function network(): { net: MemoryNetwork; sent: InFlightFrame[]; arriveAll: () => void } {
+  const sent: InFlightFrame[] = [];
   const arriveAll = (): void => {
     for (let next = sent.shift(); next !== undefined; next = sent.shift()) next.arrive();
   };

@@ -23,7 +23,7 @@ export type PeerLogEvent =
 export type PeerLog = (event: PeerLogEvent) => void;
 
 /** Logs refused connections and calls, with a per-second rate limit. */
-export class RefusalLog {
+export class RefusedConnectionLogger {
   readonly #log: PeerLog;
   readonly #now: () => number;
   #windowStartMs = Number.NEGATIVE_INFINITY;

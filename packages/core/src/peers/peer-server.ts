@@ -19,7 +19,7 @@ import {
 import { FrameEncoder } from './frame-encoder.ts';
 import { filterConnections } from './filter-connections.ts';
 import { HandshakeLimiter } from './handshake-limiter.ts';
-import type { RefusalLog } from './peer-log.ts';
+import type { RefusedConnectionLogger } from './peer-log.ts';
 import { passThroughBuffer, pullSnapshotMethodPath, receiveMethodPath, toBuffer } from './peer-method.ts';
 import { getPresentedKeyPin } from './peer-pin.ts';
 import type { PeerTls } from './pinned-credentials.ts';
@@ -36,7 +36,7 @@ export interface PeerServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
   readonly tls: PeerTls;
   readonly pins: ReadonlyMap<NodeId, string>;
-  readonly refusals: RefusalLog;
+  readonly refusals: RefusedConnectionLogger;
   readonly onReceive: (from: AuthenticatedPeerCall<FrameStream>) => void;
   readonly onPull: (from: AuthenticatedPeerCall<ServerWritableStream<Buffer, Buffer>>) => void;
 }

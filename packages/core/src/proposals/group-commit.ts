@@ -9,7 +9,7 @@ interface PendingBatch {
 }
 
 /** Sequence number of the last batch that reached the disk, and the messages that were waiting for it. */
-export interface DurableWrite {
+export interface PersistedBatchResult {
   readonly sequence: number;
   readonly messages: readonly Message[];
 }
@@ -22,12 +22,12 @@ export interface DurableWrite {
  */
 export class GroupCommit {
   readonly #store: LogStore;
-  readonly #onDurable: (durable: DurableWrite) => void;
+  readonly #onDurable: (durable: PersistedBatchResult) => void;
   #waiting: PendingBatch[] = [];
   #writing: readonly PendingBatch[] = [];
 
   /** @param onDurable - Called from the store's write callback. */
-  constructor(store: LogStore, onDurable: (durable: DurableWrite) => void) {
+  constructor(store: LogStore, onDurable: (durable: PersistedBatchResult) => void) {
     this.#store = store;
     this.#onDurable = onDurable;
   }

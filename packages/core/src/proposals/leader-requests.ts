@@ -3,7 +3,7 @@ import { Autopilot, type AutopilotHost } from '../autopilot/autopilot.ts';
 import type { ClusterHealth } from '../autopilot/autopilot-state.ts';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import { LeaderClient, type LeaderClientOptions } from './leader-client.ts';
-import { LeaderTransfers } from '../members/leader-transfers.ts';
+import { LeaderTransferHandler } from '../members/leader-transfers.ts';
 import { DiskIdRecorder } from '../members/incarnations.ts';
 import { MembershipChanges, type MembershipChangesOptions } from '../members/membership-changes.ts';
 import {
@@ -42,7 +42,7 @@ export class LeaderRequestService {
   readonly calls: LeaderClient;
   readonly #options: LeaderRequestServiceOptions;
   readonly #changes: MembershipChanges;
-  readonly #transfers: LeaderTransfers;
+  readonly #transfers: LeaderTransferHandler;
   readonly #incarnations: DiskIdRecorder;
   readonly #autopilot: Autopilot | undefined;
   readonly #lastContactAtMs = new Map<NodeId, number>();
@@ -50,7 +50,7 @@ export class LeaderRequestService {
   constructor(options: LeaderRequestServiceOptions) {
     this.#options = options;
     this.#changes = new MembershipChanges({ ...options, lastContactAtMs: (node) => this.#lastContactAtMs.get(node) });
-    this.#transfers = new LeaderTransfers(options);
+    this.#transfers = new LeaderTransferHandler(options);
     this.#incarnations = new DiskIdRecorder({ ...options, changes: this.#changes, own: options.incarnation });
     this.#autopilot = this.#newAutopilot(options.autopilot);
     const handle = (request: LeaderRequest, done: (response: LeaderResponse) => void): void =>

@@ -4,10 +4,10 @@ import { LeaderLease, type LeaderLeaseOptions } from './lease.ts';
 import type { RaftLimits } from './limits.ts';
 import type { ReplicationProgress } from './progress.ts';
 import { isVoter, type Voters } from './quorum.ts';
-import { RaftLog, type StoredEntries } from './raft-log.ts';
+import { RaftLog, type StoredLogSummary } from './raft-log.ts';
 import { ReadIndexTracker } from './reads.ts';
 import type { Entry, EntryFetchRequest, HardState, Membership, Message, Role, SnapshotMeta } from './types.ts';
-import { UncommittedBytes } from './uncommitted-bytes.ts';
+import { UncommittedBytesLimiter } from './uncommitted-bytes.ts';
 
 export interface RaftOptions {
   readonly id: NodeId;
@@ -34,7 +34,7 @@ export interface RaftOptions {
    * index.
    */
   readonly applied: LogIndex;
-  readonly stored: StoredEntries;
+  readonly stored: StoredLogSummary;
   readonly limits: RaftLimits;
   /** Enables pre-vote. Defaults to true; disable it only for etcd's test cases. */
   readonly preVote?: boolean;
@@ -102,7 +102,7 @@ export interface RaftState {
   isAppendWanted: boolean;
   /** Target of the leadership transfer in progress, or `noNodeId`. */
   transferee: NodeId;
-  readonly uncommitted: UncommittedBytes;
+  readonly uncommitted: UncommittedBytesLimiter;
   readonly reads: ReadIndexTracker;
 
   /** Sequence number of the last batch returned by `ready()`. */
@@ -162,7 +162,7 @@ export function createRaftState(options: RaftOptions): RaftState {
     progress: new Map(),
     isAppendWanted: false,
     transferee: noNodeId,
-    uncommitted: new UncommittedBytes(options.limits.uncommittedBytesMax),
+    uncommitted: new UncommittedBytesLimiter(options.limits.uncommittedBytesMax),
     reads: new ReadIndexTracker(options.limits.readsWaitingMax, lease),
     sequence: 0,
     persistedSequence: 0,

@@ -1,12 +1,12 @@
 import { LogIndex, Term } from '@lockstep/contract/ids';
 import { InMemoryLogTail, type EntrySlice } from './entry-tail.ts';
-import { type TermRun, RunLengthEncodedTerms } from './term-runs.ts';
+import { type SameTermEntryRange, RunLengthEncodedTerms } from './term-runs.ts';
 import type { Entry, SnapshotMeta } from './types.ts';
 
 /** Summary of the entries in the log store at startup. */
-export interface StoredEntries {
+export interface StoredLogSummary {
   readonly lastIndex: LogIndex;
-  readonly termRuns: readonly TermRun[];
+  readonly termRuns: readonly SameTermEntryRange[];
   /** The newest entries, ending at `lastIndex`. */
   readonly tail: readonly Entry[];
 }
@@ -54,7 +54,7 @@ export class RaftLog {
 
   constructor(options: {
     readonly snapshot: SnapshotMeta;
-    readonly stored: StoredEntries;
+    readonly stored: StoredLogSummary;
     readonly commit: LogIndex;
     readonly applied: LogIndex;
   }) {
@@ -260,7 +260,7 @@ export class RaftLog {
   }
 
   /** Discards the entries through `at.firstIndex` after the store has compacted them. */
-  compact(at: TermRun): void {
+  compact(at: SameTermEntryRange): void {
     if (at.firstIndex <= this.#snapshotIndex) return;
     if (at.firstIndex > this.#handedOut) {
       throw new Error(`compacted up to ${at.firstIndex}, but only ${this.#handedOut} was handed out`);

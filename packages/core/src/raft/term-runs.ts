@@ -1,7 +1,7 @@
 import { LogIndex, Term } from '@lockstep/contract/ids';
 
 /** A run of consecutive log entries with the same term. */
-export interface TermRun {
+export interface SameTermEntryRange {
   readonly firstIndex: LogIndex;
   readonly term: Term;
 }
@@ -11,11 +11,11 @@ export interface TermRun {
  * so term lookups never read the disk.
  */
 export class RunLengthEncodedTerms {
-  #base: TermRun;
-  #runs: TermRun[] = [];
+  #base: SameTermEntryRange;
+  #runs: SameTermEntryRange[] = [];
 
   /** `base` holds the index and term immediately before the first entry. */
-  constructor(base: TermRun, runs: readonly TermRun[]) {
+  constructor(base: SameTermEntryRange, runs: readonly SameTermEntryRange[]) {
     this.#base = base;
     for (const run of runs) this.#append(run);
   }
@@ -62,7 +62,7 @@ export class RunLengthEncodedTerms {
   }
 
   /** Discards the terms before `base`, the new snapshot position. `last` is the log's last index. */
-  compact(base: TermRun, last: LogIndex): void {
+  compact(base: SameTermEntryRange, last: LogIndex): void {
     const retained = this.#runs.filter((run) => run.firstIndex > base.firstIndex);
     const next = LogIndex(base.firstIndex + 1);
     const split = this.#runs.findLast((run) => run.firstIndex <= base.firstIndex);
@@ -72,12 +72,12 @@ export class RunLengthEncodedTerms {
     this.#base = base;
   }
 
-  reset(base: TermRun): void {
+  reset(base: SameTermEntryRange): void {
     this.#base = base;
     this.#runs = [];
   }
 
-  #append(run: TermRun): void {
+  #append(run: SameTermEntryRange): void {
     const last = this.#runs.at(-1);
     const isOrdered = last === undefined ? run.firstIndex > this.#base.firstIndex : run.firstIndex > last.firstIndex;
     if (!isOrdered || run.term < this.lastTerm) {

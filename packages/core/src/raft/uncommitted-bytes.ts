@@ -6,7 +6,7 @@ interface Proposal {
 }
 
 /** Tracks and limits the data size of the leader's proposals that have not been applied yet. */
-export class UncommittedBytes {
+export class UncommittedBytesLimiter {
   readonly #max: number;
   #waiting: Proposal[] = [];
   #head = 0;

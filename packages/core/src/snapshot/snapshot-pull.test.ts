@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { type MemoryDelivery, MemoryNetwork } from '../peers/memory-peers.fixture.ts';
+import { type InFlightFrame, MemoryNetwork } from '../peers/memory-peers.fixture.ts';
 import type { SnapshotPullHandlers, SnapshotDownloader, SnapshotSource } from '../peers/snapshot-transfer.ts';
 import { snapshotPullAttemptsMax, snapshotPullIdleTimeoutMs, snapshotPullRetryMs } from './limits.ts';
 import { type SnapshotPullOptions, startSnapshotPull } from './snapshot-pull.ts';
@@ -62,12 +62,12 @@ function startFollower(source: SnapshotSource['read']): {
   readonly timers: Timers;
   readonly store: Store;
   readonly outcomes: boolean[];
-  readonly sent: MemoryDelivery[];
+  readonly sent: InFlightFrame[];
   readonly net: MemoryNetwork;
   readonly arriveAll: () => void;
   readonly cancel: () => void;
 } {
-  const sent: MemoryDelivery[] = [];
+  const sent: InFlightFrame[] = [];
   const net = new MemoryNetwork((delivery) => sent.push(delivery));
   const events = { onMessages: () => undefined, onDisconnected: () => undefined };
   const { pullSnapshot, peers } = net.join(n1, events, { read: (_id, _offset, _max, done) => done(undefined) });

@@ -93,9 +93,9 @@ test('rejects callers immediately when the wait queue is full', async () => {
 
 // Runs in a child process, because the test runner intercepts uncaught exceptions.
 const program = `
-  const { handleUncaughtDriverError } = await import(${JSON.stringify(import.meta.resolve('@lockstep/contract/driver-errors'))});
+  const { handleUncaughtDatabaseDriverError } = await import(${JSON.stringify(import.meta.resolve('@lockstep/contract/driver-errors'))});
   const { ConnectionPool } = await import(${JSON.stringify(new URL('connection-pool.ts', import.meta.url).href)});
-  process.on('uncaughtException', (error) => handleUncaughtDriverError(error) || process.exit(1));
+  process.on('uncaughtException', (error) => handleUncaughtDatabaseDriverError(error) || process.exit(1));
   const never = new Promise(() => setTimeout(() => undefined, 60_000));
   const pool = new ConnectionPool(async () => {
     const socket = new EventTarget();

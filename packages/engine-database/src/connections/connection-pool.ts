@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { withDriverErrorHandler } from '@lockstep/contract/driver-errors';
+import { withDatabaseDriverErrorHandler } from '@lockstep/contract/driver-errors';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { idleConnectionTimeoutMs, requestsWaitingForConnectionMax } from '../limits.ts';
 
@@ -138,7 +138,7 @@ export class ConnectionPool<L extends PooledConnection> {
   async #open(signal: AbortSignal): Promise<PoolEntry<L>> {
     const failure = Promise.withResolvers<never>();
     failure.promise.catch(() => undefined);
-    const connecting = withDriverErrorHandler(failure.reject, () => this.#connect(signal));
+    const connecting = withDatabaseDriverErrorHandler(failure.reject, () => this.#connect(signal));
     const connection = await untilAborted(Promise.race([failure.promise, connecting]), signal, (late) =>
       late.destroy(),
     );

@@ -6,7 +6,7 @@ import { withConnectTimeout } from './connect-timeout.ts';
  * The servers of one database connection. Each attempt starts with the server that last worked, so that a dead server
  * causes a delay only once.
  */
-export class HostList<Host> {
+export class FailoverHostList<Host> {
   readonly #hosts: readonly Host[];
   readonly #timeoutMs: number;
   #preferred: Host | undefined;

@@ -1,7 +1,7 @@
 import { unescape } from 'node:querystring';
-import type { MountResource } from '@lockstep/contract/engine';
+import type { CachedMountResource } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { runDriverOperation } from '@lockstep/contract/driver-errors';
+import { withDatabaseDriverErrors } from '@lockstep/contract/driver-errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { redactError } from '@lockstep/contract/redact';
 import { Secret } from '@lockstep/contract/secret';
@@ -47,7 +47,7 @@ function getPassword({ credential }: { readonly credential: Credential }): Secre
  */
 function guardDatabase(name: string, database: Database, secrets: readonly unknown[]): Database {
   const run = <T>(work: () => Promise<T>, password?: Secret): Promise<T> =>
-    runDriverOperation(`the database (${name})`, work).catch((error: unknown) => {
+    withDatabaseDriverErrors(`the database (${name})`, work).catch((error: unknown) => {
       throw redactError(error, [...secrets, password?.revealText()]);
     });
   const { listUsers } = database;
@@ -73,7 +73,7 @@ interface CacheEntry {
  * This node's open databases for one mount, keyed by connection name and by which password they use: the current one,
  * or the pending one during a rotation.
  */
-class DatabaseCache implements MountResource {
+class DatabaseCache implements CachedMountResource {
   readonly #open = new Map<string, CacheEntry>();
   #closing: Promise<unknown> = Promise.resolve();
 

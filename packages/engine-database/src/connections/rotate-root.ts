@@ -12,7 +12,7 @@ import { isConnectionUri } from '../postgresql/connection-string.ts';
 import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { readBooleanSetting, readStringSetting } from './detail-fields.ts';
 import { findConnection, requireConnection } from './find-connection.ts';
-import { isRejection } from './is-rejection.ts';
+import { isRejectedByDatabase } from './is-rejection.ts';
 import { prefixErrorMessage, withTemporaryDatabase, withDatabase } from './open-databases.ts';
 
 /**
@@ -33,7 +33,7 @@ export function rotateRootPassword(call: Call, { name }: { readonly name: string
     finishRootRotation(during, name).catch(async (error: unknown) => {
       // If the database rejects the pending password, generate a new one. The operator may have corrected the password
       // policy.
-      if (isRejection(error) && (await canLogIn(during, connection))) return start();
+      if (isRejectedByDatabase(error) && (await canLogIn(during, connection))) return start();
       throw error;
     });
   return { expects: [unchanged], reply: {}, effect: resume };
@@ -88,7 +88,7 @@ export async function finishRootRotation(call: Call, name: string): Promise<Deci
     await withDatabase(call, connection, (database) => setPassword(call, database, connection, next)).catch(
       async (error: unknown) => {
         // If the old password no longer works, an earlier statement or attempt has already set the new one.
-        if (!isRejection(error) || (await canLogIn(call, connection))) throw error;
+        if (!isRejectedByDatabase(error) || (await canLogIn(call, connection))) throw error;
       },
     );
     await withTemporaryDatabase(call, { ...connection, password: next }, (database) => database.verify(call.signal));

@@ -22,7 +22,7 @@ export function percentDecode(value: string): string {
 }
 
 /** Returns a parameter of `connection_url`, which must be one of `choices`. The first choice is the default. */
-export function readChoice<const Choice extends string>(
+export function readEnumUrlParameter<const Choice extends string>(
   parameters: ReadonlyMap<string, string>,
   name: string,
   choices: readonly Choice[],
@@ -33,6 +33,6 @@ export function readChoice<const Choice extends string>(
   throw fieldError('connection_url', `has the unsupported ${name} "${value}"; use one of: ${choices.join(', ')}`);
 }
 
-export function rejectParameter(name: string, advice: string): never {
+export function throwUnsupportedUrlParameter(name: string, advice: string): never {
   throw fieldError('connection_url', `has the parameter "${name}", which is not supported: ${advice}`);
 }

@@ -16,7 +16,7 @@ import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { generateSerial } from '@lockstep/x509/serials';
 import {
   selectSignatureAlgorithm,
-  signatureBitsAllowed,
+  allowedSignatureHashBits,
   type SigningKey,
   loadSigningKey,
 } from '@lockstep/x509/sign-der';
@@ -99,8 +99,8 @@ export function parseIssuerSettings(settings: readonly Setting[]): Issuer {
   const { key, publicKey } = importPrivateKey(block, 'ca_private_key');
   if (!Buffer.from(publicKey.spki).equals(authority.publicKey.spki)) refuse('ca_private_key does not match ca_cert');
   const signatureBits = Number(getSetting('signature_bits') || 0);
-  if (!signatureBitsAllowed.includes(signatureBits))
-    refuse(`signature_bits must be one of ${signatureBitsAllowed.join(', ')}`);
+  if (!allowedSignatureHashBits.includes(signatureBits))
+    refuse(`signature_bits must be one of ${allowedSignatureHashBits.join(', ')}`);
   const type = getSetting('key_type') || 'rsa';
   if (type !== 'rsa' && type !== 'ec' && type !== 'ed25519') return refuse('key_type must be rsa, ec or ed25519');
   return {

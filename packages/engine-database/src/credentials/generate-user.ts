@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { calculateTtl } from '@lockstep/contract/ttl';
 import { requireDatabaseKind } from '../databases.ts';
 import { type Connection, type DatabaseFact, leasedUserCodec, type Role } from '../facts.generated.ts';
-import { accountExpiryAfterLeaseMs } from '../limits.ts';
+import { accountExpiryGracePeriodMs } from '../limits.ts';
 import { generateCredential, type GeneratedCredential } from './generate-credential.ts';
 import { generateUsername } from './username.ts';
 
@@ -49,6 +49,6 @@ function getLatestExpiryMs({ mount, now }: Call, { maxTtlSeconds }: Role): numbe
   return (
     now +
     calculateTtl(mount, { ...ttlRequest, explicitMaxTtlSeconds: maxTtlSeconds }).seconds * 1_000 +
-    accountExpiryAfterLeaseMs
+    accountExpiryGracePeriodMs
   );
 }

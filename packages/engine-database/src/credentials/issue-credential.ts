@@ -3,8 +3,8 @@ import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { DatabaseFact } from '../facts.generated.ts';
 import { leasedUserStorageKey } from '../keys.ts';
-import { accountExpiryAfterLeaseMs } from '../limits.ts';
-import { findRole, requireKnownRole } from '../roles/find-role.ts';
+import { accountExpiryGracePeriodMs } from '../limits.ts';
+import { findRole, requireRoleForCredentialRequest } from '../roles/find-role.ts';
 import { generateUser } from './generate-user.ts';
 
 /** Issues a leased credential. The account is created only after the lease is recorded, so it can always be revoked. */
@@ -12,7 +12,7 @@ export async function issueCredential(
   call: Call,
   { name }: { readonly name: string },
 ): Promise<Decision<DatabaseFact>> {
-  const { role, unchanged } = requireKnownRole(findRole(call.state, name), name);
+  const { role, unchanged } = requireRoleForCredentialRequest(findRole(call.state, name), name);
   const { connection, unchanged: connectionUnchanged } = requireConnectionForRole(call, role);
   const { username, drawn: generated, payload, fact } = await generateUser(call, { role, connection });
   return {
@@ -21,7 +21,7 @@ export async function issueCredential(
     lease: { ttlSeconds: role.defaultTtlSeconds, maxTtlSeconds: role.maxTtlSeconds, isRenewable: true, payload },
     reply: {},
     effect: async (during) => {
-      const expiresMs = requireLease(during).expiresMs + accountExpiryAfterLeaseMs;
+      const expiresMs = requireLease(during).expiresMs + accountExpiryGracePeriodMs;
       const { credential } = generated;
       const { creationStatements: statements, rollbackStatements } = role;
       const assignedName = await withDatabase(during, connection, (database) =>

@@ -10,8 +10,8 @@ import {
 import { withDatabase } from '../connections/open-databases.ts';
 import { type DatabaseFact, leasedUserCodec } from '../facts.generated.ts';
 import {
-  accountExpiryAfterLeaseMs,
-  unscheduledOrphanSweepIntervalMs,
+  accountExpiryGracePeriodMs,
+  oneTimeOrphanSweepIntervalMsMin,
   accountCreationDurationMsMax,
 } from '../limits.ts';
 import { findRole } from '../roles/find-role.ts';
@@ -39,7 +39,7 @@ export async function renewLeasedUser(
   });
   if (seconds === 0) throw new LockstepError('invalid-input', 'past the max TTL, cannot renew');
   const username = resolveUsername(call.state, leasedUsername);
-  const expiresMs = Math.max(lease.expiresMs, call.now + seconds * 1_000) + accountExpiryAfterLeaseMs;
+  const expiresMs = Math.max(lease.expiresMs, call.now + seconds * 1_000) + accountExpiryGracePeriodMs;
   await withDatabase(call, connection, (database) =>
     database.extendUser({ username, expiresMs, statements: role.renewStatements }, call.signal),
   );
@@ -77,5 +77,5 @@ function getExtraSweepMs({ now }: Call, { issuedMs }: IssuedCredential): number 
   const settledMs = issuedMs + accountCreationDurationMsMax;
   return settledMs <= now
     ? 0
-    : Math.ceil(settledMs / unscheduledOrphanSweepIntervalMs) * unscheduledOrphanSweepIntervalMs;
+    : Math.ceil(settledMs / oneTimeOrphanSweepIntervalMsMin) * oneTimeOrphanSweepIntervalMsMin;
 }

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { ReadableState } from '@lockstep/contract/state';
 import { findConnection } from '../connections/find-connection.ts';
-import { isRejection } from '../connections/is-rejection.ts';
+import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { hmacSecretStorageKey, leasedUserStorageKey } from '../keys.ts';
@@ -67,7 +67,7 @@ async function dropOrphans(
       await withDatabase(call, connection, (database) => database.dropUser({ username, statements: [] }, call.signal));
     } catch (error) {
       // If the database refuses to drop one account, continue with the others.
-      if (!isRejection(error)) throw error;
+      if (!isRejectedByDatabase(error)) throw error;
       rejection ??= error;
     }
   }

@@ -6,8 +6,8 @@ import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { openDatabase } from '../connections/open-databases.ts';
 import { type DatabaseFact, leasedUserCodec, type Role } from '../facts.generated.ts';
 import { leasedUserStorageKey } from '../keys.ts';
-import { accountExpiryAfterLeaseMs, roleTestTtlSeconds } from '../limits.ts';
-import { findRole, requireKnownRole } from '../roles/find-role.ts';
+import { accountExpiryGracePeriodMs, roleTestTtlSeconds } from '../limits.ts';
+import { findRole, requireRoleForCredentialRequest } from '../roles/find-role.ts';
 import { generateUser } from './generate-user.ts';
 import type { GeneratedCredential } from './generate-credential.ts';
 
@@ -28,7 +28,7 @@ export async function testDatabaseRole(
   call: Call,
   { name, role: roleName }: { readonly name: string; readonly role: string },
 ): Promise<Decision<DatabaseFact>> {
-  const { role } = requireKnownRole(findRole(call.state, roleName), roleName);
+  const { role } = requireRoleForCredentialRequest(findRole(call.state, roleName), roleName);
   if (role.connection !== name)
     throw new LockstepError('invalid-input', `the role "${roleName}" uses the connection "${role.connection}"`);
   const { connection, unchanged: connectionUnchanged } = requireConnectionForRole(call, role);
@@ -42,7 +42,7 @@ export async function testDatabaseRole(
       const statements: string[] = [];
       const database = openDatabase(during, connection, (statement) => void statements.push(statement));
       try {
-        const expiresMs = during.now + roleTestTtlSeconds * 1_000 + accountExpiryAfterLeaseMs;
+        const expiresMs = during.now + roleTestTtlSeconds * 1_000 + accountExpiryGracePeriodMs;
         const account = { username };
         const steps = await runSteps(during, {
           database,

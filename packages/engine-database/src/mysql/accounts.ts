@@ -13,13 +13,13 @@ export async function listAccounts(
   username: string,
   expectedHosts: readonly string[] = [],
 ): Promise<readonly string[]> {
-  const visible = (await readLoginRules(session, username)).map(({ host }) => host);
+  const visible = (await readAccountLoginRestrictions(session, username)).map(({ host }) => host);
   const hosts = visible.length > 0 ? visible : [...new Set(['%', ...expectedHosts])];
   return hosts.map((host) => `${quoteLiteral(username, 'mysql')}@${quoteLiteral(host, 'mysql')}`);
 }
 
 /** Returns the login restrictions of each of the username's accounts that the administrator can see. */
-export async function readLoginRules(
+export async function readAccountLoginRestrictions(
   session: SqlSession,
   username: string,
 ): Promise<readonly { readonly host: string; readonly requiresTls: boolean }[]> {

@@ -14,14 +14,14 @@ import { markTrustAnchors, normalizePem } from '@lockstep/net/tls-options';
 import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
 import { bindStatement, quoteLiteral, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
-import { isRejection } from '../connections/is-rejection.ts';
+import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import {
   dropAccounts,
   findAccountHosts,
   killSessions,
   listAccounts,
   lockAccounts,
-  readLoginRules,
+  readAccountLoginRestrictions,
 } from './accounts.ts';
 import { parseConnectionUrl } from './server-address.ts';
 import { MysqlSessionPool } from './sessions.ts';
@@ -124,7 +124,7 @@ class MysqlDatabase implements Database {
       if (statements.length === 0) await this.#sessions.use(signal, (session) => dropAccounts(session, accounts));
       else await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
     } catch (error) {
-      if (!isRejection(error)) throw error;
+      if (!isRejectedByDatabase(error)) throw error;
       // Succeed if the account does not exist. Trying to lock it detects that, even without access to mysql.user.
       if ((await this.#sessions.use(signal, (session) => lockAccounts(session, accounts))) === 'present') throw error;
     }
@@ -151,7 +151,7 @@ class MysqlDatabase implements Database {
     if (await this.#sessions.canLogIn(login, signal)) return true;
     // Check the account's login restrictions. MySQL returns the same error for a disallowed host or missing TLS as for
     // a wrong password.
-    const rules = await this.#sessions.use(signal, (connection) => readLoginRules(connection, username));
+    const rules = await this.#sessions.use(signal, (connection) => readAccountLoginRestrictions(connection, username));
     if (rules.length === 0 || rules.some(({ host, requiresTls }) => host === '%' && !requiresTls)) return false;
     const hosts = rules.map(({ host, requiresTls }) => (requiresTls ? `${host} with TLS` : host));
     throw new LockstepError(

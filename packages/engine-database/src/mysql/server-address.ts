@@ -3,7 +3,7 @@ import { tryParseDuration } from '@lockstep/contract/duration';
 import { fieldError } from '@lockstep/contract/errors';
 import type { SslOptions } from 'mysql2/promise';
 import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
-import { parsePort, percentDecode, rejectParameter, splitHostAndPort } from '../connections/url-parts.ts';
+import { parsePort, percentDecode, throwUnsupportedUrlParameter, splitHostAndPort } from '../connections/url-parts.ts';
 
 interface Login {
   readonly username: string;
@@ -100,14 +100,14 @@ const fixedSettings =
 
 function rejectUnsupportedParameters(parameters: DsnParameters): void {
   if (readFlag(parameters, 'allowAllFiles'))
-    rejectParameter('allowAllFiles', "a connection cannot read the node's files");
-  if (readFlag(parameters, 'allowOldPasswords')) rejectParameter('allowOldPasswords', 'that password hash is insecure');
+    throwUnsupportedUrlParameter('allowAllFiles', "a connection cannot read the node's files");
+  if (readFlag(parameters, 'allowOldPasswords')) throwUnsupportedUrlParameter('allowOldPasswords', 'that password hash is insecure');
   if (parameters.has('allowNativePasswords') && !readFlag(parameters, 'allowNativePasswords'))
-    rejectParameter('allowNativePasswords=false', "restrict the account's authentication plugin on the server");
+    throwUnsupportedUrlParameter('allowNativePasswords=false', "restrict the account's authentication plugin on the server");
   // Reject other drivers' TLS parameters here. The server would reject them too, but only after a login without TLS.
   for (const name of parameters.keys())
     if (name !== 'tls' && /ssl|tls|serverPubKey/i.test(name))
-      rejectParameter(name, 'use tls=true, and put PEM data in the fields tls_ca and tls_certificate_key');
+      throwUnsupportedUrlParameter(name, 'use tls=true, and put PEM data in the fields tls_ca and tls_certificate_key');
 }
 
 function readFlag(parameters: DsnParameters, name: string): boolean {

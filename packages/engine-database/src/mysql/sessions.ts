@@ -4,7 +4,7 @@ import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout } from '../connections/connect-timeout.ts';
-import { HostList } from '../connections/host-list.ts';
+import { FailoverHostList } from '../connections/host-list.ts';
 import { redactStatementSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { type MysqlSession, openSession, requireWritable } from './open-session.ts';
@@ -13,14 +13,14 @@ import type { ServerAddress, ServerHost } from './server-address.ts';
 /** A pool of sessions for one MySQL server and login. A slow server blocks only its own callers. */
 export class MysqlSessionPool {
   readonly #address: ServerAddress;
-  readonly #hosts: HostList<ServerHost>;
+  readonly #hosts: FailoverHostList<ServerHost>;
   readonly #pool: ConnectionPool<MysqlSession>;
   readonly #logStatement: StatementLogger | undefined;
 
   constructor(address: ServerAddress, size: ConnectionPoolLimits, logStatement?: StatementLogger) {
     this.#logStatement = logStatement;
     this.#address = address;
-    this.#hosts = new HostList(address.hosts, address.timeoutMs);
+    this.#hosts = new FailoverHostList(address.hosts, address.timeoutMs);
     this.#pool = new ConnectionPool<MysqlSession>(
       (signal) => this.#connect(address, signal),
       size,

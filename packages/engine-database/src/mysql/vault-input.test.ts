@@ -1,7 +1,7 @@
 import type { EngineHarness } from '@lockstep/contract/try-engine';
 import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { checkLifecycle, configureEngine, readCredentials } from '../test-servers/credential-lifecycle.fixture.ts';
+import { checkCredentialLifecycle, configureEngine, readCredentials } from '../test-servers/credential-lifecycle.fixture.ts';
 import { type MariadbTestServer, startMariadb } from '../test-servers/mariadb.fixture.ts';
 import { createTestCa } from '../test-servers/test-ca.fixture.ts';
 
@@ -42,7 +42,7 @@ test.each([
   `${base}?charset=utf8mb4,utf8&parseTime=True&loc=Europe%2FOslo&timeout=30s&maxAllowedPacket=0&rejectReadOnly=true`,
   `${base}?allowCleartextPasswords=1&allowNativePasswords=true&sql_mode='ANSI_QUOTES,NO_BACKSLASH_ESCAPES'`,
 ])('accepts the address %j', async (address) => {
-  await checkLifecycle(await configure(address, { max_open_connections: -1, password_policy: `a'\\` }), logIn);
+  await checkCredentialLifecycle(await configure(address, { max_open_connections: -1, password_policy: `a'\\` }), logIn);
 });
 
 test('sets session variables', async () => {
@@ -71,12 +71,12 @@ test('rejects a file name as tls_ca', async () => {
 // Covers the problem described in https://github.com/hashicorp/vault/issues/29125
 test('issues and rotates on the next host when its server becomes read-only', async () => {
   const engine = await configure(`tcp(127.0.0.1:PORT,127.0.0.1:${tlsServer?.port})/`);
-  await checkLifecycle(engine, logIn);
+  await checkCredentialLifecycle(engine, logIn);
   for (const one of [server, tlsServer]) await one?.query('CREATE USER reports');
   await engine.request('write', 'static-roles/reports', { db_name: 'db', username: 'reports', rotation_period: '1h' });
   await server?.query('SET GLOBAL read_only = ON');
   onTestFinished(async () => void (await server?.query('SET GLOBAL read_only = OFF')));
-  await checkLifecycle(engine, (user, password) => logIn(user, password, tlsServer?.port));
+  await checkCredentialLifecycle(engine, (user, password) => logIn(user, password, tlsServer?.port));
   await engine.request('write', 'rotate-role/reports');
   await logIn(...(await readCredentials(engine, 'static-creds/reports')), tlsServer?.port);
 });
@@ -92,7 +92,7 @@ test.each([
   // Covers the problem described in https://github.com/hashicorp/vault/pull/3619
   `USE mysql; ${create}`,
 ])('runs %s', async (statements) => {
-  await checkLifecycle(await configure(base, { password_policy: '!#^&*%$;-?' }, statements), logIn);
+  await checkCredentialLifecycle(await configure(base, { password_policy: '!#^&*%$;-?' }, statements), logIn);
 });
 
 test.each([
@@ -102,5 +102,5 @@ test.each([
   { username: 'master', password: 'abc!', plugin_name: 'mysql-rds-database-plugin' },
 ])("accepts the administrator's credentials %j", async (fields) => {
   await server?.query(`GRANT ALL ON *.* TO '${fields.username}'@'%' IDENTIFIED BY '${fields.password}'`);
-  await checkLifecycle(await configure(base, fields), logIn);
+  await checkCredentialLifecycle(await configure(base, fields), logIn);
 });

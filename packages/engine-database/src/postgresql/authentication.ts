@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import { fieldError } from '@lockstep/contract/errors';
-import { readChoice } from '../connections/url-parts.ts';
+import { readEnumUrlParameter } from '../connections/url-parts.ts';
 
 /** Restrictions from libpq's `require_auth` and `channel_binding` on how the server may authenticate the client. */
 export interface AuthenticationPolicy {
@@ -22,7 +22,7 @@ export function parseAuthenticationPolicy(parameters: ReadonlyMap<string, string
     );
   return {
     methods: knownMethods.filter((method) => names.includes(method) !== isNegated),
-    channelBinding: readChoice(parameters, 'channel_binding', ['disable', 'prefer', 'require']),
+    channelBinding: readEnumUrlParameter(parameters, 'channel_binding', ['disable', 'prefer', 'require']),
   };
 }
 

@@ -28,7 +28,7 @@ export async function dropRole(sessions: PostgresqlSessionPool, username: string
 }
 
 /** Returns whether any role's name contains the username. Custom statements may add to the name or fold its case. */
-export async function hasMatchingRole(session: SqlSession, username: string): Promise<boolean> {
+export async function hasRoleContainingUsername(session: SqlSession, username: string): Promise<boolean> {
   const sql = 'SELECT 1 FROM pg_catalog.pg_roles WHERE strpos(lower(rolname), lower($1)) > 0 LIMIT 1';
   return (await queryCatalog(session, sql, username)).length > 0;
 }

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { checkLifecycle, configureEngine, readCredentials } from '../test-servers/credential-lifecycle.fixture.ts';
+import { checkCredentialLifecycle, configureEngine, readCredentials } from '../test-servers/credential-lifecycle.fixture.ts';
 import { startPostgresql } from '../test-servers/postgresql.fixture.ts';
 
 test.for(['crashes', 'hangs'])(
@@ -37,7 +37,7 @@ test.for(['crashes', 'hangs'])(
     await replica.query('SELECT pg_promote()');
 
     await replica.logIn(...earlier);
-    await checkLifecycle(engine, replica.logIn);
+    await checkCredentialLifecycle(engine, replica.logIn);
     expect(await findAccount()).toEqual([]);
     primary.process.resume();
   },

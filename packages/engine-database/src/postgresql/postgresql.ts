@@ -14,9 +14,9 @@ import type {
 import { checkTlsCertificates, checkTlsClientChain, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
 import { bindStatement, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
-import { isRejection } from '../connections/is-rejection.ts';
+import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import { disableRole } from './disable-role.ts';
-import { dropRole, hasMatchingRole } from './drop-role.ts';
+import { dropRole, hasRoleContainingUsername } from './drop-role.ts';
 import { queryCatalog } from './query-catalog.ts';
 import { runTransaction } from './run-transaction.ts';
 import { computeScramVerifier } from './scram-verifier.ts';
@@ -97,7 +97,7 @@ class PostgresqlDatabase implements Database {
       else await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
     } catch (error) {
       // Ignore the error if the account does not exist, because there is then nothing to drop.
-      if (!isRejection(error) || (await this.#sessions.use(signal, (client) => hasMatchingRole(client, username))))
+      if (!isRejectedByDatabase(error) || (await this.#sessions.use(signal, (client) => hasRoleContainingUsername(client, username))))
         throw error;
     }
   }

@@ -1,7 +1,7 @@
 import { unescape } from 'node:querystring';
 import { fieldError } from '@lockstep/contract/errors';
 import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
-import { parsePort, readChoice, rejectParameter } from '../connections/url-parts.ts';
+import { parsePort, readEnumUrlParameter, throwUnsupportedUrlParameter } from '../connections/url-parts.ts';
 import { type AuthenticationPolicy, parseAuthenticationPolicy } from './authentication.ts';
 import { isConnectionUri, parseConnectionString } from './connection-string.ts';
 import { parseTlsMode, type TlsFields, type TlsMode } from './tls-mode.ts';
@@ -93,7 +93,7 @@ function parseHosts(parameters: ReadonlyMap<string, string>): readonly ServerHos
  * of hosts, and rejects a value that requires a standby.
  */
 function parseTarget(parameters: ReadonlyMap<string, string>, hostCount: number): ServerAddress['target'] {
-  const target = readChoice(parameters, 'target_session_attrs', ['any', 'primary', 'read-write', 'prefer-standby']);
+  const target = readEnumUrlParameter(parameters, 'target_session_attrs', ['any', 'primary', 'read-write', 'prefer-standby']);
   if (target === 'primary' || target === 'read-write') return target;
   return hostCount > 1 ? 'primary' : 'any';
 }
@@ -107,7 +107,7 @@ function selectServerSettings(parameters: ReadonlyMap<string, string>): ServerAd
     if (!/^[\w.]+$/.test(name)) throw fieldError('connection_url', 'has an invalid parameter name');
     const advice = unsupportedParameters.find(([pattern]) => pattern.test(name))?.[1];
     if (advice === undefined) settings.push([name, value]);
-    else if (value !== '') rejectParameter(name, advice);
+    else if (value !== '') throwUnsupportedUrlParameter(name, advice);
   }
   return Object.fromEntries(settings);
 }

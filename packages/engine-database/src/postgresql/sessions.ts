@@ -5,7 +5,7 @@ import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { DatabaseError } from 'pg';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout } from '../connections/connect-timeout.ts';
-import { HostList } from '../connections/host-list.ts';
+import { FailoverHostList } from '../connections/host-list.ts';
 import { redactStatementSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { openSession, type PostgresqlSession, requireTargetSessionAttrs } from './open-session.ts';
@@ -14,14 +14,14 @@ import type { ServerAddress, ServerHost } from './server-address.ts';
 /** A pool of sessions for one PostgreSQL server and login. A slow server blocks only its own callers. */
 export class PostgresqlSessionPool {
   readonly #address: ServerAddress;
-  readonly #hosts: HostList<ServerHost>;
+  readonly #hosts: FailoverHostList<ServerHost>;
   readonly #pool: ConnectionPool<PostgresqlSession>;
   readonly #logStatement: StatementLogger | undefined;
 
   constructor(address: ServerAddress, size: ConnectionPoolLimits, logStatement?: StatementLogger) {
     this.#address = address;
     this.#logStatement = logStatement;
-    this.#hosts = new HostList(address.hosts, address.timeoutMs);
+    this.#hosts = new FailoverHostList(address.hosts, address.timeoutMs);
     this.#pool = new ConnectionPool<PostgresqlSession>(
       (signal) => this.#connect(address, signal),
       size,

@@ -1,6 +1,6 @@
 import type { EngineHarness } from '@lockstep/contract/try-engine';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { checkLifecycle, configureEngine, readCredentials } from '../test-servers/credential-lifecycle.fixture.ts';
+import { checkCredentialLifecycle, configureEngine, readCredentials } from '../test-servers/credential-lifecycle.fixture.ts';
 import { type PostgresqlTestServer, startPostgresql } from '../test-servers/postgresql.fixture.ts';
 import { createTestCa } from '../test-servers/test-ca.fixture.ts';
 
@@ -37,7 +37,7 @@ test.each([
   `${base}?sslmode=require&channel_binding=require&require_auth=scram-sha-256`,
   `${base}?sslmode=require&sslnegotiation=direct&ssl_min_protocol_version=TLSv1.3&sslsni=0`,
 ])('accepts the connection string %j', async (url) => {
-  await checkLifecycle(await configure(url), server.logIn);
+  await checkCredentialLifecycle(await configure(url), server.logIn);
 });
 
 test.each([
@@ -83,7 +83,7 @@ test.each([
   { username_template: '{{printf "v_%.2s_%s" .RoleName (random 20)}}' },
   { username_template: '{{- .DisplayName -}} _{{random 8}}' },
 ])('accepts the fields %j', async (fields) => {
-  await checkLifecycle(await configure(base, fields), server.logIn);
+  await checkCredentialLifecycle(await configure(base, fields), server.logIn);
 });
 
 test.each(['auth_type', 'service_account_json', 'use_private_ip', 'use_psc', 'self_managed', 'rotation_policy'])(
@@ -115,7 +115,7 @@ test.each([
   // Covers the problem described in https://github.com/hashicorp/vault/issues/6098
   [`DO $$ BEGIN IF to_regrole('team') IS NULL THEN CREATE ROLE team; END IF; END $$; ${create} IN ROLE team`, quotes],
 ])('runs %j with a password of %s', async (statements, password_policy) => {
-  await checkLifecycle(await configure(base, { password_policy }, statements), server.logIn);
+  await checkCredentialLifecycle(await configure(base, { password_policy }, statements), server.logIn);
 });
 
 test.each(['u{{random 20 | lowercase}}', 'a"; --{{random 20}}'])(
@@ -137,7 +137,7 @@ test.each([
   ['reserved', 'a@b/c%41'],
 ])('accepts the administrator %s with the password %s', async (username, password) => {
   await server.query(`CREATE ROLE ${username} LOGIN CREATEROLE PASSWORD '${password}'`);
-  await checkLifecycle(await configure(base, { username, password }), server.logIn);
+  await checkCredentialLifecycle(await configure(base, { username, password }), server.logIn);
 });
 
 test.each([
@@ -148,7 +148,7 @@ test.each([
   const engine = await configure(base, { username, password: 'a%2Fb', disable_escaping: true, password_policy: '%41' });
   await engine.request('write', 'rotate-root/db');
   await expect(server.logIn(role, 'a/b')).rejects.toThrow('authentication failed');
-  await checkLifecycle(engine, server.logIn);
+  await checkCredentialLifecycle(engine, server.logIn);
 });
 
 // Covers the problem described in https://github.com/hashicorp/terraform-provider-vault/issues/1629
@@ -158,7 +158,7 @@ test('keeps the rotated password if an update repeats the initial one', async ()
   await engine.request('write', 'rotate-root/db');
   await expect(engine.request('write', 'config/db', { password: 'initial' })).rejects.toThrow('authentication failed');
   await engine.request('write', 'config/db', { allowed_roles: 'app' });
-  await checkLifecycle(engine, server.logIn);
+  await checkCredentialLifecycle(engine, server.logIn);
 });
 
 // Covers the problem described in https://github.com/openbao/openbao/issues/3991

@@ -4,7 +4,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { createConformanceChecks } from '@lockstep/database-plugin/conformance';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createAccountHarness } from '../test-servers/account-harness.fixture.ts';
-import { checkLifecycle, configureEngine } from '../test-servers/credential-lifecycle.fixture.ts';
+import { checkCredentialLifecycle, configureEngine } from '../test-servers/credential-lifecycle.fixture.ts';
 import { type RedisTestServer, startRedis } from '../test-servers/redis.fixture.ts';
 import { openSession } from './open-session.ts';
 import { redis } from './redis.ts';
@@ -75,7 +75,7 @@ test.for(['', '["~*", "+ping"]', btoa('["~*", "+ping"]'), 'allkeys +ping'])(
       max_open_connections: -1,
       username_template: '{{with .RoleName -}} {{printf "%.2s" .}}{{end}}_{{random 20}}',
     };
-    await checkLifecycle(
+    await checkCredentialLifecycle(
       await configureEngine(connection, { creation_statements: rules }),
       async (username, password) => (await openSession(address, { username, password }, context.signal)).close(),
     );

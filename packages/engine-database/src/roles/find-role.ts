@@ -25,13 +25,13 @@ export function findStaticRole(state: StateReader, name: string): RoleLookup<Sta
 }
 
 /** Returns the role for a credential request, or throws `invalid-input` with Vault's message. */
-export function requireKnownRole<R>(found: RoleLookup<R> | undefined, name: string): RoleLookup<R> {
+export function requireRoleForCredentialRequest<R>(found: RoleLookup<R> | undefined, name: string): RoleLookup<R> {
   if (found !== undefined) return found;
   throw new LockstepError('invalid-input', `unknown role: ${name}`);
 }
 
 /** Returns the role, or throws `not-found` with an empty message, as Vault does. */
-export function requireRoleFound<R>(found: RoleLookup<R> | undefined): RoleLookup<R> {
+export function requireRoleOrThrowNotFound<R>(found: RoleLookup<R> | undefined): RoleLookup<R> {
   if (found !== undefined) return found;
   throw new LockstepError('not-found', '');
 }

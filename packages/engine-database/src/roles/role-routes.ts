@@ -8,7 +8,7 @@ import { roleStorageKey, roleStoragePrefix } from '../keys.ts';
 import { connectionOrRoleNameLengthMax } from '../limits.ts';
 import { listNamesUnderPrefix, nameField } from '../names.ts';
 import { createStatementsField } from '../statements/statement-fields.ts';
-import { findRole, findStaticRole, requireUniqueRoleName, requireRoleFound } from './find-role.ts';
+import { findRole, findStaticRole, requireUniqueRoleName, requireRoleOrThrowNotFound } from './find-role.ts';
 
 const route = createRouteFactory<DatabaseFact>();
 const named = { name: nameField };
@@ -79,7 +79,7 @@ function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision
 }
 
 function readRole(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
-  const { role } = requireRoleFound(findRole(call.state, name));
+  const { role } = requireRoleOrThrowNotFound(findRole(call.state, name));
   return {
     reply: {
       data: {

@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
-import { isRejection } from '../connections/is-rejection.ts';
+import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import { prefixErrorMessage, withDatabase } from '../connections/open-databases.ts';
 import { generateCredential } from '../credentials/generate-credential.ts';
 import { requireDatabaseKind } from '../databases.ts';
@@ -89,7 +89,7 @@ export async function rotateStaticRoleNow(
     try {
       return await finish(during);
     } catch (error) {
-      if (!isRejection(error) || role.credentialType !== 'password') throw error;
+      if (!isRejectedByDatabase(error) || role.credentialType !== 'password') throw error;
       // Keep the pending password if it may be the only one that works.
       const login = await withDatabase(during, connection, (database) =>
         testLogin(database, role.current, during.signal),

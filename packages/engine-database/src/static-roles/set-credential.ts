@@ -4,7 +4,7 @@ import { Secret } from '@lockstep/contract/secret';
 import type { Database } from '@lockstep/database-plugin/database';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
-import { isRejection } from '../connections/is-rejection.ts';
+import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
 import type { StaticCredential, StaticRole } from '../facts.generated.ts';
@@ -24,7 +24,7 @@ export async function setCredential(call: Call, role: StaticRole, next: StaticCr
     try {
       await database.changeUser(change, call.signal);
     } catch (error) {
-      if (error instanceof LoginRefused || !isRejection(error) || credential.type !== 'password') throw error;
+      if (error instanceof LoginRefused || !isRejectedByDatabase(error) || credential.type !== 'password') throw error;
       // Check whether the password was set despite the error. Without transactions, a later statement may have failed.
       // A password history also rejects a password that an earlier attempt already set.
       if (!(await isPasswordSet(call, database, next))) throw error;

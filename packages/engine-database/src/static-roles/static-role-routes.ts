@@ -16,9 +16,9 @@ import { listNamesUnderPrefix, nameField } from '../names.ts';
 import {
   findRole,
   findStaticRole,
-  requireKnownRole,
+  requireRoleForCredentialRequest,
   requireUniqueRoleName,
-  requireRoleFound,
+  requireRoleOrThrowNotFound,
 } from '../roles/find-role.ts';
 import {
   updateRotationPlan,
@@ -157,7 +157,7 @@ function parseStaticRoleFields(
 }
 
 function readStaticRole(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
-  const { role } = requireRoleFound(findStaticRole(call.state, name));
+  const { role } = requireRoleOrThrowNotFound(findStaticRole(call.state, name));
   return {
     reply: {
       data: {
@@ -186,7 +186,7 @@ function deleteStaticRole(call: Call, { name }: { readonly name: string }): Deci
 }
 
 async function readCredential(call: Call, { name }: { readonly name: string }): Promise<Decision<DatabaseFact>> {
-  const { role } = requireKnownRole(findStaticRole(call.state, name), name);
+  const { role } = requireRoleForCredentialRequest(findStaticRole(call.state, name), name);
   const { credential: current, ...warnings } = await selectCredential(call, role);
   return {
     isSecret: true,

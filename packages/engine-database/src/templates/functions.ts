@@ -13,14 +13,14 @@ import {
   type Value,
 } from './values.ts';
 
-export interface FunctionContext {
+export interface TemplateFunctionContext {
   /** Generates a random alphanumeric string. */
   readonly randomString: (length: number) => string;
   readonly nowMs: number;
 }
 
 /** Calls a function of Go's text/template or of Vault. Throws `invalid-input` for invalid arguments. */
-export function callFunction(name: string, values: readonly Value[], context: FunctionContext): Value {
+export function callFunction(name: string, values: readonly Value[], context: TemplateFunctionContext): Value {
   const [min, max, run] = requireFunction(name);
   if (values.length < min || values.length > max) {
     const count = min === max ? min : values.length < min ? `at least ${min}` : `at most ${max}`;
@@ -41,7 +41,7 @@ export function requireFunction(name: string): TemplateFunction {
 type TemplateFunction = readonly [
   argumentsMin: number,
   argumentsMax: number,
-  run: (values: readonly Value[], context: FunctionContext) => Value,
+  run: (values: readonly Value[], context: TemplateFunctionContext) => Value,
 ];
 
 const functions: { readonly [name: string]: TemplateFunction } = {

@@ -1,7 +1,7 @@
 import { templateDepthMax, templateStepsMax } from '../limits.ts';
-import { callFunction, type FunctionContext } from './functions.ts';
+import { callFunction, type TemplateFunctionContext } from './functions.ts';
 import {
-  type ControlNode,
+  type TemplateControlFlowNode,
   parseTemplate,
   type Pipeline,
   type Template,
@@ -18,7 +18,7 @@ import {
 } from './values.ts';
 
 /** The field values, randomness and time available to a template. */
-export interface TemplateContext extends FunctionContext {
+export interface TemplateContext extends TemplateFunctionContext {
   readonly fields: { readonly [name: string]: string };
 }
 
@@ -38,7 +38,7 @@ export function renderTemplate(text: string, context: TemplateContext): string {
 }
 
 interface Run {
-  readonly context: FunctionContext;
+  readonly context: TemplateFunctionContext;
   readonly definitions: Template['definitions'];
   output: string;
   steps: number;
@@ -104,7 +104,7 @@ function renderNode(node: TemplateNode, scope: Scope): LoopJump {
   }
 }
 
-function renderControl({ kind, pipeline, body, otherwise }: ControlNode, scope: Scope): LoopJump {
+function renderControl({ kind, pipeline, body, otherwise }: TemplateControlFlowNode, scope: Scope): LoopJump {
   const value = evaluatePipeline(pipeline, scope);
   const withDot = (dot: Value): Scope => ({ ...scope, variables: new Map(scope.variables).set('.', { value: dot }) });
   if (kind !== 'range')

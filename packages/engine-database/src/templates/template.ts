@@ -15,9 +15,9 @@ export type TemplateNode =
   | { readonly kind: 'action'; readonly pipeline: Pipeline }
   | { readonly kind: 'template'; readonly name: string; readonly pipeline: Pipeline }
   | { readonly kind: 'break' | 'continue' }
-  | ControlNode;
+  | TemplateControlFlowNode;
 
-export interface ControlNode {
+export interface TemplateControlFlowNode {
   readonly kind: 'if' | 'with' | 'range';
   readonly pipeline: Pipeline;
   readonly body: readonly TemplateNode[];
@@ -82,7 +82,7 @@ function parseAction(tokens: Token[], input: Input): TemplateNode {
   return { kind: 'template', name, pipeline: argument.length === 0 ? { commands: [] } : parsePipeline(argument, 0) };
 }
 
-function parseElse(kind: ControlNode['kind'], input: Input): readonly TemplateNode[] {
+function parseElse(kind: TemplateControlFlowNode['kind'], input: Input): readonly TemplateNode[] {
   const [next] = input.parts;
   if (!Array.isArray(next) || getSymbol(next[0]) !== 'else') return parseThroughEnd(input);
   input.parts.shift();

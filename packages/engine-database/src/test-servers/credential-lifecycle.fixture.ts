@@ -37,7 +37,7 @@ export async function readCredentials(
 /**
  * Issues an account, then renews and revokes its lease. Checks that the account can log in only until it is revoked.
  */
-export async function checkLifecycle(engine: EngineHarness, logIn: LogIn): Promise<void> {
+export async function checkCredentialLifecycle(engine: EngineHarness, logIn: LogIn): Promise<void> {
   const credentials = await readCredentials(engine);
   for (const lease of engine.leases()) await engine.renew(lease, 7_200);
   await logIn(...credentials);

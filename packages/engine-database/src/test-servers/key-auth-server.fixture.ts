@@ -8,7 +8,7 @@ import type { KeyWithCertificate, TestCa } from './test-ca.fixture.ts';
  * A fake passwordless system, like Snowflake. Clients log in by signing a challenge or presenting a certificate from
  * its CA.
  */
-export interface KeyAuthServer {
+export interface FakePasswordlessServer {
   readonly address: string;
   /** Each account's PEM public key or certificate subject, by username. */
   readonly accounts: ReadonlyMap<string, string>;
@@ -17,7 +17,7 @@ export interface KeyAuthServer {
   readonly stop: () => Promise<void>;
 }
 
-export async function startKeyAuthServer(ca: TestCa): Promise<KeyAuthServer> {
+export async function startFakePasswordlessServer(ca: TestCa): Promise<FakePasswordlessServer> {
   const accounts = new Map<string, string>();
   const { certificate: cert, key } = await ca.issue('system');
   const server = createServer({ cert, key, ca: ca.certificate, requestCert: true, rejectUnauthorized: false });
@@ -71,9 +71,9 @@ export async function startKeyAuthServer(ca: TestCa): Promise<KeyAuthServer> {
 
 /**
  * JavaScript source of a fake Vault plugin's methods, for `buildFakePluginSource`. The plugin manages accounts on a
- * `KeyAuthServer`.
+ * `FakePasswordlessServer`.
  */
-export const keyAuthPluginSource: string = `(() => {
+export const passwordlessPluginSource: string = `(() => {
   const messages = import(${JSON.stringify(import.meta.resolve('@lockstep/database-plugin/vault/messages'))});
   let config = '';
   const ask = (path) => new Promise((resolve, reject) => {

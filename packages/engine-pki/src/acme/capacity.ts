@@ -26,7 +26,7 @@ const networkTag = (id: string): string => id.slice(0, networkTagLength);
  * Generates an account UUID whose first eight characters are an HMAC of the client's IPv4 address or IPv6 /64. Accounts
  * can then be counted per network from their IDs alone.
  */
-export function generateAnonymousAccountId(call: Call, { nonceKey }: AcmeConfig): string {
+export function generateNetworkTaggedAccountId(call: Call, { nonceKey }: AcmeConfig): string {
   const network = unmapIpv4(parseIpAddress(call.from?.address ?? '') ?? new Uint8Array(0)).subarray(0, 8);
   const tag = networkTag(createHmac('sha256', nonceKey).update('account network').update(network).digest('hex'));
   return `${tag}${generateUuid(call.random).slice(networkTagLength)}`;

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser } from '@lockstep/contract/state';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { notBeforeBackdateSecondsDefault } from '../limits.ts';
-import { type ResolvedRole, requireRole, buildRoleProfile } from '../roles/role-profile.ts';
+import { type ResolvedRole, requireRole, buildParsedRole } from '../roles/role-profile.ts';
 import { getClusterAddress } from '../settings/configure.ts';
 import { getAcmeConfig, allowListHasWildcard, allowsRole } from './acme-config.ts';
 import { type DirectoryPathParams, buildDirectoryPath } from './directory-path.ts';
@@ -70,7 +70,7 @@ function resolveRole(call: Call, config: AcmeConfig, request: string | undefined
     const { role } = found.profile;
     return {
       ...found,
-      profile: buildRoleProfile(applyAcmeLimits(config.allowsRoleExtKeyUsage ? role : restrictToServerAuth(role))),
+      profile: buildParsedRole(applyAcmeLimits(config.allowsRoleExtKeyUsage ? role : restrictToServerAuth(role))),
     };
   } catch (cause) {
     if (cause instanceof LockstepError) return malformed('role does not exist');
@@ -108,7 +108,7 @@ const verbatimRole: Role = restrictToServerAuth({
   not_after_bound: 'ttl-limited',
   max_ttl: acmeTtlSecondsMax,
 });
-const decodeProfile = memoizeParser((bytes) => buildRoleProfile(roleCodec.decode(bytes)));
+const decodeProfile = memoizeParser((bytes) => buildParsedRole(roleCodec.decode(bytes)));
 const encodedRole = roleCodec.encode(verbatimRole);
 const getVerbatimProfile = (): ResolvedRole['profile'] => decodeProfile(encodedRole);
 

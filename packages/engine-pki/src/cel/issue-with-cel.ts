@@ -24,7 +24,7 @@ import {
 import { checkKeyAgainstRole } from '../certificates/sign-csr.ts';
 import { celRoleKey } from '../keys.ts';
 import { celRoleCodec, type PkiFact } from '../facts.generated.ts';
-import { buildRoleProfile } from '../roles/role-profile.ts';
+import { buildParsedRole } from '../roles/role-profile.ts';
 import { evaluateCelProgram } from './offload-program.ts';
 import { toLeafRequest, type ValidationOutput } from './validation-output.ts';
 
@@ -90,7 +90,7 @@ function issueFromOutput(
   checkKeyAgainstRole(publicKey, role);
   const found = {
     name: values.role,
-    profile: buildRoleProfile(role),
+    profile: buildParsedRole(role),
     expect: expectUnchanged(call.state, celRoleKey(values.role)),
   };
   return decideLeafIssuance(call, found, { ...values, ...times }, { ...request, publicKey, key });

@@ -11,12 +11,12 @@ import { buildTbsCertificate } from '@lockstep/x509/write-certificate';
 import { buildSubjectName, isEmptyName } from '@lockstep/x509/subject';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 import type { ValidatedNames } from '../roles/name-rules.ts';
-import type { RoleProfile } from '../roles/role-profile.ts';
+import type { ParsedRole } from '../roles/role-profile.ts';
 
 export interface LeafParams {
   readonly issuer: ParsedIssuer;
   readonly signingKey: SigningKey;
-  readonly profile: RoleProfile;
+  readonly profile: ParsedRole;
   /** Concatenated DER of the authority information access and CRL distribution points extensions. */
   readonly urlExtensions: Buffer;
   readonly names: ValidatedNames;

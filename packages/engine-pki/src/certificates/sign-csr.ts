@@ -1,5 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { attributeToField, LockstepError } from '@lockstep/contract/errors';
+import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
 import { rsaBitsMin } from '@lockstep/x509/limits';
 import type { KeyType, PublicKey } from '@lockstep/x509/public-key';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
@@ -14,8 +14,8 @@ import { findOtherNamesMissingFromCsr, getIgnoredNameWarnings } from './csr-cont
 export async function signCsr(call: Call, values: SignParams): Promise<Decision<PkiFact>> {
   const found = requireRole(call.state, values.role);
   const { role } = found.profile;
-  const csr = attributeToField('csr', () => verifyCsr(values.csr));
-  attributeToField('csr', () => checkKeyAgainstRole(csr.publicKey, role));
+  const csr = withFieldNameInErrors('csr', () => verifyCsr(values.csr));
+  withFieldNameInErrors('csr', () => checkKeyAgainstRole(csr.publicKey, role));
   const requested = parseRequestedNames(values);
   const names = selectNames(csr, role, requested);
   return await decideLeafIssuance(call, found, values, {

@@ -17,7 +17,7 @@ import { checkSignatureBits } from '../issuers/ca-fields.ts';
 import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
 import { notBeforeBackdateSecondsDefault } from '../limits.ts';
 import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
-import { requireRole, buildRoleProfile } from '../roles/role-profile.ts';
+import { requireRole, buildParsedRole } from '../roles/role-profile.ts';
 import { buildIssuanceDecision } from './issue-certificate.ts';
 import {
   type CertificateNameParams,
@@ -180,7 +180,7 @@ function buildVerbatimRole(role: Role | undefined, values: SignVerbatimParams): 
 function buildLeafExtensions(csr: VerifiedCsr, role: Role): readonly Der[] {
   const has = (oid: Buffer): boolean => csr.extensions.some(({ id }) => oid.equals(id));
   rejectCaKeyUsage(csr);
-  const defaults = buildRoleProfile({
+  const defaults = buildParsedRole({
     ...role,
     ...(has(oids.keyUsage) ? { key_usage: [] } : {}),
     ...(has(oids.extendedKeyUsage) ? { ext_key_usage: [], ext_key_usage_oids: [] } : {}),

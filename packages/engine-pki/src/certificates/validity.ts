@@ -1,7 +1,7 @@
 // Computes certificate validity periods from the call's clock, in whole seconds.
 import { formatGoDuration } from '@lockstep/contract/duration';
 import type { Call } from '@lockstep/contract/engine';
-import { attributeToField, fieldError, LockstepError } from '@lockstep/contract/errors';
+import { withFieldNameInErrors, fieldError, LockstepError } from '@lockstep/contract/errors';
 import { formatIsoTime } from '../iso-time.ts';
 import { certificateTimeMsMax } from '../limits.ts';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
@@ -52,7 +52,7 @@ export function computeLeafValidity(
   const isExplicit = fixed !== undefined || (requested.ttl ?? 0) !== 0 || role.ttl !== 0;
   // If neither the request nor the role sets a lifetime, shorten the certificate to the issuer's expiry instead of
   // rejecting the request.
-  const end = attributeToField(fixed === undefined ? 'ttl' : 'not_after', () =>
+  const end = withFieldNameInErrors(fixed === undefined ? 'ttl' : 'not_after', () =>
     applyIssuerExpiry(desired.notAfterMs, issuer, isExplicit ? issuer.record.leafNotAfterBehavior : 'truncate'),
   );
   return checkValidityOrder({

@@ -4,7 +4,7 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldSpecs, listField } from '@lockstep/contract/fields';
 import type { PkiFact } from '../facts.generated.ts';
 import { expiryScanStorageKey } from '../keys.ts';
-import { rolesPerExpiryFilterMax, resourceNameLengthMax } from '../limits.ts';
+import { rolesPerExpiryEventFilterMax, resourceNameLengthMax } from '../limits.ts';
 import { readExpiryScanState } from './expiry-record.ts';
 
 interface Values {
@@ -33,10 +33,10 @@ export function writeExpiryEventConfig(call: Call, values: Values): Decision<Pki
   requireFactVersion(call, 3, 'reporting expiring certificates');
   const before = readExpiryScanState(call.state);
   const roles = values.roles ?? before.roles;
-  if (roles.length > rolesPerExpiryFilterMax || roles.some((role) => role.length > resourceNameLengthMax))
+  if (roles.length > rolesPerExpiryEventFilterMax || roles.some((role) => role.length > resourceNameLengthMax))
     throw fieldError(
       'roles',
-      `must be at most ${rolesPerExpiryFilterMax} names of at most ${resourceNameLengthMax} characters`,
+      `must be at most ${rolesPerExpiryEventFilterMax} names of at most ${resourceNameLengthMax} characters`,
     );
   const certificateNoticeSeconds = values.certificate_notice ?? before.certificateNoticeSeconds;
   const issuerNoticeSeconds = values.issuer_notice ?? before.issuerNoticeSeconds;

@@ -12,7 +12,7 @@ import { normalizeHostname } from '@lockstep/x509/hostnames';
 import { type NameConstraints, buildNameConstraintsExtension } from '@lockstep/x509/extensions';
 import { parseIpNetwork } from '@lockstep/x509/general-names';
 import type { Der } from '@lockstep/x509/der';
-import { signatureBitsAllowed } from '@lockstep/x509/sign-der';
+import { allowedSignatureHashBits } from '@lockstep/x509/sign-der';
 import type { SubjectOrganisation } from '@lockstep/x509/subject';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import {
@@ -156,7 +156,7 @@ export const caCertificateFields: {
 } = { ...subjectFields, ...constraintFields };
 
 export function checkSignatureBits(values: Pick<CaSubjectParams, 'signature_bits'>): void {
-  if (!signatureBitsAllowed.includes(values.signature_bits))
+  if (!allowedSignatureHashBits.includes(values.signature_bits))
     throw new LockstepError('invalid-input', 'signature_bits must be 0, 256, 384 or 512');
 }
 

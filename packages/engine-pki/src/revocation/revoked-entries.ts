@@ -9,7 +9,7 @@ import {
   revocationScanStartKey,
   issuerRevocationsPrefix,
 } from '../keys.ts';
-import { crlEntriesMax, crlPageSize, crlCompactionEntriesMin } from '../limits.ts';
+import { crlEntriesMax, crlPageSize, crlCachePruneEntriesMin } from '../limits.ts';
 
 /**
  * Caches an issuer's encoded CRL entries, so that a CRL request loads only new revocations. Sequence numbers prevent
@@ -123,7 +123,7 @@ export class CrlEntryCache {
 
   /** Drops entries that expire before `seconds`, once they make up at least half of the cache. */
   compactExpired(seconds: number): void {
-    if (this.#firstNotAfter >= seconds || this.#entries.length < crlCompactionEntriesMin) return;
+    if (this.#firstNotAfter >= seconds || this.#entries.length < crlCachePruneEntriesMin) return;
     const isKept = ({ notAfterSeconds }: Entry): boolean => notAfterSeconds >= seconds;
     const keptCount = this.#entries.reduce((sum, entry) => sum + Number(isKept(entry)), 0);
     if (keptCount * 2 > this.#entries.length) return;

@@ -1,5 +1,5 @@
 // Validates canonicalized names against a role, applying Vault's rules in Vault's order.
-import { attributeToField, LockstepError } from '@lockstep/contract/errors';
+import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
 import { tryEncodeOid } from '@lockstep/x509/der';
 import {
@@ -78,11 +78,11 @@ function canonicalizeDomain(domain: string): string {
 /** Validates a certificate's names against a role. Throws `invalid-input` with the name and the violated rule. */
 export function checkNames(requested: RequestedNames, rules: NameRules): ValidatedNames {
   const { fromCsr } = requested;
-  const commonName = attributeToField(fromCsr?.commonName === true ? 'csr' : 'common_name', () =>
+  const commonName = withFieldNameInErrors(fromCsr?.commonName === true ? 'csr' : 'common_name', () =>
     checkCommonName(requested.commonName, rules),
   );
   const checkField = <T>(field: string, check: () => T): T =>
-    attributeToField(fromCsr?.alternatives === true ? 'csr' : field, check);
+    withFieldNameInErrors(fromCsr?.alternatives === true ? 'csr' : field, check);
   const dns: string[] = [];
   const emails: string[] = [];
   const add = (parsed: ParsedHostOrEmail): void => {

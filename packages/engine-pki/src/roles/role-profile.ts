@@ -17,7 +17,7 @@ import { type NameRules, parseNameRules } from './name-rules.ts';
 import { type Role, roleCodec } from '../facts.generated.ts';
 import { parsePolicy } from './policy-identifiers.ts';
 
-export interface RoleProfile {
+export interface ParsedRole {
   readonly role: Role;
   readonly names: NameRules;
   /** DER-encoded subject attributes set by the role. */
@@ -30,7 +30,7 @@ export interface RoleProfile {
  * Parses and pre-encodes a role's settings for issuance. Throws if a setting is invalid. Also used to validate a role
  * before storing it.
  */
-export function buildRoleProfile(role: Role): RoleProfile {
+export function buildParsedRole(role: Role): ParsedRole {
   const usage = parseLeafKeyUsage(role.key_usage);
   const rest: Der[] = [];
   const purposes = buildExtendedKeyUsage(role);
@@ -49,11 +49,11 @@ export function buildRoleProfile(role: Role): RoleProfile {
   };
 }
 
-const decodeProfile = memoizeParser((bytes): RoleProfile => buildRoleProfile(roleCodec.decode(bytes)));
+const decodeProfile = memoizeParser((bytes): ParsedRole => buildParsedRole(roleCodec.decode(bytes)));
 
 export interface ResolvedRole {
   readonly name: string;
-  readonly profile: RoleProfile;
+  readonly profile: ParsedRole;
   readonly expect: Expectation;
 }
 

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { emptyIdentity, parseIdentityTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
 import type { Role } from '../facts.generated.ts';
 import { type NameRules, parseNameRules } from './name-rules.ts';
-import type { RoleProfile } from './role-profile.ts';
+import type { ParsedRole } from './role-profile.ts';
 
 /** Throws `invalid-input` if a template is malformed or refers to an unknown identity field. */
 export function checkTemplates(role: Role): void {
@@ -13,7 +13,7 @@ export function checkTemplates(role: Role): void {
 }
 
 /** Expands a role's name rules for the caller. Drops templates for which the caller's identity has no value. */
-export function resolveNameRules({ caller }: Call, { role, names }: RoleProfile): NameRules {
+export function resolveNameRules({ caller }: Call, { role, names }: ParsedRole): NameRules {
   if (!role.allowed_domains_template && !role.allowed_uri_sans_template) return names;
   const identity = caller?.identity ?? emptyIdentity;
   const expandAll = (field: string, texts: readonly string[]): readonly string[] =>

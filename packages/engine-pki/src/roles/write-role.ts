@@ -2,7 +2,7 @@ import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/en
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { resolveKeySpec } from '@lockstep/x509/generate-key';
-import { signatureBitsAllowed } from '@lockstep/x509/sign-der';
+import { allowedSignatureHashBits } from '@lockstep/x509/sign-der';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { parseKeyType } from '../certificates/issue-certificate.ts';
 import { roleKey } from '../keys.ts';
@@ -10,7 +10,7 @@ import { parseOtherName } from './name-rules.ts';
 import { checkResourceName } from './resource-name.ts';
 import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
 import { rejectUnsupportedFields, roleFields } from './role-fields.ts';
-import { buildRoleProfile } from './role-profile.ts';
+import { buildParsedRole } from './role-profile.ts';
 import { checkTemplates } from './templates.ts';
 import { parseTime } from '../certificates/validity.ts';
 
@@ -91,7 +91,7 @@ function checkRole(role: Role): Role {
     throw new LockstepError('invalid-input', rule);
   };
   if (role.max_ttl !== 0 && role.ttl > role.max_ttl) reject('"ttl" value must be less than "max_ttl" value');
-  if (!signatureBitsAllowed.includes(role.signature_bits)) reject('signature_bits must be 0, 256, 384 or 512');
+  if (!allowedSignatureHashBits.includes(role.signature_bits)) reject('signature_bits must be 0, 256, 384 or 512');
   for (const form of role.cn_validations) {
     if (form !== 'email' && form !== 'hostname' && form !== 'disabled')
       reject(`cn_validations "${form}" is not one of email, hostname, disabled`);
@@ -105,7 +105,7 @@ function checkRole(role: Role): Role {
     parseTime('not_after_bound', role.not_after_bound);
   checkResourceName('issuer_ref', role.issuer_ref);
   checkTemplates(role);
-  buildRoleProfile(role);
+  buildParsedRole(role);
   return { ...role, key_bits: resolveKeyBits(role) };
 }
 

@@ -85,7 +85,7 @@ export const hasTidyOperation = (work: TidyOptions): boolean =>
   work.certificates || work.revokedCertificates || work.expiredIssuers || work.acme;
 
 /** Vault's hint for a request that enables no tidy operation. */
-export const noTidyOperationHint =
+export const missingTidyOperationHint =
   'Enable at least one tidy operation to be run (tidy_cert_store / tidy_revoked_certs / tidy_invalid_certs / tidy_revoked_cert_issuer_associations / tidy_expired_issuers / tidy_move_legacy_ca_bundle / tidy_acme).';
 
 export function formatTidyOptions(work: TidyOptions): JsonObject {

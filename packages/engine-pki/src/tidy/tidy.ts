@@ -19,7 +19,7 @@ import {
 import { deleteExpiredIssuers, scanExpiredRecords } from './expired.ts';
 import {
   hasTidyOperation,
-  noTidyOperationHint,
+  missingTidyOperationHint,
   type TidyParams,
   tidyFields,
   defaultTidyOptions,
@@ -34,7 +34,7 @@ export function startTidy(call: Call, values: TidyParams): Decision<PkiFact> {
     http: { status: 202, headers: {} },
   });
   if (!hasTidyOperation(work))
-    return { reply: acceptedReply(`Manual tidy requested but no tidy operations were set. ${noTidyOperationHint}`) };
+    return { reply: acceptedReply(`Manual tidy requested but no tidy operations were set. ${missingTidyOperationHint}`) };
   if (getLastRun(call.state)?.state === 'running')
     return { reply: acceptedReply('Tidy operation already in progress.') };
   return {
@@ -169,7 +169,7 @@ export function writeAutoTidy(call: Call, values: AutoTidyParams): Decision<PkiF
   if (settings.isEnabled && !hasTidyOperation(work))
     throw new LockstepError(
       'invalid-input',
-      `Auto-tidy enabled but no tidy operations were requested. ${noTidyOperationHint}`,
+      `Auto-tidy enabled but no tidy operations were requested. ${missingTidyOperationHint}`,
     );
   return {
     facts: [{ type: 'autoTidyConfigured', settings }],

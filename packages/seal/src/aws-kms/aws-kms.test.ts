@@ -6,7 +6,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { createEnvelopeSeal } from '../envelope-seal.ts';
 import { type AwsKmsSettings, createAwsKmsService } from './aws-kms.ts';
-import { findMoto, type MotoServer, startMoto } from './moto.fixture.ts';
+import { findMotoServerCommand, type MotoServer, startMoto } from './moto.fixture.ts';
 
 const { signal } = new AbortController();
 const location = Buffer.from('cluster and set');
@@ -27,7 +27,7 @@ const createSeal = async (change: Partial<AwsKmsSettings>): Promise<AutoSeal> =>
 describe('AWS KMS seal against moto', () => {
   let moto: MotoServer | undefined;
   beforeAll(async () => {
-    const program = findMoto();
+    const program = findMotoServerCommand();
     if (program !== undefined) moto = await startMoto(program);
   }, 60_000);
   afterAll(async () => await moto?.close());

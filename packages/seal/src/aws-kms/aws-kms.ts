@@ -1,7 +1,7 @@
 import type { KMSClientConfig, KMSServiceException } from '@aws-sdk/client-kms';
-import { SealError, type SealFault } from '@lockstep/contract/seal';
+import { SealError, type SealFailureReason } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
-import type { KeyService } from '../envelope-seal.ts';
+import type { KeyManagementService } from '../envelope-seal.ts';
 import { classifyHttpStatus, createKmsError } from '../kms-error.ts';
 import { loadOptionalPackage } from '../optional-package.ts';
 
@@ -27,7 +27,7 @@ export interface AwsKmsSettings {
  */
 const encryptionContext = { purpose: 'lockstep root key' };
 
-export async function createAwsKmsService(settings: AwsKmsSettings): Promise<KeyService> {
+export async function createAwsKmsService(settings: AwsKmsSettings): Promise<KeyManagementService> {
   const {
     KMSClient,
     EncryptCommand,
@@ -102,7 +102,7 @@ const internalErrors: ReadonlySet<string> = new Set([
   'DependencyTimeoutException',
 ]);
 
-function classifyServiceError({ name, $metadata }: KMSServiceException): SealFault {
+function classifyServiceError({ name, $metadata }: KMSServiceException): SealFailureReason {
   if (throttlingErrors.has(name)) return 'throttled';
   if (internalErrors.has(name)) return 'unreachable';
   if (name === 'InvalidCiphertextException' || name === 'IncorrectKeyException') return 'forbidden';
@@ -110,7 +110,7 @@ function classifyServiceError({ name, $metadata }: KMSServiceException): SealFau
 }
 
 /** Classifies errors raised by the SDK itself: connection failures, missing credentials and unparsable responses. */
-function classifyClientError(error: unknown): SealFault {
+function classifyClientError(error: unknown): SealFailureReason {
   if (error instanceof SyntaxError || error instanceof TypeError) return 'invalid-response';
   if (error instanceof Error && error.name === 'CredentialsProviderError') return 'forbidden';
   if (error instanceof Error && error.name === 'TimeoutError') return 'timeout';

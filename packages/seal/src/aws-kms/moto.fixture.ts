@@ -16,7 +16,7 @@ const readyWithinMs = 60_000;
 const pollIntervalMs = 40;
 
 /** Returns the `moto_server` command, or undefined if it is not installed. `.ci/run` installs it. */
-export function findMoto(): string | undefined {
+export function findMotoServerCommand(): string | undefined {
   const program = process.env['MOTO_SERVER'] ?? 'moto_server';
   return spawnSync(program, ['--help'], { stdio: 'ignore' }).status === 0 ? program : undefined;
 }

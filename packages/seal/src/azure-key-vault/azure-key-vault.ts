@@ -1,8 +1,8 @@
 import type { TokenCredential } from '@azure/identity';
-import { SealError, type SealFault } from '@lockstep/contract/seal';
+import { SealError, type SealFailureReason } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { markTrustAnchors } from '@lockstep/net/tls-options';
-import type { KeyService } from '../envelope-seal.ts';
+import type { KeyManagementService } from '../envelope-seal.ts';
 import { classifyHttpStatus, createKmsError } from '../kms-error.ts';
 import { loadOptionalPackage } from '../optional-package.ts';
 
@@ -31,7 +31,7 @@ export interface AzureKeyVaultSettings {
 /** Key Vault's strongest key wrapping algorithm. Requires an RSA key, as Vault does. */
 const algorithm = 'RSA-OAEP-256';
 
-export async function createAzureKeyVaultService(settings: AzureKeyVaultSettings): Promise<KeyService> {
+export async function createAzureKeyVaultService(settings: AzureKeyVaultSettings): Promise<KeyManagementService> {
   const { CryptographyClient, KeyClient } = await loadOptionalPackage(
     '@azure/keyvault-keys',
     () => import('@azure/keyvault-keys'),
@@ -97,7 +97,7 @@ async function createCredential(settings: AzureKeyVaultSettings): Promise<TokenC
   });
 }
 
-function classifyError(error: unknown): SealFault {
+function classifyError(error: unknown): SealFailureReason {
   // Check for parse errors first, because they also carry the response's status code.
   const isParseError = error instanceof Error && 'code' in error && error.code === 'PARSE_ERROR';
   if (isParseError || error instanceof SyntaxError || error instanceof TypeError) return 'invalid-response';

@@ -1,7 +1,7 @@
 import { SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { requestJson, requireStringField } from '../request-json.ts';
-import type { KeyService } from '../envelope-seal.ts';
+import type { KeyManagementService } from '../envelope-seal.ts';
 import { type GcpAccount, GcpTokenSource } from './gcp-tokens.ts';
 
 /** Settings of Vault's `seal "gcpckms"` block. Without credentials, the instance's service account is used. */
@@ -20,7 +20,7 @@ export interface GcpKmsClock {
   readonly wallMs: () => number;
 }
 
-export function createGcpKmsService(settings: GcpKmsSettings, { wallMs }: GcpKmsClock): KeyService {
+export function createGcpKmsService(settings: GcpKmsSettings, { wallMs }: GcpKmsClock): KeyManagementService {
   const { name, project, region, keyRing, cryptoKey, endpoint, account } = settings;
   const tokens = new GcpTokenSource({ name, account, wallMs });
   const callKms = async (

@@ -2,7 +2,7 @@ import { closeSync, fstatSync, openSync, readSync, writeFileSync } from 'node:fs
 import { LockstepError } from '@lockstep/contract/errors';
 import { type AutoSeal, SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
-import { BatchSealer, RecordOpener, saltBytes } from '../aead.ts';
+import { RecordBatchEncryptor, RecordDecryptor, saltBytes } from '../aead.ts';
 import { generateSymmetricKey } from '../keyring.ts';
 import { toKeyObject } from '../key-object.ts';
 import { staticKeyBytes } from '../limits.ts';
@@ -18,10 +18,10 @@ export function createStaticSeal({ key, random }: { readonly key: Secret; readon
     name: staticSealType,
     kind: staticSealType,
     wrap: async (rootKey, associatedData) =>
-      new BatchSealer({ purposeKey: useKey, context, salt: random(saltBytes) }).seal(associatedData, rootKey.reveal()),
+      new RecordBatchEncryptor({ purposeKey: useKey, context, salt: random(saltBytes) }).seal(associatedData, rootKey.reveal()),
     unwrap: async (wrapped, associatedData) => {
       try {
-        return new Secret(new RecordOpener({ context, getKey: () => useKey.key }).open(associatedData, wrapped));
+        return new Secret(new RecordDecryptor({ context, getKey: () => useKey.key }).open(associatedData, wrapped));
       } catch (cause) {
         throw new SealError('forbidden', 'the static key does not open the root key', { cause });
       }

@@ -2,7 +2,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { requestJson, requireStringField } from '../request-json.ts';
-import type { KeyService } from '../envelope-seal.ts';
+import type { KeyManagementService } from '../envelope-seal.ts';
 import { tokenRenewalTimeoutMs } from '../limits.ts';
 
 /**
@@ -18,7 +18,7 @@ export interface TransitSettings {
   readonly caPem: string | undefined;
 }
 
-export function createTransitKeyService(settings: TransitSettings): KeyService {
+export function createTransitKeyService(settings: TransitSettings): KeyManagementService {
   const { name, address, token, keyName, mountPath, namespace, caPem: ca } = settings;
   const origin = address.replace(/\/+$/, '');
   const headers = {

@@ -10,7 +10,7 @@ import { type EventRecord, hostFacts } from './facts.generated.ts';
 import { writeIdempotencyRecord } from './idempotency.ts';
 import { resolveEventMetadata } from './event-history.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { OutdatedBuild } from './outdated-build.ts';
+import { OutdatedBuildError } from './outdated-build.ts';
 import type { EntryWriter } from '@lockstep/storage/state-db';
 import type { TransactionExpectation, Transaction } from './transaction.ts';
 
@@ -42,7 +42,7 @@ export interface ApplyContext extends Omit<FactApplyContext, 'factVersion'> {
 /**
  * Applies one transaction atomically. Every node calls this in log order.
  *
- * @throws {OutdatedBuild} If this build does not support one of the facts. The node must stop, or its state would
+ * @throws {OutdatedBuildError} If this build does not support one of the facts. The node must stop, or its state would
  * diverge from that of newer nodes.
  */
 export function applyTransaction(
@@ -86,9 +86,9 @@ export function applyTransaction(
           rootNamespaceMounts.system,
         );
     } catch (cause) {
-      if (cause instanceof OutdatedBuild) throw cause;
+      if (cause instanceof OutdatedBuildError) throw cause;
       if (cause instanceof UnknownFactError)
-        throw new OutdatedBuild(`mount ${record.mount}: ${cause.message}`, { cause });
+        throw new OutdatedBuildError(`mount ${record.mount}: ${cause.message}`, { cause });
       writer.rollback();
       if (record.factVersion < 4) writeLegacyFaultMarker(writer, record.mount, at);
       return { kind: 'failed', mount: record.mount, cause };
@@ -105,10 +105,10 @@ export function applyTransaction(
   return { kind: 'applied', results, events };
 }
 
-/** Throws `OutdatedBuild` if this build does not support `factVersion`. */
+/** Throws `OutdatedBuildError` if this build does not support `factVersion`. */
 export function requireSupportedFactVersion(factVersion: number, mount: MountId): void {
   if (factVersion > newestFactVersion)
-    throw new OutdatedBuild(`mount ${mount} uses fact version ${factVersion}, not ${newestFactVersion}`);
+    throw new OutdatedBuildError(`mount ${mount} uses fact version ${factVersion}, not ${newestFactVersion}`);
 }
 
 /**

@@ -1,6 +1,6 @@
-import { noRollback } from '@lockstep/contract/rollback';
+import { neverRolledBack } from '@lockstep/contract/rollback';
 import { expect, test } from 'vitest';
-import { readLastRollback, writeLastRecovery } from './last-rollback.ts';
+import { readLastRestoreOrRecovery, writeLastRecovery } from './last-rollback.ts';
 
 test('the later of a restore and a recovery counts, even if the snapshot came from a longer log', () => {
   const values = new Map<string, Uint8Array>();
@@ -8,13 +8,13 @@ test('the later of a restore and a recovery counts, even if the snapshot came fr
     get: (key: string) => values.get(key),
     put: (key: string, value: Uint8Array) => void values.set(key, value),
   };
-  expect(readLastRollback(host)).toEqual(noRollback);
+  expect(readLastRestoreOrRecovery(host)).toEqual(neverRolledBack);
   writeLastRecovery(host, { index: 900, timeMs: 10 });
-  expect(readLastRollback(host)).toEqual({ index: 900, timeMs: 10, version: 900 });
+  expect(readLastRestoreOrRecovery(host)).toEqual({ index: 900, timeMs: 10, version: 900 });
   const restored = { index: 5, timeMs: 20, versionOffset: 1_000 };
-  expect(readLastRollback(host, restored)).toEqual({ index: 5, timeMs: 20, version: 1_005 });
+  expect(readLastRestoreOrRecovery(host, restored)).toEqual({ index: 5, timeMs: 20, version: 1_005 });
   writeLastRecovery(host, { index: 8, timeMs: 30 }, restored);
-  expect(readLastRollback(host, restored)).toEqual({ index: 8, timeMs: 30, version: 1_008 });
+  expect(readLastRestoreOrRecovery(host, restored)).toEqual({ index: 8, timeMs: 30, version: 1_008 });
   const elsewhere = { index: 5, timeMs: 40, versionOffset: 2_000 };
-  expect(readLastRollback(host, elsewhere)).toEqual({ index: 5, timeMs: 40, version: 2_005 });
+  expect(readLastRestoreOrRecovery(host, elsewhere)).toEqual({ index: 5, timeMs: 40, version: 2_005 });
 });

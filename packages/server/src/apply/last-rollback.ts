@@ -1,4 +1,4 @@
-import { noRollback, type StateRollback } from '@lockstep/contract/rollback';
+import { neverRolledBack, type StateRollback } from '@lockstep/contract/rollback';
 import { memoizeParser, type ReadableState, type WritableState } from '@lockstep/contract/state';
 import { lastRecoveryCodec } from '@lockstep/contract/log.generated';
 
@@ -17,17 +17,17 @@ const parseLastRecovery = memoizeParser((bytes) => lastRecoveryCodec.decode(byte
  * Returns the most recent rollback of the state: the last snapshot restore or the last forced recovery, whichever is
  * later.
  */
-export function readLastRollback(host: Pick<ReadableState, 'get'>, restored: LastRestore = noRestore): StateRollback {
+export function readLastRestoreOrRecovery(host: Pick<ReadableState, 'get'>, restored: LastRestore = noRestore): StateRollback {
   const stored = host.get(lastRecoveryKey);
   const recovery = stored === undefined ? undefined : parseLastRecovery(stored);
   // Count a forced recovery only if it happened after the last snapshot restore. An earlier one came from the snapshot,
   // and its log index may belong to another cluster.
   const isAfterRestore = recovery?.restoredIndex === restored.index && recovery.restoredMs === restored.timeMs;
   const { index, timeMs } = isAfterRestore ? recovery : restored;
-  return index === 0 ? noRollback : { index, timeMs, version: index + restored.versionOffset };
+  return index === 0 ? neverRolledBack : { index, timeMs, version: index + restored.versionOffset };
 }
 
-/** Stores the log index and time of a forced recovery, which `readLastRollback` then returns. */
+/** Stores the log index and time of a forced recovery, which `readLastRestoreOrRecovery` then returns. */
 export function writeLastRecovery(
   host: Pick<WritableState, 'put'>,
   { index, timeMs }: Pick<StateRollback, 'index' | 'timeMs'>,

@@ -13,7 +13,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { findDetachedMount, findMountById } from '@lockstep/engine-system/mount-table';
 import { webhookEngine } from './webhooks/engine.ts';
 import * as engines from '../engines.ts';
-import { OutdatedBuild } from './outdated-build.ts';
+import { OutdatedBuildError } from './outdated-build.ts';
 
 export const registeredEngines: readonly Engine[] = Object.values(engines);
 
@@ -45,7 +45,7 @@ export function findEngine(mount: { readonly class: EngineClass; readonly kind: 
  * Returns the engine that applies a mount's facts, or undefined if the mount no longer exists. Built-in mounts are
  * resolved by ID, others by their kind in the mount table.
  *
- * @throws {OutdatedBuild} if this build lacks the engine, since skipping its facts would diverge from newer nodes.
+ * @throws {OutdatedBuildError} if this build lacks the engine, since skipping its facts would diverge from newer nodes.
  */
 export function findEngineForMountId(
   id: MountId,
@@ -56,6 +56,6 @@ export function findEngineForMountId(
   if (mount === undefined) return fixed;
   const engine = findEngine(mount);
   if (engine === undefined)
-    throw new OutdatedBuild(`mount "${mount.view.path}" is of the unknown kind "${mount.kind}"`);
+    throw new OutdatedBuildError(`mount "${mount.view.path}" is of the unknown kind "${mount.kind}"`);
   return engine;
 }

@@ -10,7 +10,7 @@ import { exitCodeOutdatedBuild } from '../node/exit-codes.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { EntryWriter } from '@lockstep/storage/entry-writer';
 import { applyTransaction, type TransactionResult } from './apply-transaction.ts';
-import { OutdatedBuild } from './outdated-build.ts';
+import { OutdatedBuildError } from './outdated-build.ts';
 import type { FactRecord } from './transaction.ts';
 import { findEngineForMountId } from './mount-engines.ts';
 
@@ -68,7 +68,7 @@ test.each<readonly [string, readonly FactRecord[], RegExp]>([
   ],
 ])('a fact %s stops the node', (_, facts, reason) => {
   const writer = new EntryWriter(7, () => undefined);
-  expect(() => apply(writer, facts)).toThrow(OutdatedBuild);
+  expect(() => apply(writer, facts)).toThrow(OutdatedBuildError);
   expect(() => apply(new EntryWriter(7, () => undefined), facts)).toThrow(reason);
 });
 
@@ -80,7 +80,7 @@ test('a fact for a removed mount is a conflict', () => {
 });
 
 test('an outdated node exits with a dedicated code and upgrade instructions', () => {
-  const { message, exitCode } = describeStartFailure(new OutdatedBuild('mount "a/" is of the unknown kind "b"'));
+  const { message, exitCode } = describeStartFailure(new OutdatedBuildError('mount "a/" is of the unknown kind "b"'));
   expect(exitCode).toBe(exitCodeOutdatedBuild);
   expect(message).toMatch(/^mount "a\/" is .*nothing is lost: install the build that the other nodes run/);
 });

@@ -5,7 +5,7 @@ import { version } from '../version.ts';
  * Thrown if the log contains a fact that this build does not support. Skipping or rejecting it would make the state
  * diverge from newer nodes, so the node stops, with its data intact, until it is upgraded.
  */
-export class OutdatedBuild extends LockstepError {
+export class OutdatedBuildError extends LockstepError {
   /** @param detail - Describes the unsupported fact or version. */
   constructor(detail: string, options: { readonly cause?: unknown } = {}) {
     super(

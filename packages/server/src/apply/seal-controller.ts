@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { AutoSeal } from '@lockstep/contract/seal';
 import type { Secret } from '@lockstep/contract/secret';
 import type { Barrier } from '@lockstep/seal/barrier';
-import { openRootKey, findMatchingSeals } from '@lockstep/seal/open-root-key';
+import { unwrapRootKeyWithAutoSeals, findMatchingSeals } from '@lockstep/seal/open-root-key';
 import type { Random } from '@lockstep/seal/random';
 import { unwrapRootKeyWithShamirKey } from '@lockstep/seal/root-key';
 import { encodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
@@ -172,7 +172,7 @@ export class SealController {
   async autoUnseal(signal: AbortSignal): Promise<void> {
     const configuration = this.#configuration;
     if (configuration === undefined || !this.canAutoUnseal) return;
-    const rootKey = await openRootKey(configuration, this.autoSeals, signal);
+    const rootKey = await unwrapRootKeyWithAutoSeals(configuration, this.autoSeals, signal);
     if (this.canAutoUnseal) this.#unseal(configuration, rootKey);
     else rootKey.wipe();
   }

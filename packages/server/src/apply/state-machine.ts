@@ -13,7 +13,7 @@ import {
   type PendingRestore,
 } from './control-entry.ts';
 import { appendEvents } from './event-history.ts';
-import { skippedEntriesAfterRestoreMax } from '../limits.ts';
+import { oldKeyLogEntriesAfterRestoreMax } from '../limits.ts';
 import type { EventRecord } from './facts.generated.ts';
 import { writeLastRecovery } from './last-rollback.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
@@ -320,7 +320,7 @@ export class NodeStateMachine implements StateMachine {
     } catch (error) {
       const restoredIndex = this.#state.restored?.index ?? Number.NEGATIVE_INFINITY;
       const hasOtherKeys = (this.#sealController.configuration?.restoredInto ?? '') !== '';
-      const mayPredateRestore = hasOtherKeys && index - restoredIndex <= skippedEntriesAfterRestoreMax;
+      const mayPredateRestore = hasOtherKeys && index - restoredIndex <= oldKeyLogEntriesAfterRestoreMax;
       if (error instanceof LockstepError && error.code !== 'sealed' && mayPredateRestore) return undefined;
       throw error;
     }

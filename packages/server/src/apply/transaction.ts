@@ -2,7 +2,7 @@ import type { Expectation } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
 import { type Expect as ExpectWire, type IdempotencyRequest, transactionCodec } from '@lockstep/contract/log.generated';
 
-import { OutdatedBuild } from './outdated-build.ts';
+import { OutdatedBuildError } from './outdated-build.ts';
 
 /**
  * A condition that must hold for a transaction to be applied. It comes from a mount's engine or from the server itself.
@@ -67,7 +67,7 @@ function fromWire(wire: ExpectWire): TransactionExpectation {
       return { kind: 'before', timeMs: wire.number };
     case undefined:
       // Stop the node instead of ignoring a precondition that this build cannot check.
-      throw new OutdatedBuild(`a transaction has an expectation of the unknown kind ${wire.kind}`);
+      throw new OutdatedBuildError(`a transaction has an expectation of the unknown kind ${wire.kind}`);
     default:
       return kind satisfies never;
   }

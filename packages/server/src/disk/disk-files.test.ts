@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { createLogger } from '../telemetry/log.ts';
 import { BallastFile, ballastFileName } from './ballast.ts';
 import { HighWaterMarkFile, highWaterMarkFileName } from './high-water-mark-file.ts';
-import { ballastHeadroomFactor, highWaterMarkFileBytesMax } from './limits.ts';
+import { ballastFreeSpaceMultiplier, highWaterMarkFileBytesMax } from './limits.ts';
 import { readQuarantineReason, writeQuarantineReason } from './quarantine-file.ts';
 
 let directory: string;
@@ -66,7 +66,7 @@ describe('quarantine file', () => {
 describe('ballast file', () => {
   const bytes = 1_500_000;
   const space = (freeBytes: number): DiskSpace => ({ level: 'ok', freeBytes, warnBytes: 1_000, stopBytes: 500 });
-  const enough = 1_000 + ballastHeadroomFactor * bytes;
+  const enough = 1_000 + ballastFreeSpaceMultiplier * bytes;
 
   test('is created only if twice its size is free above the warning threshold', async () => {
     const ballast = new BallastFile({ directory, bytes, log });

@@ -31,7 +31,7 @@ export const ballastFileChunkBytes: number = 1 * MiB;
  * The ballast file is created only if free space exceeds the warning threshold by this many times the file's size. This
  * keeps the file from filling the disk.
  */
-export const ballastHeadroomFactor = 2;
+export const ballastFreeSpaceMultiplier = 2;
 
 /**
  * Interval at which a node saves each peer's highest reported log position. Losing the latest positions in a crash is

@@ -4,7 +4,7 @@ import { bodyChunksMax, averageBodyChunkBytesMin } from './limits.ts';
  * Counts the chunks of a request body so that they can be limited. Each chunk has a fixed CPU cost, so millions of
  * one-byte chunks would block a node for seconds.
  */
-export class ChunkCounter {
+export class RequestBodyChunkCounter {
   #count = 0;
   #bytes = 0;
 

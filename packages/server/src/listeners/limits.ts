@@ -55,7 +55,7 @@ export const jsonTokensMax: number = 32 * KiB;
  * Maximum count of numbers in a request body whose format must be preserved, such as `1.10`. Each costs as much to
  * parse as 20 ordinary JSON tokens.
  */
-export const jsonInexactNumbersMax: number = 4 * KiB;
+export const jsonVerbatimNumbersMax: number = 4 * KiB;
 
 /** Maximum number of times the JSON scan reads each byte, which keeps its cost linear. Enforced by tests. */
 export const jsonScanPassesMax = 3;
@@ -154,6 +154,6 @@ export const subscriberPingIntervalMs = 30_000;
  * Maximum bytes that an event subscriber may send between two server pings. The limit is needed because rate limit
  * quotas do not cover WebSocket frames.
  */
-export const inboundBytesBetweenPingsMax: number = 16 * KiB;
+export const subscriberBytesPerPingIntervalMax: number = 16 * KiB;
 /** Maximum size of a WebSocket close reason: 125 bytes minus the status code (RFC 6455, section 5.5). */
 export const webSocketCloseReasonBytesMax = 123;

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { certificatePollIntervalMs } from '../listeners/limits.ts';
 import type { Logger } from '../telemetry/log.ts';
 import type { ListenerCertificateStatus } from '../telemetry/metrics/certificate-gauges.ts';
-import type { DynamicNodeConfig, ListenerTls } from './config.ts';
+import type { DynamicMembershipConfig, ListenerTls } from './config.ts';
 import { findCertificateProblem, findValidityProblem, getCertificateExpiryMs } from './listener-certificate.ts';
 
 interface CertificateReloaderOptions {
@@ -99,7 +99,7 @@ export function startCertificateReloaders(
     config,
     log,
     wallMs,
-  }: Pick<CertificateReloaderOptions, 'log' | 'wallMs'> & { readonly config: Pick<DynamicNodeConfig, 'http' | 'grpc'> },
+  }: Pick<CertificateReloaderOptions, 'log' | 'wallMs'> & { readonly config: Pick<DynamicMembershipConfig, 'http' | 'grpc'> },
   listeners: Readonly<Record<'http' | 'grpc', Pick<CertificateReloaderOptions, 'setCertificate'>>>,
   opened: AsyncDisposableStack,
 ): readonly CertificateReloader[] {

@@ -6,7 +6,7 @@ import { isRenewalDue, issueNodeCertificate } from '../features/cluster/cluster-
 import { certificateRenewalIntervalMs } from '../features/cluster/limits.ts';
 import { logTaskFailure } from '../telemetry/log.ts';
 import { NodeIdentityStore } from './bootstrap/node-identity.ts';
-import { listMissingNames } from './listener-certificate.ts';
+import { listHostsNotInCertificate } from './listener-certificate.ts';
 import type { NodeContext } from './node-context.ts';
 import { createBootstrapCaReader } from './open-members.ts';
 
@@ -41,7 +41,7 @@ async function renewIfDue({ config, sealController, stateCorruption, host, log, 
   const current = parsePemCertificate(certificatePem, 'node.pem');
   const issuer = parsePemCertificate(authorityPem, 'ca.pem');
   const nowMs = wallMs();
-  const missing = listMissingNames(certificatePem, config.certificateNames ?? []);
+  const missing = listHostsNotInCertificate(certificatePem, config.certificateNames ?? []);
   if (missing.length === 0 && !isRenewalDue(current, issuer, nowMs)) return;
   // Sign only with the CA whose certificate is in ca.pem, because that is the CA that clients trust.
   const ca = [readClusterCa(host.state(host.mounts.system)), createBootstrapCaReader(config)()].find(

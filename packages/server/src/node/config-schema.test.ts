@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { readStartConfig } from './config.ts';
 import { autoJoinNodesMax } from '../features/cluster/limits.ts';
 import { readTestConfig } from './config.fixture.ts';
-import { createDynamicNodeSchema, createStaticNodeSchema } from './config-schema.ts';
+import { createDynamicMembershipSchema, createStaticMembershipSchema } from './config-schema.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-config-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -113,7 +113,7 @@ test('accepts empty YAML sections, which parse as null', () => {
   expect(readTestConfig({ disk: null, database_plugins: null, pod_token_hosts: null })).toEqual(readTestConfig({}));
 });
 
-test.each([createDynamicNodeSchema, createStaticNodeSchema])(
+test.each([createDynamicMembershipSchema, createStaticMembershipSchema])(
   'converts to JSON Schema with a description for every key (%#)',
   (build) => {
     const schema = build({ file: 'node.json', env: {}, isDev: false, dataDirectory: 'data' });

@@ -13,7 +13,7 @@ import { createAutoJoinSchema } from '../features/cluster/auto-join/read-config.
 import { type ConfigContext, type EnvironmentVariables, createSealsSchema } from '../features/seals/seal-config.ts';
 import { nodeCertificateNamesMax } from '../limits.ts';
 import { createTracesSchema } from '../telemetry/tracing/traces-config.ts';
-import type { CaConfigMap, DynamicNodeConfig, MemberConfig, NodeConfig } from './config.ts';
+import type { CaConfigMap, DynamicMembershipConfig, MemberConfig, NodeConfig } from './config.ts';
 import {
   areUnique,
   withConfigErrors,
@@ -30,10 +30,10 @@ import {
 } from '../config-reader.ts';
 import {
   addressSchema,
-  createDynamicListenerSchema,
-  dynamicPeerSchema,
+  createDynamicMemberListenerSchema,
+  dynamicMemberPeerListenerSchema,
   formatAddress,
-  createStaticListenerSchema,
+  createStaticMemberListenerSchema,
 } from './listener-config.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';
 import { logFormatSchema, logLevelSchema } from '../telemetry/log-config.ts';
@@ -44,12 +44,12 @@ const podVariables: readonly string[] = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_
 /** Returns the JSON Schema (draft 7) of a node configuration. It omits rules that span several keys or read files. */
 export function buildConfigJsonSchema(): object {
   const context = { file: '', env: {}, isDev: false, dataDirectory: '' };
-  const schema = z.union([createDynamicNodeSchema(context), createStaticNodeSchema(context)]);
+  const schema = z.union([createDynamicMembershipSchema(context), createStaticMembershipSchema(context)]);
   return { title: 'Lockstep node configuration', ...z.toJSONSchema(schema, { io: 'input', target: 'draft-7' }) };
 }
 
 /** Returns a schema that reads only `dev` and `data_dir`, which are needed to validate the other settings. */
-export function createConfigContextSchema(file: string, env: EnvironmentVariables): z.ZodType<ConfigContext> {
+export function createDevAndDataDirSchema(file: string, env: EnvironmentVariables): z.ZodType<ConfigContext> {
   // Leave an invalid `data_dir` to the full schema, which can report a misspelled key.
   return z
     .object({ data_dir: createFilePathSchema(file).catch(''), dev: booleanSchema.nullish() }, 'must be an object')
@@ -57,7 +57,7 @@ export function createConfigContextSchema(file: string, env: EnvironmentVariable
 }
 
 /** Schema of a configuration without `members`. The node bootstraps or joins a cluster and stores its own identity. */
-export function createDynamicNodeSchema(context: ConfigContext): z.ZodType<DynamicNodeConfig> {
+export function createDynamicMembershipSchema(context: ConfigContext): z.ZodType<DynamicMembershipConfig> {
   const autoJoin = createAutoJoinSchema(context.file).optional();
   const name = createPatternSchema(
     /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
@@ -66,9 +66,9 @@ export function createDynamicNodeSchema(context: ConfigContext): z.ZodType<Dynam
   return createConfigSectionSchema({
     ...commonKeys(context),
     node: createConfigSectionSchema({ name: name.describe('Name of this node.') }).describe('Identity of this node.'),
-    http: createDynamicListenerSchema('http', context).describe('Listener for the HTTP API.'),
-    grpc: createDynamicListenerSchema('grpc', context).describe('Listener for the gRPC API.'),
-    peer: dynamicPeerSchema.describe('Listener for traffic between nodes.'),
+    http: createDynamicMemberListenerSchema('http', context).describe('Listener for the HTTP API.'),
+    grpc: createDynamicMemberListenerSchema('grpc', context).describe('Listener for the gRPC API.'),
+    peer: dynamicMemberPeerListenerSchema.describe('Listener for traffic between nodes.'),
     node_certificate_names: certificateNamesSchema
       .optional()
       .describe("Additional host names and IP addresses for the node's certificate from the cluster CA."),
@@ -153,15 +153,15 @@ const memberSchema = createConfigSectionSchema({
 );
 
 /** Schema of a configuration that lists the cluster's initial `members`. */
-export function createStaticNodeSchema(context: ConfigContext): z.ZodType<NodeConfig> {
+export function createStaticMembershipSchema(context: ConfigContext): z.ZodType<NodeConfig> {
   return createConfigSectionSchema({
     ...commonKeys(context),
     cluster_id: createPatternSchema(/^[0-9a-f]{32}$/, '32 hexadecimal digits').describe(
       'Cluster ID, the same on every node.',
     ),
     node: createConfigSectionSchema(identityKeys).describe('Identity of this node.'),
-    http: createStaticListenerSchema('http', context).describe('Listener for the HTTP API.'),
-    grpc: createStaticListenerSchema('grpc', context).describe('Listener for the gRPC API.'),
+    http: createStaticMemberListenerSchema('http', context).describe('Listener for the HTTP API.'),
+    grpc: createStaticMemberListenerSchema('grpc', context).describe('Listener for the gRPC API.'),
     peer: createConfigSectionSchema({
       address: addressSchema.describe('The `host:port` to listen on.'),
       cert_file: createFileContentSchema(context.file).describe('PEM file with the peer certificate of this node.'),

@@ -1,7 +1,7 @@
-import { type DynamicNodeConfig, readStartConfig } from './config.ts';
+import { type DynamicMembershipConfig, readStartConfig } from './config.ts';
 
 /** Reads a minimal valid configuration with `overrides` applied, as if it were the content of `file`. */
-export function readTestConfig(overrides: object, file = 'node.json'): DynamicNodeConfig {
+export function readTestConfig(overrides: object, file = 'node.json'): DynamicMembershipConfig {
   const listener = { address: '127.0.0.1:1' };
   const content = {
     node: { name: 'a' },

@@ -7,7 +7,7 @@ import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 import type { AuditApiRestrictions, AuditDeviceConfig } from '../features/audit/audit-config.ts';
 import { parseConfig } from '../config-reader.ts';
 import { readConfigFile } from './config-file.ts';
-import { createConfigContextSchema, createDynamicNodeSchema, createStaticNodeSchema } from './config-schema.ts';
+import { createDevAndDataDirSchema, createDynamicMembershipSchema, createStaticMembershipSchema } from './config-schema.ts';
 import type { AutoJoinConfig } from '../features/cluster/auto-join/protocol.ts';
 import type { TracesConfig } from '../telemetry/tracing/traces.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';
@@ -123,19 +123,19 @@ export interface NodeConfig {
  * Configuration of a node without a static member list. The node stores its identity in its data directory when it
  * bootstraps or joins a cluster.
  */
-export interface DynamicNodeConfig
+export interface DynamicMembershipConfig
   extends Omit<NodeConfig, 'clusterId' | 'node' | 'http' | 'grpc' | 'peer' | 'members' | 'isJoining' | 'incarnation'> {
   readonly name: string;
   /** Listeners without their own TLS settings use the node's certificate. */
-  readonly http: DynamicListenerConfig;
-  readonly grpc: DynamicListenerConfig;
+  readonly http: DynamicMemberListenerConfig;
+  readonly grpc: DynamicMemberListenerConfig;
   readonly peer: { readonly host: string; readonly port: number };
   /** Addresses advertised to peers and clients. */
   readonly advertised: { readonly peer: string; readonly api: string; readonly grpc: string };
   readonly joinTokenFile: string | undefined;
 }
 
-export interface DynamicListenerConfig extends Omit<ListenerConfig, 'tls'> {
+export interface DynamicMemberListenerConfig extends Omit<ListenerConfig, 'tls'> {
   readonly tls: ListenerConfig['tls'] | 'node-certificate';
 }
 
@@ -144,7 +144,7 @@ export type ConfigSource = string | { readonly file: string; readonly content: u
 
 export type StartConfig =
   | { readonly kind: 'configured'; readonly config: NodeConfig }
-  | { readonly kind: 'dynamic'; readonly config: DynamicNodeConfig };
+  | { readonly kind: 'dynamic'; readonly config: DynamicMembershipConfig };
 
 /** Reads the configuration of a node with a static member list. */
 export function readConfig(file: string): NodeConfig {
@@ -163,14 +163,14 @@ export function readStartConfig(
   overrides: { readonly joinTokenFile?: string | undefined } = {},
 ): StartConfig {
   const { file, content } = typeof source === 'string' ? { file: source, content: readConfigFile(source) } : source;
-  const context = parseConfig(createConfigContextSchema(file, process.env), content, file);
+  const context = parseConfig(createDevAndDataDirSchema(file, process.env), content, file);
   if (!isObject(content) || content['members'] === undefined) {
-    const config = parseConfig(createDynamicNodeSchema(context), content, file);
+    const config = parseConfig(createDynamicMembershipSchema(context), content, file);
     return { kind: 'dynamic', config: { ...config, joinTokenFile: overrides.joinTokenFile ?? config.joinTokenFile } };
   }
   if (overrides.joinTokenFile !== undefined)
     throw new LockstepError('invalid-input', `${file}: members must not be given where the node is to join by a token`);
-  return { kind: 'configured', config: parseConfig(createStaticNodeSchema(context), content, file) };
+  return { kind: 'configured', config: parseConfig(createStaticMembershipSchema(context), content, file) };
 }
 
 /** Reads the log settings that take precedence over the configuration file. */

@@ -55,7 +55,7 @@ export function getCertificateExpiryMs(certPem: string): number {
 }
 
 /** Returns the host names and IP addresses that the first certificate of a PEM chain does not cover. */
-export function listMissingNames(certificatePem: string, names: readonly string[]): readonly string[] {
+export function listHostsNotInCertificate(certificatePem: string, names: readonly string[]): readonly string[] {
   const certificate = new X509Certificate(certificatePem);
   return names.filter(
     (name) =>

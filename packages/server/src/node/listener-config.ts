@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import { z } from 'zod';
-import type { DynamicListenerConfig, ListenerConfig } from './config.ts';
+import type { DynamicMemberListenerConfig, ListenerConfig } from './config.ts';
 import {
   withConfigErrors,
   booleanSchema,
@@ -10,7 +10,7 @@ import {
   createConfigSectionSchema,
 } from '../config-reader.ts';
 import { findCertificateProblem } from './listener-certificate.ts';
-import { proxyKeys, toProxyConfig } from './proxy-config.ts';
+import { proxySettingSchemas, toProxyConfig } from './proxy-config.ts';
 
 type Address = Pick<ListenerConfig, 'host' | 'port'>;
 type Protocol = 'http' | 'grpc';
@@ -54,7 +54,7 @@ const httpKeys = {
   disable_unauthed_generate_root_endpoints: booleanSchema
     .optional()
     .describe('Require a token for `sys/generate-root`. Default: true.'),
-  ...proxyKeys,
+  ...proxySettingSchemas,
 };
 const listenerKeys = {
   http: httpKeys,
@@ -70,7 +70,7 @@ const listenerKeys = {
 type Settings = z.output<z.ZodObject<typeof httpKeys>>;
 
 /** Returns the schema of the `http` or `grpc` setting for a node with a static member list. */
-export function createStaticListenerSchema(protocol: Protocol, context: ListenerContext): z.ZodType<ListenerConfig> {
+export function createStaticMemberListenerSchema(protocol: Protocol, context: ListenerContext): z.ZodType<ListenerConfig> {
   return createConfigSectionSchema(listenerKeys[protocol]).transform(
     withConfigErrors((given) => ({ ...toListener(given), tls: loadTls(given, context) })),
   );
@@ -80,12 +80,12 @@ export function createStaticListenerSchema(protocol: Protocol, context: Listener
  * Returns the schema of the `http` or `grpc` setting for a node without a static member list. TLS defaults to the
  * node's own certificate.
  */
-export function createDynamicListenerSchema(
+export function createDynamicMemberListenerSchema(
   protocol: Protocol,
   context: ListenerContext,
-): z.ZodType<Advertised<DynamicListenerConfig>> {
+): z.ZodType<Advertised<DynamicMemberListenerConfig>> {
   return createConfigSectionSchema({ ...listenerKeys[protocol], advertise }).transform(
-    withConfigErrors((given): Advertised<DynamicListenerConfig> => {
+    withConfigErrors((given): Advertised<DynamicMemberListenerConfig> => {
       const hasTls = [given.tls_cert_file, given.tls_key_file, given.tls_disable].some((value) => value !== undefined);
       const tls = hasTls ? loadTls(given, context) : 'node-certificate';
       return { listener: { ...toListener(given), tls }, advertised: resolveAdvertised(given) };
@@ -94,7 +94,7 @@ export function createDynamicListenerSchema(
 }
 
 /** Schema of the `peer` listener setting for a node without a static member list. */
-export const dynamicPeerSchema: z.ZodType<Advertised<Address>> = createConfigSectionSchema({
+export const dynamicMemberPeerListenerSchema: z.ZodType<Advertised<Address>> = createConfigSectionSchema({
   address,
   advertise,
 }).transform(withConfigErrors((given) => ({ listener: given.address, advertised: resolveAdvertised(given) })));
@@ -133,7 +133,7 @@ function resolveAdvertised(given: { readonly address: Address; readonly advertis
 }
 
 /** Returns the URL at which a process on the same machine reaches an HTTP listener. */
-export function formatLocalUrl({ host, port, tls }: DynamicListenerConfig): string {
+export function formatLocalUrl({ host, port, tls }: DynamicMemberListenerConfig): string {
   const localHost = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host;
   return `${tls === undefined ? 'http' : 'https'}://${formatAddress({ host: localHost, port })}`;
 }

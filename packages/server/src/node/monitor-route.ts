@@ -5,7 +5,7 @@ import { SubscriptionAuthorizer } from '../features/events/subscription-authoriz
 import type { ApiRequest, ApiResponse } from '../request/api-request.ts';
 import { monitorFields } from '../request/describe/node-paths.ts';
 import { requireCapability } from '../request/require-capability.ts';
-import { logMonitorCheckIntervalMs, logMonitorsMax, logMonitorUnconfirmedMsMax } from '../telemetry/limits.ts';
+import { logMonitorCheckIntervalMs, logMonitorsMax, logMonitorWithoutQuorumMsMax } from '../telemetry/limits.ts';
 import { logFormats, parseLogFormat } from '../telemetry/log-format.ts';
 import { LogMonitor } from '../telemetry/log-monitor.ts';
 import { requireLogLevel } from './log-routes.ts';
@@ -25,7 +25,7 @@ export async function handleMonitor(node: NodeContext, request: ApiRequest): Pro
   const authorize = (): void => {
     requireReadableState(node);
     const elapsedMs = Math.floor(performance.now() - confirmed.localMs);
-    if (elapsedMs > logMonitorUnconfirmedMsMax) throw new LockstepError('no-leader', 'no quorum confirms the token');
+    if (elapsedMs > logMonitorWithoutQuorumMsMax) throw new LockstepError('no-leader', 'no quorum confirms the token');
     authorizer.authorize(confirmed.clusterMs + elapsedMs);
   };
   const monitor = new LogMonitor(node.log, {
@@ -44,7 +44,7 @@ export async function handleMonitor(node: NodeContext, request: ApiRequest): Pro
   const supervise = async (): Promise<void> => {
     while (!monitor.hasEnded) {
       // Confirm with a quorum that the state is current, so that a revoked token is noticed. The log stream survives
-      // failed confirmations for up to `logMonitorUnconfirmedMsMax`.
+      // failed confirmations for up to `logMonitorWithoutQuorumMsMax`.
       const clusterMs = await node.host
         .confirmRead(performance.now() + logMonitorCheckIntervalMs)
         .catch(() => undefined);

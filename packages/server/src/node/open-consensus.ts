@@ -19,7 +19,7 @@ import { listOtherMembers, createSnapshotSource } from '../features/snapshots/op
 import type { RestoreInstaller } from '../features/snapshots/restore/restore-installer.ts';
 import { logConsensusEvent } from '../telemetry/consensus-log.ts';
 import { quorumCheckIntervalMs } from '../telemetry/limits.ts';
-import { QuorumLog } from '../telemetry/quorum-log.ts';
+import { QuorumStatusLogger } from '../telemetry/quorum-log.ts';
 
 interface ConsensusDependencies extends PeerRequestHandlers {
   readonly config: NodeConfig;
@@ -130,8 +130,8 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
 }
 
 /** Logs leader changes and the loss of quorum until `opened` is disposed. */
-export function startQuorumLog(consensus: ConsensusNode, log: Logger, opened: AsyncDisposableStack): void {
-  const quorumLog = new QuorumLog(log.named('raft'));
+export function startQuorumStatusLogger(consensus: ConsensusNode, log: Logger, opened: AsyncDisposableStack): void {
+  const quorumLog = new QuorumStatusLogger(log.named('raft'));
   const timer = setInterval(() => {
     const { raft, members, membership, membershipStatus } = consensus.status();
     const leader = members.find(({ node }) => node === raft.leader)?.name || String(raft.leader);

@@ -7,7 +7,7 @@ import type { NodeConfig } from './config.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { NodeContext } from './node-context.ts';
-import { JoinTlsContext, joinServerName } from '../features/cluster/join-context.ts';
+import { JoinTlsContext, joinTlsServerName } from '../features/cluster/join-context.ts';
 import { NodeIdentityStore } from './bootstrap/node-identity.ts';
 
 /**
@@ -36,7 +36,7 @@ export function createTlsResolverForJoiningNodes(
     sealController.isSealed ? undefined : readClusterCa(host.state(rootNamespaceMounts.system));
   const context = new JoinTlsContext({ authority, name: config.node.name, random: createPooledRandom(), wallMs });
   return async (serverName) => {
-    if (serverName !== joinServerName) return undefined;
+    if (serverName !== joinTlsServerName) return undefined;
     const secureContext = await context.context();
     // The CA key is now stored encrypted in the state, so delete the plaintext copy.
     if (secureContext !== undefined && folder.readCaKey() !== undefined)

@@ -27,7 +27,7 @@ import { stepDown } from './step-down.ts';
 import { startListeners } from './listen.ts';
 import { autoInitialize } from './initialize-node.ts';
 import type { NodeContext } from './node-context.ts';
-import { hasPeers, openConsensus, openRaftLog, setTimer, startQuorumLog } from './open-consensus.ts';
+import { hasPeers, openConsensus, openRaftLog, setTimer, startQuorumStatusLogger } from './open-consensus.ts';
 import {
   type RestoreServices,
   openRestoreServices,
@@ -43,7 +43,7 @@ import { AutoUnsealer } from '../features/seals/auto-unsealer.ts';
 import { TraceExporter } from '../telemetry/tracing/traces.ts';
 import { recordRootToken } from '../features/seals/record-root-token.ts';
 import { startKeyManagement } from '../features/seals/start-key-management.ts';
-import { markStateMissing } from '@lockstep/storage/corruption-marker';
+import { markMissingStateAsCorrupt } from '@lockstep/storage/corruption-marker';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
 import { StateScrubber } from '@lockstep/storage/state-scrubber';
 import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-handlers.ts';
@@ -144,7 +144,7 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
     consensus.transferLeader();
     await consensus.close();
   });
-  startQuorumLog(consensus, log, opened);
+  startQuorumStatusLogger(consensus, log, opened);
   callbacks.resumeApply = () => consensus.resumeApply();
   callbacks.corrupt = () => consensus.refetchState();
   callbacks.unsealed = () => {
@@ -272,7 +272,7 @@ async function openStateDatabase(
   barrier: StateKeys,
   callbacks: StateCallbacks,
 ): Promise<StateDb> {
-  if (directory.isStateMissing) await markStateMissing(directory.stateDirectory);
+  if (directory.isStateMissing) await markMissingStateAsCorrupt(directory.stateDirectory);
   const state = await openState({
     directory: directory.stateDirectory,
     clusterId: config.clusterId,

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { isDiskFailure } from '@lockstep/core/log/disk-failure';
-import { OutdatedBuild } from '../apply/outdated-build.ts';
+import { OutdatedBuildError } from '../apply/outdated-build.ts';
 import { exitCodeCorrupt, exitCodeDiskFailure, exitCodeOutdatedBuild } from './exit-codes.ts';
 
 const diskFailureHint =
@@ -11,7 +11,7 @@ export function describeStartFailure(error: unknown): { readonly message: string
   if (!(error instanceof Error)) return { message: String(error), exitCode: 1 };
   // Check this first: LevelDB writes while opening, so a full disk can cause any type of error.
   if (isDiskFailure(error)) return { message: `${error.message}; ${diskFailureHint}`, exitCode: exitCodeDiskFailure };
-  if (error instanceof OutdatedBuild) return { message: error.message, exitCode: exitCodeOutdatedBuild };
+  if (error instanceof OutdatedBuildError) return { message: error.message, exitCode: exitCodeOutdatedBuild };
   if (error instanceof LockstepError)
     return { message: error.message, exitCode: error.code === 'corrupt' ? exitCodeCorrupt : 1 };
   // System errors, such as a port in use or an unwritable directory, have a `syscall` property.

@@ -45,7 +45,7 @@ export interface ApiRequest {
   /** Aborts when the client disconnects or its deadline passes. */
   readonly signal: AbortSignal;
   /**
-   * The streamed body of a write to one of `streamedWritePaths`; `data` is then empty. It is read lazily, so an
+   * The streamed body of a write to one of `streamedUploadPaths`; `data` is then empty. It is read lazily, so an
    * unauthorized upload is rejected immediately. Iteration throws `invalid-input` if the body is truncated.
    */
   readonly body?: AsyncIterable<Uint8Array>;
@@ -59,7 +59,7 @@ export interface ApiRequest {
 }
 
 /** Paths whose request bodies are streamed to the handler, because they are too large to buffer. */
-export const streamedWritePaths: ReadonlySet<string> = new Set([
+export const streamedUploadPaths: ReadonlySet<string> = new Set([
   'sys/storage/raft/snapshot',
   'sys/storage/raft/snapshot-force',
 ]);

@@ -1,5 +1,5 @@
 import { isBatchToken, openBatchToken } from '@lockstep/auth/token/batch-token';
-import { authenticateToken, getTokenLineage, mayUseCountBeRolledBack, type Token } from '@lockstep/auth/token/lookup';
+import { authenticateToken, getTokenLineage, isLimitedUseTokenFromBeforeRollback, type Token } from '@lockstep/auth/token/lookup';
 import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
 import { type Identity, resolveIdentity } from '@lockstep/auth/identity/read-identity';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
@@ -52,7 +52,7 @@ export function findValidToken(host: Host, presented: Secret, nowMs: number): To
   if (token === undefined) return undefined;
   const rollbackMs = host.rollback.timeMs;
   const isInvalid = (item: Token): boolean =>
-    isAuthMethodDisabled(host, item) || mayUseCountBeRolledBack(item, rollbackMs);
+    isAuthMethodDisabled(host, item) || isLimitedUseTokenFromBeforeRollback(item, rollbackMs);
   return getTokenLineage(state, token).some(isInvalid) ? undefined : token;
 }
 

@@ -25,7 +25,7 @@ export interface VersionedIdentity {
   readonly aliasVersions: readonly number[];
 }
 
-export interface ExpandedAcl {
+export interface TemplateExpandedAcl {
   readonly acl: Acl;
   /**
    * True if a policy template refers to the entity's aliases. The ACL can then change when a login updates an alias.
@@ -35,13 +35,13 @@ export interface ExpandedAcl {
 
 /** Compiles policy sets into ACLs and caches each until one of its policies changes. */
 export class AclCache {
-  readonly #expanded = new WeakMap<Acl, Map<string, ExpandedAcl & { readonly stamp: string }>>();
+  readonly #expanded = new WeakMap<Acl, Map<string, TemplateExpandedAcl & { readonly stamp: string }>>();
   readonly #compiled = new Map<string, CompiledAcl>();
   #size = 0;
 
   /** Expands an ACL's templates for an identity. The result is cached until the identity changes. */
-  expand(baseAcl: Acl, { identity, versions, aliasVersions }: VersionedIdentity): ExpandedAcl {
-    const byEntity = this.#expanded.get(baseAcl) ?? new Map<string, ExpandedAcl & { readonly stamp: string }>();
+  expand(baseAcl: Acl, { identity, versions, aliasVersions }: VersionedIdentity): TemplateExpandedAcl {
+    const byEntity = this.#expanded.get(baseAcl) ?? new Map<string, TemplateExpandedAcl & { readonly stamp: string }>();
     this.#expanded.set(baseAcl, byEntity);
     const cached = byEntity.get(identity.entity.id);
     const buildStamp = (usesAliases: boolean): string => [...versions, ...(usesAliases ? aliasVersions : [])].join();

@@ -1,7 +1,7 @@
 import { tokenHasDependentsStorageKey, tokenUseCountStorageKey } from '@lockstep/auth/token/keys';
 import { isTokenAlive } from '@lockstep/auth/token/lookup';
 import { resolveLoginEntity } from '@lockstep/auth/identity/log-in-entity';
-import { overlayPendingFacts } from '@lockstep/auth/identity/preview-facts';
+import { previewStateAfterFacts } from '@lockstep/auth/identity/preview-facts';
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import { withIdentityPolicies } from '@lockstep/auth/token/replies';
 import { issueLoginToken, type LoginToken } from '@lockstep/auth/token/issue-login';
@@ -25,24 +25,24 @@ import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
 
 /** The token or lease issued for a request, with the facts and preconditions that store it. */
-export interface CredentialGrants {
+export interface IssuedCredentialFacts {
   readonly facts: readonly FactRecord[];
   readonly expects: readonly TransactionExpectation[];
   readonly lease: Lease | undefined;
   readonly login: LoginToken | undefined;
 }
 
-const noGrants: CredentialGrants = { facts: [], expects: [], lease: undefined, login: undefined };
+const noGrants: IssuedCredentialFacts = { facts: [], expects: [], lease: undefined, login: undefined };
 
 /** Creates the token or lease that an engine's handler asked for, with the facts and preconditions that store it. */
-export function buildCredentialGrants(
+export function buildIssuedCredentialFacts(
   host: Host,
   options: {
     readonly request: ApiRequest;
     readonly admitted: AdmittedRequest;
     readonly decision: Decision<Uint8Array>;
   },
-): CredentialGrants {
+): IssuedCredentialFacts {
   const { login, lease, effect } = options.decision;
   if (options.admitted.mount.view.id === host.mounts.cubbyhole)
     return { ...noGrants, facts: markCubbyholeOwner(host, options.admitted) };
@@ -106,7 +106,7 @@ export function findOrCreateLoginEntity(
     random: call.random,
   });
   const { factVersion } = host;
-  const preview = overlayPendingFacts(host.state(host.mounts.identity), facts, factVersion);
+  const preview = previewStateAfterFacts(host.state(host.mounts.identity), facts, factVersion);
   return {
     entityId,
     policies: listIdentityPolicies(readIdentity(host, entityId, preview)),
@@ -227,7 +227,7 @@ function markCubbyholeOwner(host: Host, { route, caller }: AdmittedRequest): rea
 /** Adds the issued token or lease to a reply. */
 export function addCredentialsToReply(
   reply: Reply,
-  { lease, login }: Pick<CredentialGrants, 'lease' | 'login'>,
+  { lease, login }: Pick<IssuedCredentialFacts, 'lease' | 'login'>,
 ): Reply {
   if (lease === undefined && login === undefined) return reply;
   const warnings = [...(reply.warnings ?? []), ...(login?.warnings ?? [])];

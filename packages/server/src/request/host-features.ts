@@ -9,7 +9,7 @@ import type { RequestContext } from './finalize-response.ts';
 /** The routes and hooks that features add to the request pipeline. `node/register-features.ts` provides them. */
 export interface HostFeatures {
   /** The built-in mounts. If several share a path, the first with a matching route handles the request. */
-  readonly mounts: readonly FixedMount[];
+  readonly mounts: readonly FixedPathEngineMount[];
   /**
    * Forwards a request to the source Vault during a migration. Runs before authorization. Returns the response, already
    * audited, or undefined if this cluster should handle the request.
@@ -18,21 +18,21 @@ export interface HostFeatures {
     request: ApiRequest,
     context: { readonly now: TimeMs; readonly deadline: number; readonly audited: RequestAuditWriter },
   ) => Promise<ApiResponse | undefined>;
-  readonly externalTokens: ExternalTokens;
+  readonly externalTokens: SourceVaultTokenResolver;
   /** Runs before the response is audited. Returns the reply to send, wrapped if the client requested that. */
   readonly wrap: (context: RequestContext, reply: Reply) => Promise<Reply>;
   readonly databasePlugins: Call['databasePlugins'];
 }
 
 /** An engine that every cluster serves at `path`, with the state of mount `id`. */
-export interface FixedMount {
+export interface FixedPathEngineMount {
   readonly path: string;
   readonly id: MountId;
   readonly engine: Engine;
 }
 
 /** Tokens issued by the Vault that this cluster is migrating from. */
-export interface ExternalTokens {
+export interface SourceVaultTokenResolver {
   /** Returns the request's token if the source Vault issued it and the `forward` hook has validated it. */
   readonly getResolvedToken: (request: ApiRequest) => Token | undefined;
   /** Looks up the token in the cache or on the Vault server that issued it. */

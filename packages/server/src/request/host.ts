@@ -14,10 +14,10 @@ import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { isExpectationMet } from '../apply/expectations.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
-import { readLastRollback } from '../apply/last-rollback.ts';
+import { readLastRestoreOrRecovery } from '../apply/last-rollback.ts';
 import { areExternalCallsAllowed } from '../apply/external-calls.ts';
 import type { SealController } from '../apply/seal-controller.ts';
-import { createTokenHost } from './token-host.ts';
+import { createTokenEngineHost } from './token-host.ts';
 import { revokeUndeliveredLease } from './abandon-lease.ts';
 import type { RequestAuditor } from './request-auditor.ts';
 import { AclCache } from './caller-acl.ts';
@@ -78,7 +78,7 @@ export class Host {
   constructor(options: HostOptions) {
     this.audit = options.audit;
     this.loginFailures = options.loginFailures;
-    this.tokens = createTokenHost(this, options.sealController);
+    this.tokens = createTokenEngineHost(this, options.sealController);
     this.tokenEngine = createTokenEngine(this.tokens);
     this.#options = options;
     this.features = options.features(this);
@@ -90,7 +90,7 @@ export class Host {
 
   /** The most recent event that may have discarded writes: a snapshot restore or a forced recovery. */
   get rollback(): StateRollback {
-    return readLastRollback(this.state(internalMountId), this.#options.state.restored);
+    return readLastRestoreOrRecovery(this.state(internalMountId), this.#options.state.restored);
   }
 
   /** Timestamp of the log entry that recorded the last snapshot restore, or 0 if there was none. */

@@ -1,7 +1,7 @@
 // Entry point of an IsolatedProcess. The argument is the limit on resident memory, in bytes.
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import type { IsolatedResponse } from './isolated-process.ts';
+import type { IsolatedProcessResult } from './isolated-process.ts';
 import { type OffloadedFunctionCall, runOffloadedFunction } from './run-export.ts';
 
 // Source of a watchdog thread that kills the process if it uses too much memory. V8's heap limit is not enough, because
@@ -25,6 +25,6 @@ process.on('message', (call: OffloadedFunctionCall) => {
   Atomics.notify(busy, 0);
   void runOffloadedFunction(call).then((response) => {
     Atomics.store(busy, 0, 0);
-    process.send?.({ ...response, residentBytes: process.memoryUsage.rss() } satisfies IsolatedResponse);
+    process.send?.({ ...response, residentBytes: process.memoryUsage.rss() } satisfies IsolatedProcessResult);
   });
 });

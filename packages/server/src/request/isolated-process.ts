@@ -18,7 +18,7 @@ interface Job {
 }
 
 /** A job's result. `residentBytes` is the memory that the child process still uses after the job. */
-export type IsolatedResponse = OffloadResult & { readonly residentBytes: number };
+export type IsolatedProcessResult = OffloadResult & { readonly residentBytes: number };
 
 /**
  * Maximum memory that the child process may hold after a job. Above this, the process is replaced, so that the next job
@@ -98,7 +98,7 @@ export class IsolatedProcess {
         serialization: 'advanced',
       },
     );
-    child.on('message', (response: IsolatedResponse) => {
+    child.on('message', (response: IsolatedProcessResult) => {
       if (this.#child !== child) return;
       if (response.residentBytes > retainedBytesMax) this.#kill();
       const job = this.#takeRunning();

@@ -1,9 +1,9 @@
-import type { Call, MountResource } from '@lockstep/contract/engine';
+import type { Call, CachedMountResource } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
 
 /** Per-mount cache of resources that engines reuse between calls, such as database connections and fetched keys. */
 export class MountResourceCache {
-  readonly #byMount = new Map<MountId, Map<string, MountResource>>();
+  readonly #byMount = new Map<MountId, Map<string, CachedMountResource>>();
   readonly #onFault: (error: unknown) => void;
 
   constructor(onFault: (error: unknown) => void) {
@@ -12,7 +12,7 @@ export class MountResourceCache {
 
   forMount(mount: MountId): Call['keep'] {
     return (name, create) => {
-      const resources = this.#byMount.get(mount) ?? new Map<string, MountResource>();
+      const resources = this.#byMount.get(mount) ?? new Map<string, CachedMountResource>();
       this.#byMount.set(mount, resources);
       const cached = resources.get(name);
       // The cast is safe because each resource name is always used with the same type.

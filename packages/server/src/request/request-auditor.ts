@@ -1,4 +1,4 @@
-import type { NonHmacKeys } from '@lockstep/audit/audited-data';
+import type { UnhashedAuditFields } from '@lockstep/audit/audited-data';
 import type { AuditBroker } from '@lockstep/audit/devices';
 import {
   type AuditedCaller,
@@ -255,7 +255,7 @@ function toAuditedRequest(
 function selectNonHmacKeys(
   mount: AuditContext['mount'],
   part: 'request' | 'response' | 'list',
-): NonHmacKeys | undefined {
+): UnhashedAuditFields | undefined {
   const keys = mount?.view.auditNonHmacKeys?.[part === 'request' ? 'request' : 'response'] ?? [];
   // Always hash the data of a KV version 1 mount, except in list responses, because every field belongs to the secret.
   if (mount === undefined || keys.length === 0 || (mount.engine.kind === 'kv-v1' && part !== 'list')) return undefined;
@@ -275,7 +275,7 @@ function selectHeaders(
 
 function toAuditedResponse(
   { raw, data, auth, lease, wrapped }: Reply,
-  nonHmac: NonHmacKeys | undefined,
+  nonHmac: UnhashedAuditFields | undefined,
 ): AuditedResponse {
   const audited = raw === undefined ? data : { content_type: raw.contentType, bytes: raw.body.length };
   return { kind: 'succeeded', data: audited, auth, leaseId: lease?.id, wrapped, nonHmac };

@@ -9,7 +9,7 @@ import type { FactResult } from '../apply/apply-transaction.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import {
   hasIssuedCredentials,
-  buildCredentialGrants,
+  buildIssuedCredentialFacts,
   requireIssuedTokensValidAndUnused,
   buildCredentialRevocationFacts,
   addCredentialsToReply,
@@ -23,7 +23,7 @@ import { buildEventFacts } from '../apply/event-facts.ts';
 import { chargeRateLimitQuota } from './charge-quota.ts';
 import { runEffects } from './run-effects.ts';
 import { finalizeResponse } from './finalize-response.ts';
-import { consumeTokenUseOnFailure, type RequestProgress } from './token-uses.ts';
+import { consumeTokenUseOnFailure, type FailedRequestState } from './token-uses.ts';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../apply/transaction.ts';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import type { IdempotencyRequest } from '@lockstep/contract/log.generated';
@@ -44,7 +44,7 @@ import { describeLoginFailure } from './login-failures.ts';
 export async function handleRequest(host: Host, request: ApiRequest, trace?: RequestTrace): Promise<ApiResponse> {
   const deadline = getRequestDeadline(request, performance.now());
   const audited = host.audit.begin(request);
-  let progress: RequestProgress | undefined;
+  let progress: FailedRequestState | undefined;
   let admitted: AdmittedRequest | undefined;
   let subject: LoginSubject = {};
   const noteLogin = (noted: LoginSubject): void => {
@@ -127,7 +127,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   // A write proposed after the deadline would have an unknown outcome, and no client would be waiting for it.
   if (performance.now() > deadline)
     throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
-  const grants = buildCredentialGrants(host, { request, admitted, decision });
+  const grants = buildIssuedCredentialFacts(host, { request, admitted, decision });
   // Public routes don't count against a token's use limit.
   const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
   const superseded = route.onRepeat === 'replay' ? buildCredentialRevocationFacts(host, previous?.results) : [];

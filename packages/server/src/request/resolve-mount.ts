@@ -14,7 +14,7 @@ import {
 } from '@lockstep/engine-system/mount-table';
 import type { Host } from './host.ts';
 import { findEngine } from '../apply/mount-engines.ts';
-import type { FixedMount } from './host-features.ts';
+import type { FixedPathEngineMount } from './host-features.ts';
 
 /** The mount, engine and route table that serve a request path. */
 export interface ResolvedMount {
@@ -36,7 +36,7 @@ function getRouteTable(engine: Engine): RouteTable<Uint8Array> {
 export function resolveMount(host: Host, operation: Operation, path: string): ResolvedMount | undefined {
   const target = `${path}/`;
   const candidates = host.features.mounts.filter((mount) => target.startsWith(mount.path));
-  const first = (kind: 'found' | 'other-operations'): FixedMount | undefined =>
+  const first = (kind: 'found' | 'other-operations'): FixedPathEngineMount | undefined =>
     candidates.find(
       (mount) => getRouteTable(mount.engine).find(operation, path.slice(mount.path.length)).kind === kind,
     );
@@ -59,7 +59,7 @@ export function listMountedEngines(host: Host): readonly { readonly path: string
   );
 }
 
-function createBuiltInView(host: Host, mount: FixedMount): MountView {
+function createBuiltInView(host: Host, mount: FixedPathEngineMount): MountView {
   const token = mount.engine === host.tokenEngine ? readTokenMount(host.state(host.mounts.system)) : undefined;
   return {
     id: mount.id,

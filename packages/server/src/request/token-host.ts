@@ -10,7 +10,7 @@ import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
 
 /** Creates the node services that the token engine depends on. */
-export function createTokenHost(host: Host, sealController: SealController): TokenEngineHost {
+export function createTokenEngineHost(host: Host, sealController: SealController): TokenEngineHost {
   const sealer = new KeyringSealer(sealController, 'token');
   return {
     identityPolicies: (entityId) => listIdentityPolicies(readIdentity(host, entityId)),

@@ -29,7 +29,7 @@ export async function consumeTokenUse(host: Host, token: Token, deadline: number
 }
 
 /** How far a request got before it failed. */
-export interface RequestProgress {
+export interface FailedRequestState {
   readonly now: TimeMs;
   readonly deadline: number;
   /** The caller's token, if the request was admitted. */
@@ -44,7 +44,7 @@ export interface RequestProgress {
 export async function consumeTokenUseOnFailure(
   host: Host,
   request: ApiRequest,
-  progress: RequestProgress,
+  progress: FailedRequestState,
   error: unknown,
 ): Promise<unknown> {
   if (request.token === undefined || host.chargedRequests.has(request) || !isClientError(error)) return error;

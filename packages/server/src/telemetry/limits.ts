@@ -7,16 +7,16 @@ export const quorumCheckIntervalMs = 1_000;
  * Number of consecutive checks that must find no leader before a loss of quorum is logged. An election takes a few
  * seconds at most.
  */
-export const quorumLossChecks = 10;
+export const leaderlessChecksBeforeWarning = 10;
 /**
- * Replaces `quorumLossChecks` until a node has seen its first leader. It is higher because the node's peers may still
+ * Replaces `leaderlessChecksBeforeWarning` until a node has seen its first leader. It is higher because the node's peers may still
  * be starting.
  */
-export const quorumLossChecksAtStart = 300;
+export const leaderlessChecksBeforeStartWarning = 300;
 /**
  * While the cluster has no leader, the warning is logged again after this many checks (see `quorumCheckIntervalMs`).
  */
-export const quorumReminderChecks = 60;
+export const leaderlessChecksBetweenWarnings = 60;
 
 /** Maximum number of requests logged per second at debug level, so that clients cannot flood the log. */
 export const requestsLoggedPerSecondMax = 100;
@@ -46,11 +46,11 @@ export const logMonitorCheckIntervalMs = 1_000;
  * How long a `sys/monitor` log stream stays open while the node cannot reach a quorum to check the client's token. This
  * is long enough to deliver the `quorum-lost` log line, and limits the use of a revoked token on a partitioned node.
  */
-export const logMonitorUnconfirmedMsMax = 30_000;
+export const logMonitorWithoutQuorumMsMax = 30_000;
 /**
  * Idle time after which a `sys/monitor` client is sent an empty line. It is below the usual idle timeouts of load
  * balancers.
  */
 export const logMonitorKeepAliveMs = 30_000;
 /** Time after which a `sys/monitor` log stream is closed if its client has stopped reading. */
-export const logMonitorStallMsMax = 30_000;
+export const logMonitorSlowClientTimeoutMs = 30_000;

@@ -1,13 +1,13 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { describe, expect, test } from 'vitest';
 import { logConsensusEvent } from './consensus-log.ts';
-import { quorumLossChecks, quorumLossChecksAtStart, recentLogCharactersMax } from './limits.ts';
+import { leaderlessChecksBeforeWarning, leaderlessChecksBeforeStartWarning, recentLogCharactersMax } from './limits.ts';
 import { createLogger, logTaskFailure } from './log.ts';
 import { readLogOverrides } from './log-config.ts';
 import type { LogFormat } from './log-format.ts';
 import type { LogLevel } from './log-levels.ts';
 import { LogRateLimiter } from './log-rate-limiter.ts';
-import { QuorumLog } from './quorum-log.ts';
+import { QuorumStatusLogger } from './quorum-log.ts';
 
 function openLog(options: { readonly level?: LogLevel; readonly format?: LogFormat } = {}) {
   const lines: string[] = [];
@@ -76,30 +76,30 @@ test('the rate limiter reports the suppressed events with the next line', () => 
   expect(admitted).toEqual([{}, undefined, undefined, { suppressed: 2 }, {}]);
 });
 
-describe('QuorumLog', () => {
+describe('QuorumStatusLogger', () => {
   const run = (leaders: readonly (string | undefined)[], isParticipating = true): string[] => {
     const { log, events } = openLog();
-    const quorumLog = new QuorumLog(log);
+    const quorumLog = new QuorumStatusLogger(log);
     for (const leader of leaders) quorumLog.check({ leader, term: 1, voters: 3, isParticipating });
     return events();
   };
   const none = (checks: number): undefined[] => Array.from({ length: checks });
 
   test('an election is routine', () => {
-    expect(run(['a', ...none(quorumLossChecks - 1), 'b', 'b'])).toEqual(['info leader-changed', 'info leader-changed']);
+    expect(run(['a', ...none(leaderlessChecksBeforeWarning - 1), 'b', 'b'])).toEqual(['info leader-changed', 'info leader-changed']);
   });
 
   test('a lasting absence of a leader is an error', () => {
-    const events = run(['a', ...none(quorumLossChecks + 5), 'a']);
+    const events = run(['a', ...none(leaderlessChecksBeforeWarning + 5), 'a']);
     expect(events).toEqual(['info leader-changed', 'error quorum-lost', 'info quorum-restored']);
   });
 
   test('a node that starts before its peers warns first', () => {
-    expect(new Set(run(none(quorumLossChecksAtStart - 1)))).toEqual(new Set(['warn waiting-for-quorum']));
-    expect(run(none(2 * quorumLossChecksAtStart)).at(-1)).toBe('error quorum-lost');
+    expect(new Set(run(none(leaderlessChecksBeforeStartWarning - 1)))).toEqual(new Set(['warn waiting-for-quorum']));
+    expect(run(none(2 * leaderlessChecksBeforeStartWarning)).at(-1)).toBe('error quorum-lost');
   });
 
   test('a removed node needs no leader', () => {
-    expect(run(none(2 * quorumLossChecksAtStart), false)).toEqual([]);
+    expect(run(none(2 * leaderlessChecksBeforeStartWarning), false)).toEqual([]);
   });
 });

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { expect, test } from 'vitest';
-import { logMonitorKeepAliveMs, logMonitorQueueCharactersMax, logMonitorStallMsMax } from './limits.ts';
+import { logMonitorKeepAliveMs, logMonitorQueueCharactersMax, logMonitorSlowClientTimeoutMs } from './limits.ts';
 import { createLogger } from './log.ts';
 import { LogMonitor } from './log-monitor.ts';
 
@@ -35,6 +35,6 @@ test('keeps an idle reader connected, and unsubscribes a stalled one', async () 
   monitor.check(performance.now() + logMonitorKeepAliveMs + 1);
   expect(await waiting).toBe('\n');
   expect(log.isEnabled('debug')).toBe(true);
-  monitor.check(performance.now() + logMonitorStallMsMax + 1);
+  monitor.check(performance.now() + logMonitorSlowClientTimeoutMs + 1);
   expect(log.isEnabled('debug')).toBe(false);
 });

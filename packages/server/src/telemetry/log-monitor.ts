@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { logMonitorKeepAliveMs, logMonitorQueueCharactersMax, logMonitorStallMsMax } from './limits.ts';
+import { logMonitorKeepAliveMs, logMonitorQueueCharactersMax, logMonitorSlowClientTimeoutMs } from './limits.ts';
 import type { LogFields, RootLogger } from './log.ts';
 import { formatLogLine, type LogFormat } from './log-format.ts';
 import type { LogLevel } from './log-levels.ts';
@@ -58,7 +58,7 @@ export class LogMonitor {
     this.#checkAccess();
     const silentMs = nowMs - this.#lastReadMs;
     if (this.#wake === undefined) {
-      if (silentMs > logMonitorStallMsMax) this.end('the client stopped reading');
+      if (silentMs > logMonitorSlowClientTimeoutMs) this.end('the client stopped reading');
     } else if (silentMs > logMonitorKeepAliveMs) {
       this.#queued += '\n';
       this.#wake();

@@ -1,4 +1,4 @@
-import { quorumLossChecks, quorumLossChecksAtStart, quorumReminderChecks } from './limits.ts';
+import { leaderlessChecksBeforeWarning, leaderlessChecksBeforeStartWarning, leaderlessChecksBetweenWarnings } from './limits.ts';
 import type { Logger } from './log.ts';
 
 /** The parts of a node's status that show whether it reaches a quorum. */
@@ -15,7 +15,7 @@ export interface QuorumStatus {
  * Logs leader changes and the loss of quorum. It measures an outage in calls to `check` instead of elapsed time, so
  * that a paused process does not report one before it has read its peers' messages.
  */
-export class QuorumLog {
+export class QuorumStatusLogger {
   readonly #log: Logger;
   #lastLeader: string | undefined;
   #checksWithoutLeader = 0;
@@ -27,17 +27,17 @@ export class QuorumLog {
   /** Logs any change of leader or quorum. Call every `quorumCheckIntervalMs`. */
   check({ leader, term, voters, isParticipating }: QuorumStatus): void {
     if (leader !== undefined) {
-      if (this.#checksWithoutLeader >= quorumLossChecks) this.#log.info('quorum-restored', { leader, term });
+      if (this.#checksWithoutLeader >= leaderlessChecksBeforeWarning) this.#log.info('quorum-restored', { leader, term });
       else if (leader !== this.#lastLeader) this.#log.info('leader-changed', { leader, term });
       this.#lastLeader = leader;
     }
     this.#checksWithoutLeader = leader === undefined && isParticipating ? this.#checksWithoutLeader + 1 : 0;
     const checks = this.#checksWithoutLeader;
     if (checks === 0) return;
-    if (checks < quorumLossChecks) return this.#log.debug('no-leader', { term });
-    if ((checks - quorumLossChecks) % quorumReminderChecks !== 0) return;
+    if (checks < leaderlessChecksBeforeWarning) return this.#log.debug('no-leader', { term });
+    if ((checks - leaderlessChecksBeforeWarning) % leaderlessChecksBetweenWarnings !== 0) return;
     const fields = { term, voters, voters_needed: Math.floor(voters / 2) + 1, last_leader: this.#lastLeader };
-    if (this.#lastLeader === undefined && checks < quorumLossChecksAtStart)
+    if (this.#lastLeader === undefined && checks < leaderlessChecksBeforeStartWarning)
       this.#log.warn('waiting-for-quorum', fields);
     else this.#log.error('quorum-lost', fields);
   }

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { crc32, createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
-import { decompressionAllowanceBytes, decompressionRatioMax } from './limits.ts';
-import { padToBlock, tarBlock, tarHeader } from '../tar.ts';
+import { decompressionOverheadBytesMax, decompressionRatioMax } from './limits.ts';
+import { padToBlock, tarBlockBytes, tarHeader } from '../tar.ts';
 
 // Wraps a snapshot file in the archive format that Vault clients expect: a gzipped tar with a non-empty
 // SHA256SUMS.sealed. The gzip blocks are uncompressed (RFC 1951, section 3.2.4), because ciphertext does not compress.
@@ -23,8 +23,8 @@ interface SizedStream {
 
 /** Wraps a snapshot file in a Vault-compatible archive, and returns the stream and its total size. */
 export function createSnapshotArchive(saved: SizedStream): SizedStream {
-  const sums = tarBlock + padToBlock(sumsLine(Buffer.alloc(32)).length);
-  const tar = tarBlock + padToBlock(saved.bytes) + 2 * sums + 2 * tarBlock;
+  const sums = tarBlockBytes + padToBlock(sumsLine(Buffer.alloc(32)).length);
+  const tar = tarBlockBytes + padToBlock(saved.bytes) + 2 * sums + 2 * tarBlockBytes;
   const bytes = gzipHead.length + tar + 5 * Math.ceil(tar / storedBytesMax) + 8;
   return { bytes, chunks: encodeStoredGzip(encodeTar(saved), tar) };
 }
@@ -47,7 +47,7 @@ async function* encodeTar({ bytes, chunks }: SizedStream): AsyncGenerator<Uint8A
     yield tarHeader(name, line.length);
     yield Buffer.concat([line, Buffer.alloc(padToBlock(line.length) - line.length)]);
   }
-  yield Buffer.alloc(2 * tarBlock);
+  yield Buffer.alloc(2 * tarBlockBytes);
 }
 
 /** Encodes data as gzip (RFC 1952) with uncompressed blocks. */
@@ -111,7 +111,7 @@ async function* decompress(data: AsyncIterable<Uint8Array>): AsyncGenerator<Buff
     let bytes = 0;
     for await (const piece of pieces) {
       bytes += piece.length;
-      if (bytes > decompressionRatioMax * gunzip.bytesWritten + decompressionAllowanceBytes)
+      if (bytes > decompressionRatioMax * gunzip.bytesWritten + decompressionOverheadBytesMax)
         throw new LockstepError('invalid-input', 'the archive expands too much to be a snapshot');
       yield piece;
     }
@@ -133,9 +133,9 @@ async function* extractSnapshotEntry(tar: AsyncIterable<Buffer>): AsyncGenerator
     rest = rest.length === 0 ? piece : Buffer.concat([rest, piece]);
     for (;;) {
       if (entry === undefined) {
-        if (rest.length < tarBlock) break;
-        const header = rest.subarray(0, tarBlock);
-        rest = rest.subarray(tarBlock);
+        if (rest.length < tarBlockBytes) break;
+        const header = rest.subarray(0, tarBlockBytes);
+        rest = rest.subarray(tarBlockBytes);
         if (header[0] === 0) continue;
         entry = parseTarHeader(header);
         isFound ||= entry.isFile;

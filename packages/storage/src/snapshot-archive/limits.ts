@@ -18,6 +18,6 @@ export const takeSnapshotTimeoutMs = 60_000;
  * Bytes that a decompressed archive may have beyond `decompressionRatioMax` times its compressed size. This allows for
  * the header and tar padding, which compress well.
  */
-export const decompressionAllowanceBytes: number = 2048 * KiB;
+export const decompressionOverheadBytesMax: number = 2048 * KiB;
 /** Maximum ratio of an archive's decompressed size to its compressed size. */
 export const decompressionRatioMax = 2;

@@ -2,16 +2,16 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { intermediateCertificatesMax, pathValidationCostMax, signatureVerificationCost } from '../limits.ts';
 import { isSignedBy } from '../parse-certificate.ts';
 import { getHostnamesFromCommonName, satisfiesNameConstraints } from './name-constraints.ts';
-import type { PathCertificate } from './path-certificate.ts';
+import type { PathValidationCertificate } from './path-certificate.ts';
 import { satisfiesCertificatePolicies } from './policies.ts';
 
 /** A certification path, from the leaf to the trust anchor. */
-export type Chain = readonly PathCertificate[];
+export type Chain = readonly PathValidationCertificate[];
 
 export interface ChainBuilderOptions {
-  readonly leaf: PathCertificate;
+  readonly leaf: PathValidationCertificate;
   /** Untrusted intermediate certificates, in any order. */
-  readonly intermediates: readonly PathCertificate[];
+  readonly intermediates: readonly PathValidationCertificate[];
   /** The extended key usage that every certificate must allow, as a DER object identifier. */
   readonly purpose: Buffer;
   /** Validation time, in milliseconds since the Unix epoch. */
@@ -29,9 +29,9 @@ const anyPurpose = '0604551d2500';
  * the total work of one builder.
  */
 export class ChainBuilder {
-  readonly #leaf: PathCertificate;
+  readonly #leaf: PathValidationCertificate;
   readonly #request: ChainBuilderOptions;
-  readonly #candidates: readonly PathCertificate[];
+  readonly #candidates: readonly PathValidationCertificate[];
   readonly #chainsByAnchor = new Map<string, readonly Chain[]>();
   #workLeft = pathValidationCostMax;
 
@@ -47,7 +47,7 @@ export class ChainBuilder {
    *
    * @throws {LockstepError} `invalid-input` if the work limit is exceeded.
    */
-  build(anchor: PathCertificate): readonly Chain[] {
+  build(anchor: PathValidationCertificate): readonly Chain[] {
     if (!this.#isUsable(anchor)) return [];
     if (anchor.fingerprint === this.#leaf.fingerprint) return [[this.#leaf]];
     if (!anchor.signsCertificates) return [];
@@ -56,13 +56,13 @@ export class ChainBuilder {
     return chains;
   }
 
-  #isUsable({ notBeforeMs, notAfterMs, purposes, hasUnknownCriticalExtension }: PathCertificate): boolean {
+  #isUsable({ notBeforeMs, notAfterMs, purposes, hasUnknownCriticalExtension }: PathValidationCertificate): boolean {
     const { nowMs, purpose } = this.#request;
     if (nowMs < notBeforeMs || nowMs > notAfterMs || hasUnknownCriticalExtension) return false;
     return purposes === undefined || purposes.has(purpose.toString('hex')) || purposes.has(anyPurpose);
   }
 
-  #extend(issuer: PathCertificate, above: Chain): readonly Chain[] {
+  #extend(issuer: PathValidationCertificate, above: Chain): readonly Chain[] {
     const path = [issuer, ...above];
     return this.#candidates.flatMap((next) => {
       if (!matchesIssuer(next, issuer)) return [];
@@ -77,7 +77,7 @@ export class ChainBuilder {
   }
 
   /** Checks a certificate's names against its issuers' name constraints (RFC 5280 §6.1.3 (b) and (c)). */
-  #hasPermittedNames(certificate: PathCertificate, issuers: Chain): boolean {
+  #hasPermittedNames(certificate: PathValidationCertificate, issuers: Chain): boolean {
     const isLeaf = certificate === this.#leaf;
     if (certificate.isSelfIssued && !isLeaf) return true;
     return issuers.every(({ nameConstraints }) => {
@@ -99,8 +99,8 @@ export class ChainBuilder {
 }
 
 function matchesIssuer(
-  { issuerName, authorityKeyId }: PathCertificate,
-  { subjectName, keyId }: PathCertificate,
+  { issuerName, authorityKeyId }: PathValidationCertificate,
+  { subjectName, keyId }: PathValidationCertificate,
 ): boolean {
   return (
     issuerName === subjectName && (authorityKeyId === undefined || keyId === undefined || authorityKeyId === keyId)
@@ -108,7 +108,7 @@ function matchesIssuer(
 }
 
 /** Reports whether two certificates have the same subject and key. Used to detect path loops (RFC 4158 §2.4.2). */
-function isSameCa(a: PathCertificate, b: PathCertificate): boolean {
+function isSameCa(a: PathValidationCertificate, b: PathValidationCertificate): boolean {
   return a.subjectName === b.subjectName && Buffer.compare(a.publicKey.spki, b.publicKey.spki) === 0;
 }
 

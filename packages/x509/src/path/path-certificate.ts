@@ -13,7 +13,7 @@ import {
 import type { PolicyExtensions } from './policies.ts';
 
 /** A certificate with the fields that path validation needs. Key identifiers and DER object identifiers are in hex. */
-export interface PathCertificate extends ParsedCertificate {
+export interface PathValidationCertificate extends ParsedCertificate {
   readonly fingerprint: string;
   /** Subject and issuer names, normalized by `canonicalizeDistinguishedName`. */
   readonly subjectName: string;
@@ -39,7 +39,7 @@ const [keyCertSign, crlSign] = [0x04, 0x02];
  *
  * @throws {LockstepError} `invalid-input`, naming `field`, if the certificate is malformed or its key is unsupported.
  */
-export function parsePathCertificate(der: Uint8Array, field: string): PathCertificate {
+export function parseCertificateForPathValidation(der: Uint8Array, field: string): PathValidationCertificate {
   const parsed = parseCertificate(der, field);
   requireConsistentHeader(parsed, field);
   const extensions = new Extensions(parsed, field);

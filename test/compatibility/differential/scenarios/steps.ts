@@ -53,7 +53,7 @@ export function writePolicy(name: string, rules: { readonly [path: string]: Fiel
 }
 
 /** Request that creates a token with the policy named `delegate` and stores it in the scenario variable `$delegate`. */
-export const createDelegateTokenRequest: ApiRequest = post(
+export const delegatePolicyTokenCreateRequest: ApiRequest = post(
   'auth/token/create',
   { policies: ['delegate'] },
   saveTokenAs('delegate'),

@@ -1,7 +1,7 @@
 import { tokenNamesForAccessChecks, policyResetRequests } from '../probes.ts';
 import { type ApiRequest, get, defineOperation, post, remove, type Scenario } from '../scenario.ts';
 import {
-  createDelegateTokenRequest,
+  delegatePolicyTokenCreateRequest,
   secondLoopbackAddress,
   samplePolicyLists,
   defineTokenRenewalOperation,
@@ -79,7 +79,7 @@ const createWithRole = (variable: string, policies: unknown): ApiRequest =>
 /** A non-root token creates tokens through a token role while that role is changed or deleted. */
 export const tokenRolesScenario: Scenario = {
   name: 'token-roles',
-  setup: [allowCreation, createDelegateTokenRequest, post(role, initialRole), createWithRole('token', ['admin'])],
+  setup: [allowCreation, delegatePolicyTokenCreateRequest, post(role, initialRole), createWithRole('token', ['admin'])],
   operations: [
     defineOperation('create', 6, [tokenNamesForAccessChecks, samplePolicyLists], createWithRole),
     defineOperation(

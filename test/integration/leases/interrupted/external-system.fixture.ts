@@ -12,13 +12,13 @@ export function getExternalSystemPlugin(): PluginFile {
 }
 
 /** Point at which a call can be paused: after the handshake, before it takes effect, or before its response. */
-export type PausePoint = 'connected' | 'received' | 'done';
+export type ExternalCallPausePoint = 'connected' | 'received' | 'done';
 
 interface HeldCall {
   readonly arrived: PromiseWithResolvers<void>;
   readonly released: PromiseWithResolvers<void>;
   readonly completed: PromiseWithResolvers<void>;
-  readonly gate: PausePoint;
+  readonly gate: ExternalCallPausePoint;
 }
 
 /**
@@ -51,7 +51,7 @@ export class FakeExternalSystem {
   }
 
   /** Pauses calls with the given process ID, operation and role. `gate` selects the point at which they pause. */
-  hold(call: { readonly pid: number; readonly operation: string; readonly role: string }, gate: PausePoint): void {
+  hold(call: { readonly pid: number; readonly operation: string; readonly role: string }, gate: ExternalCallPausePoint): void {
     this.#held.set(`${call.pid} ${call.operation} ${call.role}`, {
       arrived: Promise.withResolvers(),
       released: Promise.withResolvers(),
@@ -79,7 +79,7 @@ export class FakeExternalSystem {
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const [, action, operation = '', username = '', pid] = (request.url ?? '').split('/');
     const held = this.#held.get(`${pid} ${operation} ${parseRole(username)}`);
-    const pass = async (gate: PausePoint): Promise<void> => {
+    const pass = async (gate: ExternalCallPausePoint): Promise<void> => {
       if (held?.gate !== gate) return;
       held.arrived.resolve();
       await held.released.promise;

@@ -7,7 +7,7 @@ import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { revalidateCredentialsAfterMs } from '@lockstep/server/limits';
-import { type PausePoint, getExternalSystemPlugin, FakeExternalSystem } from './external-system.fixture.ts';
+import { type ExternalCallPausePoint, getExternalSystemPlugin, FakeExternalSystem } from './external-system.fixture.ts';
 
 // Kills or pauses a node while it handles database credential requests, with one request held at each processing stage.
 // No client may receive an invalid credential, and no database account may be orphaned.
@@ -16,7 +16,7 @@ import { type PausePoint, getExternalSystemPlugin, FakeExternalSystem } from './
  * Stages at which the test holds a request. A request's role selects its stage. Role names must differ within their
  * first 8 characters, because usernames keep only those.
  */
-const steps: readonly (readonly [role: string, where: string, gate: PausePoint | undefined])[] = [
+const steps: readonly (readonly [role: string, where: string, gate: ExternalCallPausePoint | undefined])[] = [
   ['begun', 'before its lease is recorded', undefined],
   ['dialed', 'after its lease is recorded, before the external call', 'connected'],
   ['received', 'during the external call, before it takes effect', 'received'],

@@ -4,7 +4,7 @@ import { isObject } from '../../api.ts';
 import { createLocalError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
 import { pickChangedFields, withLegacyFieldNames } from '../compare.ts';
-import { getCanonicalFieldName, getOmittedDefaults, getZeroValue } from '../defaults.ts';
+import { getCanonicalFieldName, getDefaultsForOmittedFields, getZeroValue } from '../defaults.ts';
 import { resolveGeneratedValues } from '../values.ts';
 import { readRouteSchema, type RouteSchema } from '../writable-paths.ts';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
@@ -28,7 +28,7 @@ export const genericResourceHandler: ResourceHandler = {
   addDefaults: async (api, declared, current) => {
     const schema = declared.kind === 'policy' ? undefined : await readRouteSchema(api, declared.path);
     if (schema === undefined) return declared.data;
-    return { ...declared.data, ...pickChangedFields(current, getOmittedDefaults(schema, declared, current)) };
+    return { ...declared.data, ...pickChangedFields(current, getDefaultsForOmittedFields(schema, declared, current)) };
   },
   // Skip fields that the server does not return, such as passwords. Do not skip null fields: null stands for an empty
   // list or map.

@@ -8,7 +8,7 @@ import { type CallerLogin, removesCallerAlias } from './caller-login.ts';
 import { isSameResource, parseNames, type PlannedStateReader } from './planned-state.ts';
 
 /** The client that applies a plan. */
-export interface ApplyingCaller {
+export interface CallerApplyingPlan {
   /** Response of `auth/token/lookup-self`. */
   readonly token: JsonObject;
   /** API path of the token's entity, if it has one. */
@@ -22,7 +22,7 @@ export interface ApplyingCaller {
  * login.
  */
 export async function predictAclAfterApply(
-  caller: ApplyingCaller,
+  caller: CallerApplyingPlan,
   applied: readonly PlanStep[],
   subject: 'token' | 'next login',
 ): Promise<Acl> {
@@ -52,7 +52,7 @@ export async function predictAclAfterApply(
  * groups by ID.
  */
 async function predictIdentity(
-  { entityPath, token, logins, read }: ApplyingCaller,
+  { entityPath, token, logins, read }: CallerApplyingPlan,
   applied: readonly PlanStep[],
   named: readonly PlanStep[] = applied,
 ): Promise<readonly JsonObject[]> {
@@ -84,7 +84,7 @@ function includesName(list: JsonObject[string], name: JsonObject[string]): boole
 }
 
 async function predictLoginPolicies(
-  { token, logins, read }: ApplyingCaller,
+  { token, logins, read }: CallerApplyingPlan,
   applied: readonly PlanStep[],
 ): Promise<readonly string[]> {
   const held = parseNames(token['policies']);

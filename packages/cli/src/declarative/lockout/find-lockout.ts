@@ -3,7 +3,7 @@ import type { Acl } from '@lockstep/policy/acl';
 import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import type { PlanStep } from '../plan.ts';
-import { type ApplyingCaller, predictAclAfterApply } from './caller-acl.ts';
+import { type CallerApplyingPlan, predictAclAfterApply } from './caller-acl.ts';
 import { findLoginLockoutReason, listCallerLoginMethods } from './caller-login.ts';
 import { createPlannedStateReader, parseNames } from './planned-state.ts';
 
@@ -15,7 +15,7 @@ const accessControlPath = /^(auth|identity|sys\/(auth|policy|policies\/acl))\//;
  *
  * @returns A description of the lost access, or of the reason why the check failed. Undefined if the plan is safe.
  */
-export async function findLockout(api: ApiClient, plan: readonly PlanStep[]): Promise<string | undefined> {
+export async function findCallerAccessLoss(api: ApiClient, plan: readonly PlanStep[]): Promise<string | undefined> {
   const steps = plan.filter(({ path }) => accessControlPath.test(path));
   if (steps.length === 0) return undefined;
   try {
@@ -36,7 +36,7 @@ export async function findLockout(api: ApiClient, plan: readonly PlanStep[]): Pr
  * permission to read entities by id.
  */
 async function findEntityPath(
-  { token: { entity_id: id }, read }: Pick<ApplyingCaller, 'token' | 'read'>,
+  { token: { entity_id: id }, read }: Pick<CallerApplyingPlan, 'token' | 'read'>,
   steps: readonly PlanStep[],
 ): Promise<string | undefined> {
   if (typeof id !== 'string' || id === '') return undefined;
@@ -47,7 +47,7 @@ async function findEntityPath(
 
 const verbs = { create: 'creating', change: 'changing', delete: 'deleting' } as const;
 
-async function findLostAccess(caller: ApplyingCaller, steps: readonly PlanStep[]): Promise<string | undefined> {
+async function findLostAccess(caller: CallerApplyingPlan, steps: readonly PlanStep[]): Promise<string | undefined> {
   const current = await predictAclAfterApply(caller, [], 'token');
   const needed = steps.flatMap(({ path }) => listCapabilities(current, path).map((name) => ({ path, name })));
   const findLoss = (acl: Acl): string | undefined => {

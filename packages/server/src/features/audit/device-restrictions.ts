@@ -1,6 +1,6 @@
 import { constants, open } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
-import type { SinkTarget } from '@lockstep/audit/sink-kind';
+import type { AuditDeviceDestination } from '@lockstep/audit/sink-kind';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { AuditApiRestrictions } from './audit-config.ts';
 import type { PreparedAuditDevice } from './prepare-device.ts';
@@ -23,7 +23,7 @@ export async function requireAllowedAuditDevice(
   await requireAllowedTarget(device.sink.target, restrictions);
 }
 
-async function requireAllowedTarget(target: SinkTarget, { directory, addresses }: AuditApiRestrictions): Promise<void> {
+async function requireAllowedTarget(target: AuditDeviceDestination, { directory, addresses }: AuditApiRestrictions): Promise<void> {
   switch (target.kind) {
     case 'local':
       return;

@@ -8,7 +8,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
 import { auditDeviceOpenTimeoutMs, auditDeviceOpenRetryMs } from '../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
-import { SinkFailureLog } from './sink-failure-log.ts';
+import { AuditDeviceFailureLogger } from './sink-failure-log.ts';
 import type { AuditApiRestrictions, AuditDeviceConfig } from './audit-config.ts';
 import { requireAllowedAuditDevice } from './device-restrictions.ts';
 import { prepareAuditDevice } from './prepare-device.ts';
@@ -198,11 +198,11 @@ export class NodeAuditDevices {
 class DeviceOpener {
   deletedFileCount = 0;
   readonly #options: Pick<NodeAuditDevicesOptions, 'log' | 'wallMs'>;
-  readonly #failures: SinkFailureLog;
+  readonly #failures: AuditDeviceFailureLogger;
 
   constructor(options: Pick<NodeAuditDevicesOptions, 'log' | 'wallMs'>) {
     this.#options = options;
-    this.#failures = new SinkFailureLog(options.log, () => performance.now());
+    this.#failures = new AuditDeviceFailureLogger(options.log, () => performance.now());
   }
 
   async open(config: AuditDeviceConfig): Promise<AuditDevice> {

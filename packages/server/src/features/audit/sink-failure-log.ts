@@ -2,7 +2,7 @@ import { auditFailureLogIntervalMs } from '../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 
 /** Logs audit device failures: the first one immediately, and later ones as a periodic count. */
-export class SinkFailureLog {
+export class AuditDeviceFailureLogger {
   readonly #log: Logger;
   readonly #nowMs: () => number;
   readonly #lastLogged = new Map<string, { readonly atMs: number; failuresSince: number }>();

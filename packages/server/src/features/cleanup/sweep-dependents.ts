@@ -13,7 +13,7 @@ import type { Host } from '../../request/host.ts';
 
 import type { FactRecord } from '../../apply/transaction.ts';
 
-export interface SweepBatch {
+export interface CleanupBatch {
   readonly facts: readonly FactRecord[];
   readonly keys: number;
 }
@@ -24,7 +24,7 @@ export interface SweepBatch {
  *
  * @param cursors - Lease scan position by mount id. Updated in place.
  */
-export async function sweepMountsBeingDisabled(host: Host, cursors: Map<string, string>): Promise<SweepBatch> {
+export async function sweepMountsBeingDisabled(host: Host, cursors: Map<string, string>): Promise<CleanupBatch> {
   const closing = readMountTable(host.state(host.mounts.system)).all.filter((mount) => mount.isClosing);
   const facts: FactRecord[] = [];
   let keys = 0;
@@ -45,7 +45,7 @@ export async function sweepMountBeingDisabled(
   host: Host,
   closing: Pick<MountRecord, 'id' | 'path'>,
   after: string,
-): Promise<SweepBatch & { readonly next: string }> {
+): Promise<CleanupBatch & { readonly next: string }> {
   const prefix = tokensByAuthMountPrefix(closing.id);
   const logins = await host.state(host.mounts.token).keys({ prefix, limit: keysPerExpirySweepMax });
   const leases = host.state(host.mounts.lease);
@@ -88,7 +88,7 @@ function hasExternalEffects(mount: MountEntry): boolean {
  * Builds the facts that permanently remove unmounted engines. An engine is removed once its grace period has passed and
  * it has no leases.
  */
-export async function sweepDetachedMounts(host: Host, now: number): Promise<SweepBatch> {
+export async function buildUnmountedEnginePurgeFacts(host: Host, now: number): Promise<CleanupBatch> {
   const system = host.state(host.mounts.system);
   const keys = await system.keys({ prefix: detachedMountPrefix, limit: keysPerExpirySweepMax });
   const expired = keys

@@ -7,9 +7,9 @@ import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-lea
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { keysPerExpirySweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { buildLeaseRevocationFacts, type SweepBatch } from './sweep-dependents.ts';
+import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
 
-type Step = SweepBatch & { readonly next: string };
+type Step = CleanupBatch & { readonly next: string };
 
 /**
  * Builds the next batch of cleanup facts for a mount that moved to a new path. The facts revoke the tokens and leases

@@ -1,15 +1,15 @@
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { childTokensPrefix, pendingCleanupPrefix } from '@lockstep/auth/token/keys';
+import { childTokensPrefix, tokenCleanupStoragePrefix } from '@lockstep/auth/token/keys';
 import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { cubbyholePrefix } from '@lockstep/engine-system/cubbyhole/keys';
 import { listTokenLeaseIds } from '@lockstep/engine-system/leases/read-leases';
 import type { FactRecord } from '../../apply/transaction.ts';
-import { keysPerExpirySweepMax, dependentsPerProbeMax, revokedTokensPerCleanupMax } from '../../limits.ts';
+import { keysPerExpirySweepMax, tokenDependentsFirstReadMax, revokedTokensPerCleanupMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { buildLeaseRevocationFacts, type SweepBatch } from './sweep-dependents.ts';
+import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
 
 /** A position in the index of tokens that await cleanup. */
-export interface DependentsCursor {
+export interface TokenCleanupCursor {
   /** Index key of the token at which the scan resumes. */
   readonly key: string;
   /** Version of that key. A custom token id can be reused, and `afterLeaseId` applies to one use only. */
@@ -37,11 +37,11 @@ interface Dependents {
  */
 export async function sweepTokenDependents(
   host: Host,
-  cursor: DependentsCursor | undefined,
-): Promise<SweepBatch & { readonly next: DependentsCursor | undefined }> {
+  cursor: TokenCleanupCursor | undefined,
+): Promise<CleanupBatch & { readonly next: TokenCleanupCursor | undefined }> {
   const state = host.state(host.mounts.token);
-  const from = cursor?.key ?? pendingCleanupPrefix;
-  const keys = await state.keys({ prefix: pendingCleanupPrefix, from, limit: revokedTokensPerCleanupMax });
+  const from = cursor?.key ?? tokenCleanupStoragePrefix;
+  const keys = await state.keys({ prefix: tokenCleanupStoragePrefix, from, limit: revokedTokensPerCleanupMax });
   const positions = keys.map((key) => {
     const version = state.version(key);
     return key === cursor?.key && version === cursor.version ? cursor : { key, version, afterLeaseId: '' };
@@ -50,7 +50,7 @@ export async function sweepTokenDependents(
   const probes = await Promise.all(
     positions.map(async (position) => ({
       position,
-      probe: await listDependents(host, position, dependentsPerProbeMax),
+      probe: await listDependents(host, position, tokenDependentsFirstReadMax),
     })),
   );
   const batch: Dependents[] = [];
@@ -70,9 +70,9 @@ export async function sweepTokenDependents(
 }
 
 /** Lists up to `limit` dependents of each kind. */
-async function listDependents(host: Host, { key, afterLeaseId }: DependentsCursor, limit: number): Promise<Dependents> {
+async function listDependents(host: Host, { key, afterLeaseId }: TokenCleanupCursor, limit: number): Promise<Dependents> {
   const state = host.state(host.mounts.token);
-  const tokenId = key.slice(pendingCleanupPrefix.length);
+  const tokenId = key.slice(tokenCleanupStoragePrefix.length);
   const keepsChildren = (state.get(key)?.length ?? 0) > 0;
   const childPrefix = childTokensPrefix(tokenId);
   const childKeys = keepsChildren ? [] : await state.keys({ prefix: childPrefix, limit });
@@ -91,7 +91,7 @@ function countDependents({ childIds, leaseIds, cubbyholeKeys }: Dependents): num
   return childIds.length + leaseIds.length + cubbyholeKeys.length;
 }
 
-function buildBatch(host: Host, batch: readonly Dependents[]): SweepBatch {
+function buildBatch(host: Host, batch: readonly Dependents[]): CleanupBatch {
   const { factVersion, mounts } = host;
   const finished = batch.filter(({ isComplete }) => isComplete).map(({ tokenId }) => tokenId);
   const tokens = [

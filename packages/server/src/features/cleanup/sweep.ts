@@ -7,8 +7,8 @@ import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
 import { mountsPurgedPerCleanupMax, keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { sweepRemountedLeases } from './sweep-moved.ts';
-import { sweepMountsBeingDisabled, sweepDetachedMounts } from './sweep-dependents.ts';
-import { type DependentsCursor, sweepTokenDependents } from './sweep-token-dependents.ts';
+import { sweepMountsBeingDisabled, buildUnmountedEnginePurgeFacts } from './sweep-dependents.ts';
+import { type TokenCleanupCursor, sweepTokenDependents } from './sweep-token-dependents.ts';
 import { buildVersionHistoryFacts } from '../../apply/leader-version.ts';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../../apply/transaction.ts';
 
@@ -30,7 +30,7 @@ export interface SweepCursor {
   /** Position in the scan of all tokens. */
   allTokens: string;
   /** Position in the scan of expired and revoked tokens that have dependents. */
-  dependents: DependentsCursor | undefined;
+  dependents: TokenCleanupCursor | undefined;
   /** Maps the id of each mount that is being disabled to the position reached in scanning its leases. */
   closing: Map<string, string>;
   /** Position in the scan of a moved mount's old tokens and leases. */
@@ -75,7 +75,7 @@ export async function sweepExpiredRecords(
     { ...dependents, expects: [], passed: () => (cursor.dependents = dependents.next) },
     { ...closing, expects: [], passed: () => undefined },
     { ...moved, expects: [], passed: () => (cursor.moved = moved.next) },
-    { ...(await sweepDetachedMounts(host, now)), expects: [], passed: () => undefined },
+    { ...(await buildUnmountedEnginePurgeFacts(host, now)), expects: [], passed: () => undefined },
     { ...(await sweepDisabledMount(host)), passed: () => undefined },
     {
       facts: buildVersionHistoryFacts(host.state(host.mounts.system), host.factVersion),

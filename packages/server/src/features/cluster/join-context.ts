@@ -8,7 +8,7 @@ import { certificateRenewalIntervalMs } from './limits.ts';
 /**
  * TLS server name (SNI) that a joining node sends to get a certificate signed by the cluster CA from the HTTP listener.
  */
-export const joinServerName = 'lockstep-join';
+export const joinTlsServerName = 'lockstep-join';
 
 export interface JoinTlsContextOptions {
   /** Returns the cluster CA, or undefined before the first invitation or while this node is sealed. */
@@ -46,7 +46,7 @@ export class JoinTlsContext {
   async #create(authority: ClusterCa): Promise<SecureContext> {
     const { name, random, wallMs } = this.#options;
     const key = await generateNodeKey(random);
-    const request = { publicKey: key.publicKey, name, hosts: [joinServerName], nowMs: wallMs(), random };
+    const request = { publicKey: key.publicKey, name, hosts: [joinTlsServerName], nowMs: wallMs(), random };
     const chain = [issueNodeCertificate(authority, request), authority.certificate];
     // The listener sets the TLS version, not this context. The joining node requires 1.3.
     return createSecureContext({

@@ -5,7 +5,7 @@ import { getPresentedKeyPin } from '@lockstep/core/peers/peer-pin';
 import { sendRequest } from '@lockstep/net/http-client';
 import { isIssuedBy, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { parseHost } from './hosts.ts';
-import { joinServerName } from './join-context.ts';
+import { joinTlsServerName } from './join-context.ts';
 import { joinResponseBytesMax, joinRequestTimeoutMs } from './limits.ts';
 
 export interface JoinHttpResponse {
@@ -68,7 +68,7 @@ async function connectPinned({
     const socket = connect({
       host: parseHost(url.host),
       port: url.port === '' ? 443 : Number(url.port),
-      servername: joinServerName,
+      servername: joinTlsServerName,
       ALPNProtocols: ['http/1.1'],
       minVersion: 'TLSv1.3',
       // The certificate is verified below, against the pinned CA only.

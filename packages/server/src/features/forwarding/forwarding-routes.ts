@@ -30,7 +30,7 @@ import { trimmedField } from '@lockstep/contract/canonical';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { Host } from '../../request/host.ts';
 import { fetchFromSourceVault } from './fetch-old-vault.ts';
-import { migrationJournalRoutes, requireNoWritesAfterCursor } from './journal.ts';
+import { migrationJournalRoutes, requireNoForwardedWritesSince } from './journal.ts';
 import {
   forwardedMountsMax,
   defaultForwardingTimeoutSeconds,
@@ -177,7 +177,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
       handle: ({ state }, fields) => {
         const mount = parseMountPath(fields.path);
         if (fields.held_until !== undefined) requireHeld(state, mount, fields.held_until);
-        if (fields.cursor !== undefined) requireNoWritesAfterCursor(state, mount, fields.cursor);
+        if (fields.cursor !== undefined) requireNoForwardedWritesSince(state, mount, fields.cursor);
         return {
           facts: [{ type: 'mountMoved', path: mount }],
           expects: [

@@ -89,7 +89,7 @@ export function migrationJournalRoutes(): readonly Route<ForwardingFact>[] {
   ];
 }
 
-export function requireNoWritesAfterCursor(state: ReadableState, mount: string, cursor: string): void {
+export function requireNoForwardedWritesSince(state: ReadableState, mount: string, cursor: string): void {
   if (readAfter(state, mount, cursor).paths.length > 0)
     throw new LockstepError('failed-precondition', `${mount} was written after this cursor`);
 }

@@ -13,7 +13,7 @@ import {
   jobRetryMsMax,
   concurrentExternalJobsMax,
   jobsPerExternalSystemMax,
-  sharedScheduledJobSlotsMax,
+  externalJobFairnessThreshold,
 } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
@@ -74,7 +74,7 @@ export class ScheduledJobWorker {
         { runningMax, sharedMax, runningPerGroupMax, waitingPerGroupMax: scheduledJobsPerScanMax },
         onDrained,
       );
-    this.#externalQueue = createQueue(concurrentExternalJobsMax, sharedScheduledJobSlotsMax, jobsPerExternalSystemMax);
+    this.#externalQueue = createQueue(concurrentExternalJobsMax, externalJobFairnessThreshold, jobsPerExternalSystemMax);
     this.#internalQueue = createQueue(concurrentInternalJobsMax, concurrentInternalJobsMax, concurrentInternalJobsMax);
     this.#untrustedQueue = createQueue(
       concurrentExternalJobsMax,

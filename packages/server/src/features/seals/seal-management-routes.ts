@@ -5,7 +5,7 @@ import { integerField, parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
 import { generateSymmetricKey } from '@lockstep/seal/keyring';
-import { openRootKey } from '@lockstep/seal/open-root-key';
+import { unwrapRootKeyWithAutoSeals } from '@lockstep/seal/open-root-key';
 import { wrapRootKey, splitRootKey } from '@lockstep/seal/root-key';
 import { type SealConfiguration, shamirSealType, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
@@ -130,7 +130,7 @@ async function remove(node: SealContext, name: string): Promise<Reply> {
   if (configuration === undefined) throw new LockstepError('sealed', 'Vault is sealed');
   const left = { ...configuration, seals: without(configuration) };
   const keepsShares = findShamirSeal(left) !== undefined;
-  if (!keepsShares) (await openRootKey(left, sealController.autoSeals, AbortSignal.timeout(requestDeadlineMs))).wipe();
+  if (!keepsShares) (await unwrapRootKeyWithAutoSeals(left, sealController.autoSeals, AbortSignal.timeout(requestDeadlineMs))).wipe();
   if (keepsShares)
     await changeSealConfiguration(node, () =>
       sealController.barrier.prepareSealChange(async (_, current) => without(current)),

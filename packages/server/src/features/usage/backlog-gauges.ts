@@ -1,9 +1,9 @@
-import { expiryIndexPrefix, parseExpiryFromIndexKey, pendingCleanupPrefix } from '@lockstep/auth/token/keys';
+import { expiryIndexPrefix, parseExpiryFromIndexKey, tokenCleanupStoragePrefix } from '@lockstep/auth/token/keys';
 import type { ReadableState } from '@lockstep/contract/state';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { parseScheduleKey, schedulePrefix } from '@lockstep/storage/schedule-index';
 import { Gauge, type Registry } from 'prom-client';
-import { backlogCountedMax } from '../../limits.ts';
+import { backlogGaugeValueMax } from '../../limits.ts';
 import type { MountGaugesSource } from './mount-gauges.ts';
 
 /** An index of background work. */
@@ -23,7 +23,7 @@ const keysPerRead = 1_000;
  */
 export function registerBacklogGauges(registry: Registry, source: MountGaugesSource, isReporting: () => boolean): void {
   const rows = [
-    ['lockstep_expiry_backlog', `Overdue items of background work, up to ${backlogCountedMax}`, countOverdue],
+    ['lockstep_expiry_backlog', `Overdue items of background work, up to ${backlogGaugeValueMax}`, countOverdue],
     ['lockstep_expiry_backlog_age_seconds', 'Time since the oldest of these items was due', readAgeSeconds],
   ] as const;
   for (const [name, help, read] of rows) {
@@ -48,19 +48,19 @@ function listWorkIndexes(host: MountGaugesSource['host']): readonly WorkIndex[] 
   return [
     { kind: 'jobs', state: jobs, prefix: schedulePrefix, parseDueMs: (key) => parseScheduleKey(key).atMs },
     { kind: 'tokens', state: tokens, prefix: expiryIndexPrefix, parseDueMs: parseExpiryFromIndexKey },
-    { kind: 'token_dependents', state: tokens, prefix: pendingCleanupPrefix },
+    { kind: 'token_dependents', state: tokens, prefix: tokenCleanupStoragePrefix },
   ];
 }
 
 async function countOverdue({ state, prefix, parseDueMs }: WorkIndex, nowMs: number): Promise<number> {
   let from = prefix;
-  for (let count = 0; count < backlogCountedMax; count += keysPerRead) {
+  for (let count = 0; count < backlogGaugeValueMax; count += keysPerRead) {
     const keys = await state.keys({ prefix, from, limit: keysPerRead });
     const overdue = keys.findLastIndex((key) => parseDueMs === undefined || parseDueMs(key) <= nowMs) + 1;
     if (overdue < keysPerRead) return count + overdue;
     from = `${keys.at(-1)}\0`;
   }
-  return backlogCountedMax;
+  return backlogGaugeValueMax;
 }
 
 async function readAgeSeconds({ state, prefix, parseDueMs }: WorkIndex, nowMs: number): Promise<number | undefined> {

@@ -5,7 +5,7 @@ import type { ApiRequest, RejectedRequest, RequestFields } from '../../request/a
 import { parseJsonObject } from '../json-body.ts';
 import { clientTimeoutMsMax, headerValueBytesMax, idempotencyKeyBytesMax } from '../limits.ts';
 import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
-import { normalizeForField } from './path-template.ts';
+import { normalizePathWithFieldError } from './path-template.ts';
 
 /** A decoded protobuf message. Fields that were not sent are absent. */
 export type GrpcMessage = { readonly [field: string]: unknown };
@@ -45,7 +45,7 @@ export function parseGenericCall(message: GrpcMessage): RouteRequest {
   if (typeof path !== 'string' || path === '') throw fieldError('path', 'is required');
   return {
     operation,
-    path: normalizeForField('path', path),
+    path: normalizePathWithFieldError('path', path),
     ...parseJsonField('data_json', message['data_json'] ?? Buffer.alloc(0)),
   };
 }
@@ -60,12 +60,12 @@ export interface GrpcCall {
 }
 
 /** Determines the client of a call, which may be behind a trusted proxy. */
-export type CallOriginResolver = (call: Pick<GrpcCall, 'metadata' | 'getPeer'>) => RequestOrigin;
+export type GrpcClientOriginResolver = (call: Pick<GrpcCall, 'metadata' | 'getPeer'>) => RequestOrigin;
 
 /** Extracts the request properties that come from a call's metadata and connection. */
 export function parseCallContext(
   call: GrpcCall,
-  listener: { readonly nowMs: () => number; readonly resolveOrigin: CallOriginResolver },
+  listener: { readonly nowMs: () => number; readonly resolveOrigin: GrpcClientOriginResolver },
 ): Omit<ApiRequest, 'operation' | 'path' | 'data' | 'requestId' | 'signal'> {
   const { metadata } = call;
   const { address, forwardedChain, error } = listener.resolveOrigin(call);
@@ -97,7 +97,7 @@ export function parseCallContext(
 export function describeRejectedCall(
   call: GrpcCall,
   target: RouteRequest | undefined,
-  resolveOrigin: CallOriginResolver,
+  resolveOrigin: GrpcClientOriginResolver,
 ): Omit<RejectedRequest, 'requestId' | 'refusal'> {
   return {
     operation: target?.operation,

@@ -34,7 +34,7 @@ import { serveGrpcEventStream } from './grpc-events.ts';
 import { type GrpcAcceptor, startGrpcAcceptor } from './grpc-acceptor.ts';
 import { toGenericCallResponse, createTypedResponseMapper } from './grpc-reply.ts';
 import {
-  type CallOriginResolver,
+  type GrpcClientOriginResolver,
   parseCallContext,
   parseGenericCall,
   type GrpcMessage,
@@ -153,7 +153,7 @@ interface ListenerContext {
   readonly closing: AbortSignal;
   readonly handle: RequestHandler;
   readonly onRefused: RejectionHandler;
-  readonly resolveOrigin: CallOriginResolver;
+  readonly resolveOrigin: GrpcClientOriginResolver;
   readonly newRequestId: () => string;
   readonly nowMs: () => number;
   readonly onFault: (error: unknown, requestId: string) => void;

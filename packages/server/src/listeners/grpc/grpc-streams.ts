@@ -6,7 +6,7 @@ import { toErrorReply } from '../../request/response-format.ts';
 import { toGrpcError } from './grpc-error.ts';
 import {
   type GrpcCall,
-  type CallOriginResolver,
+  type GrpcClientOriginResolver,
   parseCallContext,
   type GrpcMessage,
   describeRejectedCall,
@@ -19,7 +19,7 @@ import { grpcStreamChunkBytes } from '../limits.ts';
 export interface GrpcStreamContext {
   readonly handle: RequestHandler;
   readonly onRefused: RejectionHandler;
-  readonly resolveOrigin: CallOriginResolver;
+  readonly resolveOrigin: GrpcClientOriginResolver;
   readonly newRequestId: () => string;
   readonly nowMs: () => number;
   readonly onFault: (error: unknown, requestId: string) => void;

@@ -7,7 +7,7 @@ import {
 } from '@grpc/grpc-js';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { healthWatchesMax, healthWatchIntervalMs } from '../limits.ts';
-import type { CallOriginResolver, GrpcMessage } from './grpc-request.ts';
+import type { GrpcClientOriginResolver, GrpcMessage } from './grpc-request.ts';
 
 type Status = 'SERVING' | 'NOT_SERVING' | 'SERVICE_UNKNOWN';
 type Watch = ServerWritableStream<GrpcMessage, GrpcMessage>;
@@ -19,12 +19,12 @@ type Watch = ServerWritableStream<GrpcMessage, GrpcMessage>;
 export class HealthService {
   readonly #isServing: () => boolean;
   readonly #services: ReadonlySet<string>;
-  readonly #resolveOrigin: CallOriginResolver;
+  readonly #resolveOrigin: GrpcClientOriginResolver;
   readonly #networks = new WeakMap<Watch, string>();
   readonly #watches = new Map<Watch, Status>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(isServing: () => boolean, services: readonly string[], resolveOrigin: CallOriginResolver) {
+  constructor(isServing: () => boolean, services: readonly string[], resolveOrigin: GrpcClientOriginResolver) {
     this.#resolveOrigin = resolveOrigin;
     this.#isServing = isServing;
     this.#services = new Set(['', ...services]);

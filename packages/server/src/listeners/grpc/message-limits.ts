@@ -10,11 +10,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { requestOverheadBytes, requestTimeoutMs, unauthenticatedBodyBytesMax } from '../limits.ts';
 import { toErrorReply } from '../../request/response-format.ts';
-import { ChunkCounter } from '../chunk-counter.ts';
+import { RequestBodyChunkCounter } from '../chunk-counter.ts';
 import type { MemoryReservation, ConnectionTracker } from '../connection-tracker.ts';
 import { toGrpcError } from './grpc-error.ts';
 import { tryParseToken } from './grpc-request.ts';
-import { MessagePrefixScanner } from './message-prefixes.ts';
+import { GrpcLengthPrefixScanner } from './message-prefixes.ts';
 import { getPeerAuthContext } from './peer-certificate.ts';
 
 /**
@@ -56,8 +56,8 @@ class IncomingMessage {
    */
   readonly #isClientStream: boolean;
   readonly #timeout: NodeJS.Timeout;
-  readonly #chunkCounter = new ChunkCounter();
-  readonly #prefixes = new MessagePrefixScanner();
+  readonly #chunkCounter = new RequestBodyChunkCounter();
+  readonly #prefixes = new GrpcLengthPrefixScanner();
   #isAuthenticated: boolean;
   #isRejected = false;
   #bytes = 0;

@@ -2,7 +2,7 @@
 const prefixBytes = 5;
 
 /** Follows the length-prefixed messages of a request body across chunks, as defined in "gRPC over HTTP2". */
-export class MessagePrefixScanner {
+export class GrpcLengthPrefixScanner {
   #prefixBytesRead = 0;
   #length = 0;
   #remainingBytes = 0;

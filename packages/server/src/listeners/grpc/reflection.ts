@@ -16,14 +16,14 @@ import {
   reflectionStreamsMax,
   reflectionStreamsPerNetworkMax,
 } from '../limits.ts';
-import type { CallOriginResolver } from './grpc-request.ts';
+import type { GrpcClientOriginResolver } from './grpc-request.ts';
 import { readDescriptorSet } from './protos.ts';
 
 type Call = ServerDuplexStream<object, object>;
 type Handler = handleBidiStreamingCall<object, object>;
 
 interface ReflectionContext {
-  readonly resolveOrigin: CallOriginResolver;
+  readonly resolveOrigin: GrpcClientOriginResolver;
   readonly nowMs: () => number;
 }
 

@@ -9,7 +9,7 @@ import {
   eventBufferBytesMax,
   subscriberPingIntervalMs,
   slowSubscriberTimeoutMs,
-  inboundBytesBetweenPingsMax,
+  subscriberBytesPerPingIntervalMax,
   subscriberMessageBytesMax,
 } from '../limits.ts';
 import { hasBody } from './http-body.ts';
@@ -122,7 +122,7 @@ export class EventWebSocketServer {
     let receivedBytes = 0;
     request.socket.on('data', (data: Buffer) => {
       receivedBytes += data.length;
-      if (receivedBytes > inboundBytesBetweenPingsMax) webSocket.terminate();
+      if (receivedBytes > subscriberBytesPerPingIntervalMax) webSocket.terminate();
     });
     const timer = setInterval(() => {
       if (!isAlive) return webSocket.terminate();

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyDrainBytesMax } from '../limits.ts';
-import { ChunkCounter } from '../chunk-counter.ts';
+import { RequestBodyChunkCounter } from '../chunk-counter.ts';
 import type { MemoryReservation } from '../connection-tracker.ts';
 
 const emptyBuffer = Buffer.alloc(0);
@@ -28,7 +28,7 @@ export function readBody(request: IncomingMessage, response: ServerResponse, lim
   if (expectsContinue(request)) response.writeContinue();
   return new Promise((resolve, reject) => {
     const body = new BodyBuffer(declared ?? bytesMax, reservation);
-    const chunkCounter = new ChunkCounter();
+    const chunkCounter = new RequestBodyChunkCounter();
     const onData = (chunk: Buffer): void => {
       try {
         if (chunkCounter.exceedsLimit(chunk)) {
@@ -115,7 +115,7 @@ export function hasBody({ headers }: IncomingMessage): boolean {
 /** Discards the rest of the body. Closing immediately would reset the connection before the client reads the error. */
 export function drainBody(request: IncomingMessage): void {
   let left = bodyDrainBytesMax;
-  const chunkCounter = new ChunkCounter();
+  const chunkCounter = new RequestBodyChunkCounter();
   request.on('data', (chunk: Buffer) => {
     left -= chunk.length;
     if (left < 0 || chunkCounter.exceedsLimit(chunk)) request.socket.destroy();

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type ApiResponse, streamedWritePaths } from '../../request/api-request.ts';
+import { type ApiResponse, streamedUploadPaths } from '../../request/api-request.ts';
 import { uploadResponseTimeoutMs } from '../limits.ts';
 import { parseRequestPath } from '../request-path.ts';
 import { drainBody, expectsContinue } from './http-body.ts';
@@ -10,7 +10,7 @@ import { drainBody, expectsContinue } from './http-body.ts';
 export function isStreamedUploadRequest(request: IncomingMessage): boolean {
   if (request.method !== 'POST' && request.method !== 'PUT') return false;
   const path = parseRequestPath(request.url ?? '');
-  return path !== undefined && streamedWritePaths.has(path);
+  return path !== undefined && streamedUploadPaths.has(path);
 }
 
 /**

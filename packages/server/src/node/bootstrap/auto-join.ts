@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { DynamicNodeConfig } from '../config.ts';
+import type { DynamicMembershipConfig } from '../config.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { createBootstrapIdentity, generateClusterId } from './bootstrap-cluster.ts';
 import { loadOrCreatePendingIdentity, joinCluster } from './join-cluster.ts';
@@ -19,7 +19,7 @@ import {
 } from '../../features/cluster/auto-join/protocol.ts';
 
 interface AutoJoinOptions {
-  readonly config: DynamicNodeConfig;
+  readonly config: DynamicMembershipConfig;
   readonly autoJoin: AutoJoinConfig;
   readonly log: Logger;
   readonly wallMs: () => number;

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import { encodePem } from '@lockstep/x509/pem';
-import { type DynamicNodeConfig, type ConfigSource, readStartConfig } from '../config.ts';
+import { type DynamicMembershipConfig, type ConfigSource, readStartConfig } from '../config.ts';
 import { issueNodeCertificate, generateClusterCa, generateNodeKey } from '../../features/cluster/cluster-ca.ts';
 import { listAdvertisedHosts } from '../../features/cluster/hosts.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
@@ -14,7 +14,7 @@ export interface BootstrapResult {
   readonly clusterId: string;
   readonly node: NodeId;
   readonly dataDirectory: string;
-  readonly advertised: DynamicNodeConfig['advertised'];
+  readonly advertised: DynamicMembershipConfig['advertised'];
 }
 
 /**
@@ -47,7 +47,7 @@ export async function bootstrapCluster(
 
 /** Generates the cluster CA and the first node's identity, and writes both durably to the data directory. */
 export async function createBootstrapIdentity(
-  { dataDirectory, name, advertised, certificateNames = [] }: DynamicNodeConfig,
+  { dataDirectory, name, advertised, certificateNames = [] }: DynamicMembershipConfig,
   { clusterId, nowMs }: { readonly clusterId: string; readonly nowMs: number },
 ): Promise<NodeIdentity> {
   const folder = new NodeIdentityStore(dataDirectory);

@@ -4,7 +4,7 @@ import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import { encodePem } from '@lockstep/x509/pem';
-import type { DynamicNodeConfig, MemberConfig } from '../config.ts';
+import type { DynamicMembershipConfig, MemberConfig } from '../config.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { generateNodeKey, createNodeCsr } from '../../features/cluster/cluster-ca.ts';
 import { generateDataDirectoryId } from './bootstrap-cluster.ts';
@@ -30,7 +30,7 @@ import { generateNodeId } from '../../features/cluster/node-id.ts';
 export async function joinCluster(
   token: JoinToken,
   options: {
-    readonly config: DynamicNodeConfig;
+    readonly config: DynamicMembershipConfig;
     readonly signal: AbortSignal;
     readonly log: Logger;
     readonly wallMs: () => number;

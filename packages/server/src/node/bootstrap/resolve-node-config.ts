@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { DynamicListenerConfig, DynamicNodeConfig, ListenerConfig, NodeConfig, StartConfig } from '../config.ts';
+import type { DynamicMemberListenerConfig, DynamicMembershipConfig, ListenerConfig, NodeConfig, StartConfig } from '../config.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { runAutoJoin } from './auto-join.ts';
 import type { AutoJoinConfig } from '../../features/cluster/auto-join/protocol.ts';
@@ -35,7 +35,7 @@ export async function resolveNodeConfig(
   }
 }
 
-async function loadIdentityOrJoin(config: DynamicNodeConfig, options: ResolveNodeConfigOptions): Promise<NodeConfig> {
+async function loadIdentityOrJoin(config: DynamicMembershipConfig, options: ResolveNodeConfigOptions): Promise<NodeConfig> {
   const folder = new NodeIdentityStore(config.dataDirectory);
   const identity = folder.read();
   if (identity !== undefined) return buildNodeConfig(config, identity);
@@ -56,7 +56,7 @@ async function loadIdentityOrJoin(config: DynamicNodeConfig, options: ResolveNod
  * returning.
  */
 async function autoJoinWhileListening(
-  config: DynamicNodeConfig,
+  config: DynamicMembershipConfig,
   autoJoin: AutoJoinConfig,
   options: ResolveNodeConfigOptions,
 ): Promise<NodeIdentity> {
@@ -72,12 +72,12 @@ async function autoJoinWhileListening(
 }
 
 /** Builds the full configuration of a node that has bootstrapped or joined a cluster. */
-export function buildNodeConfig(config: DynamicNodeConfig, identity: NodeIdentity): NodeConfig {
+export function buildNodeConfig(config: DynamicMembershipConfig, identity: NodeIdentity): NodeConfig {
   const { name, http, grpc, peer, advertised: _, joinTokenFile: __, ...common } = config;
   const store = new NodeIdentityStore(config.dataDirectory);
   const { keyPem, certificatePem, authorityPem } = store.readKeys();
   const own = { certPem: `${certificatePem}${authorityPem}`, keyPem, files: store.tlsFiles };
-  const withTls = (listener: DynamicListenerConfig): ListenerConfig => ({
+  const withTls = (listener: DynamicMemberListenerConfig): ListenerConfig => ({
     ...listener,
     tls: listener.tls === 'node-certificate' ? own : listener.tls,
   });

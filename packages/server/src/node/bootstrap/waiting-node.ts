@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, parseFields, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { encodePem } from '@lockstep/x509/pem';
-import type { DynamicListenerConfig, DynamicNodeConfig } from '../config.ts';
+import type { DynamicMemberListenerConfig, DynamicMembershipConfig } from '../config.ts';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import { startGrpcListener } from '../../listeners/grpc/grpc-server.ts';
 import { type HttpListenerOptions, startHttpListener } from '../../listeners/http/http-server.ts';
@@ -22,7 +22,7 @@ import type { NodeIdentity } from './node-identity.ts';
 import { probePinnedConnection } from '../../features/cluster/pinned-request.ts';
 
 interface WaitingNode {
-  readonly config: DynamicNodeConfig;
+  readonly config: DynamicMembershipConfig;
   readonly log: Logger;
   readonly wallMs: () => number;
   readonly signal: AbortSignal;
@@ -36,7 +36,7 @@ interface WaitingNode {
  * with the node's identity once it has joined and the listeners are closed.
  */
 export async function waitForJoinToken(
-  config: DynamicNodeConfig,
+  config: DynamicMembershipConfig,
   options: { readonly log: Logger; readonly wallMs: () => number; readonly signal: AbortSignal },
 ): Promise<NodeIdentity> {
   const { log, wallMs, signal } = options;
@@ -80,7 +80,7 @@ type Tls = { readonly cert: string; readonly key: string };
  * Creates a self-signed certificate for use until the node joins a cluster. The certificate does not prove the node's
  * identity. Operators must send join tokens only to addresses that they trust.
  */
-async function createTemporaryTls({ name, advertised }: DynamicNodeConfig, nowMs: number): Promise<Tls> {
+async function createTemporaryTls({ name, advertised }: DynamicMembershipConfig, nowMs: number): Promise<Tls> {
   const random = (size: number): Buffer => randomBytes(size);
   const key = await generateNodeKey(random);
   const certificate = createSelfSignedCertificate(key, { name, hosts: listAdvertisedHosts(advertised), nowMs, random });
@@ -88,7 +88,7 @@ async function createTemporaryTls({ name, advertised }: DynamicNodeConfig, nowMs
 }
 
 function buildListenerOptions(
-  { host, port, tls, proxy }: DynamicListenerConfig,
+  { host, port, tls, proxy }: DynamicMemberListenerConfig,
   temporaryTls: Tls,
 ): Pick<HttpListenerOptions, 'host' | 'port' | 'tls' | 'proxy'> {
   if (tls === 'node-certificate') return { host, port, proxy, tls: temporaryTls };

@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ForceMembershipPlan } from '@lockstep/core/log/force-level-log';
-import type { ForcedMembership } from '@lockstep/core/members/force-membership';
+import type { ForcedRecoveryPlan } from '@lockstep/core/members/force-membership';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import { findMemberById } from '@lockstep/core/raft/roster';
 import type { Member, Membership } from '@lockstep/core/raft/types';
@@ -19,7 +19,7 @@ export interface RecoveryDiskState extends ForceMembershipPlan {
 }
 
 export interface RecoveryPlan {
-  readonly forced: ForcedMembership;
+  readonly forced: ForcedRecoveryPlan;
   /** This node's member record. */
   readonly self: Member;
   readonly stateApplied: number;

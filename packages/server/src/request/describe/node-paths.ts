@@ -9,7 +9,7 @@ import {
   keyShareFields,
   unsealFields,
 } from './seal-fields.ts';
-import type { DescribedMount } from './openapi.ts';
+import type { ApiDocMount } from './openapi.ts';
 
 /** Query fields of `sys/metrics`. */
 export const metricsFields: FieldSpecs<{ readonly format: string }> = {
@@ -92,7 +92,7 @@ const rows: readonly Row[] = [
   ['write', 'storage/raft/compact', 'Compact the Raft log', 'sudo'],
 ];
 
-export const nodeLocalRouteDescriptions: DescribedMount = {
+export const nodeLocalRouteDescriptions: ApiDocMount = {
   path: 'sys/',
   engine: {
     class: 'secret',

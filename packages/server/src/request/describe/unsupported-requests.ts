@@ -4,10 +4,10 @@ import { RouteTable } from '@lockstep/contract/route-table';
 import type { Host } from '../host.ts';
 import { listMountedEngines } from '../resolve-mount.ts';
 import { nodeLocalRouteDescriptions } from './node-paths.ts';
-import type { DescribedMount } from './openapi.ts';
+import type { ApiDocMount } from './openapi.ts';
 import { findEngine } from '../../apply/mount-engines.ts';
 
-type DescribedEngine = DescribedMount['engine'];
+type DescribedEngine = ApiDocMount['engine'];
 
 const operations: readonly Operation[] = ['read', 'write', 'patch', 'delete', 'list', 'scan'];
 /** Built-in mounts, whose routes are resolved by path rather than by engine type. */

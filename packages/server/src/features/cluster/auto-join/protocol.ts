@@ -2,7 +2,7 @@ import { createHmac, hkdfSync, type KeyObject, createSecretKey } from 'node:cryp
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
-import { BatchSealer, RecordOpener, saltBytes } from '@lockstep/seal/aead';
+import { RecordBatchEncryptor, RecordDecryptor, saltBytes } from '@lockstep/seal/aead';
 
 /**
  * Auto-join configuration, with which nodes form a cluster using a shared secret. Anyone who knows the secret can join
@@ -108,7 +108,7 @@ function seal(
   keys: AutoJoinKeys,
   options: { readonly label: string; readonly content: object; readonly random: (size: number) => Buffer },
 ): string {
-  const sealer = new BatchSealer({
+  const sealer = new RecordBatchEncryptor({
     purposeKey: { version: 0, key: keys.messages },
     context,
     salt: options.random(saltBytes),
@@ -118,7 +118,7 @@ function seal(
 
 function open(keys: AutoJoinKeys, label: string, ciphertext: string): { readonly [name: string]: unknown } | undefined {
   try {
-    const opener = new RecordOpener({ context, getKey: () => keys.messages });
+    const opener = new RecordDecryptor({ context, getKey: () => keys.messages });
     const content: unknown = JSON.parse(opener.open(label, Buffer.from(ciphertext, 'base64')).toString());
     return isObject(content) ? content : undefined;
   } catch (error) {

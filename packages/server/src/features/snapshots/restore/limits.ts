@@ -8,7 +8,7 @@ export const restoreFileBytesMax: number = 1024 * 1024 * MiB;
 export const restoreDiskReserveBytes: number = 256 * MiB;
 
 /** Number of copies of a snapshot on disk during a restore: encrypted, decrypted, and as a database. */
-export const restoreDiskSpaceFactor = 3;
+export const snapshotCopiesDuringRestore = 3;
 
 /** Bytes received between checks of the free disk space. */
 export const freeSpaceCheckIntervalBytes: number = 64 * MiB;

@@ -9,7 +9,7 @@ import { clusterCaStorageKey, desiredMemberRoleStorageKey } from '@lockstep/engi
 import { decodeTransaction, encodeTransaction } from '../../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { Host } from '../../../request/host.ts';
-import { partialSuffix, writeNewFileAtomically } from '../stores/directory-store.ts';
+import { partialFileSuffix, writeNewFileAtomically } from '../stores/directory-store.ts';
 import { restoreRetryMs } from './limits.ts';
 
 export interface RestoreMembershipPreserverOptions {
@@ -102,7 +102,7 @@ export class RestoreMembershipPreserver {
 
   async #writeFile({ facts, restoredIndex }: SavedRecords): Promise<void> {
     const bytes = encodeTransaction({ ...this.#buildChanges(facts), idempotency: undefined, restoredIndex });
-    await rm(`${this.#file}${partialSuffix}`, { force: true });
+    await rm(`${this.#file}${partialFileSuffix}`, { force: true });
     await writeNewFileAtomically(this.#file, (write) => write(bytes));
   }
 

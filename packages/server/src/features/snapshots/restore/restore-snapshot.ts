@@ -7,7 +7,7 @@ import type { ConsensusNode } from '@lockstep/core/node';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { Barrier } from '@lockstep/seal/barrier';
-import { openRootKey } from '@lockstep/seal/open-root-key';
+import { unwrapRootKeyWithAutoSeals } from '@lockstep/seal/open-root-key';
 import { decodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry } from '../../../apply/control-entry.ts';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
@@ -17,7 +17,7 @@ import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import type { SealController } from '../../../apply/seal-controller.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { requestDeadlineMs } from '../../../limits.ts';
-import { restoreInstallTimeoutMs, restoreDiskSpaceFactor, restoreReplicationTimeoutMs } from './limits.ts';
+import { restoreInstallTimeoutMs, snapshotCopiesDuringRestore, restoreReplicationTimeoutMs } from './limits.ts';
 import type { RestoreMembershipPreserver } from './membership-carryover.ts';
 import type { RestoreFileStore } from './restore-file-store.ts';
 import type { RestoreInstaller } from './restore-installer.ts';
@@ -112,7 +112,7 @@ export class SnapshotRestorer {
     saved: SavedSnapshot,
     options: { readonly id: string } & Pick<RestoreRequest, 'force' | 'verifiedId' | 'signal'>,
   ): Promise<{ readonly seal: SealConfiguration | undefined; readonly needsShares: boolean }> {
-    await this.#deps.folder.requireSpace(restoreDiskSpaceFactor * saved.bytes);
+    await this.#deps.folder.requireSpace(snapshotCopiesDuringRestore * saved.bytes);
     const seal = options.force ? this.#buildRestoredSeal(saved) : undefined;
     const needsShares = seal !== undefined && !(await this.#verifyWithSeal(options.id, seal));
     if (seal === undefined) await this.#requireDecrypts(options.id, this.#deps.sealController.barrier);
@@ -169,7 +169,7 @@ export class SnapshotRestorer {
   async #verifyWithSeal(id: string, seal: SealConfiguration): Promise<boolean> {
     const { clusterId, sealController } = this.#deps;
     const signal = AbortSignal.timeout(requestDeadlineMs);
-    const rootKey = await openRootKey(seal, sealController.autoSeals, signal).catch((cause: unknown) => {
+    const rootKey = await unwrapRootKeyWithAutoSeals(seal, sealController.autoSeals, signal).catch((cause: unknown) => {
       if (findShamirSeal(seal) !== undefined) return undefined;
       throw new LockstepError(
         'failed-precondition',

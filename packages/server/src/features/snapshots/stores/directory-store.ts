@@ -5,13 +5,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isBackupFileName } from './backup-file-name.ts';
 import type { BackupFile, BackupStore, ChunkSink } from './backup-store.ts';
 
-export const partialSuffix = '.part';
+export const partialFileSuffix = '.part';
 
 export function createDirectoryBackupStore(folder: string): BackupStore {
   return {
     location: folder,
     list: async () => {
-      const names = (await readdir(folder)).filter((name) => !name.endsWith(partialSuffix)).toSorted();
+      const names = (await readdir(folder)).filter((name) => !name.endsWith(partialFileSuffix)).toSorted();
       const files: BackupFile[] = [];
       for (const name of names) {
         const stats = await stat(join(folder, name));
@@ -27,7 +27,7 @@ export function createDirectoryBackupStore(folder: string): BackupStore {
     remove: async (name) => await rm(join(folder, name), { force: true }),
     removeIncomplete: async (beforeMs) => {
       for (const name of await readdir(folder)) {
-        if (!name.endsWith(partialSuffix) || !isBackupFileName(name.slice(0, -partialSuffix.length))) continue;
+        if (!name.endsWith(partialFileSuffix) || !isBackupFileName(name.slice(0, -partialFileSuffix.length))) continue;
         const file = join(folder, name);
         if ((await stat(file)).mtimeMs < beforeMs) await rm(file, { force: true });
       }
@@ -44,7 +44,7 @@ export async function writeNewFileAtomically(file: string, fill: (sink: ChunkSin
     throw new LockstepError('failed-precondition', `${file} already exists`, {
       hint: 'Backups are never overwritten. Choose another name.',
     });
-  const part = `${file}${partialSuffix}`;
+  const part = `${file}${partialFileSuffix}`;
   const target = await openNew(part);
   try {
     await writeSynced(target, fill);
