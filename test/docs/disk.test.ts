@@ -80,7 +80,8 @@ test(
       // The output is safe to print: it can only contain a test token.
       throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
     });
-    expect(stdout).toMatch(/"disk":"full","quarantined":false/);
+    expect(stdout).toContain('"disk":"full"');
+    expect(stdout).toContain('"quarantined":false');
     expect(stdout).toContain('"state":"ok"');
     expect(stdout).toContain('lockstep_disk_level 2');
     expect(stdout).toContain('lockstep_state_corrupt 0');
