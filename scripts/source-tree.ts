@@ -44,7 +44,12 @@ export function listFilesByExtension(
 }
 
 export function parseSourceFile(path: string, text: string): SourceFile {
-  return { path, text, code: replaceCommentsWithSpaces(text, 'comments'), bare: replaceCommentsWithSpaces(text, 'comments-and-strings') };
+  return {
+    path,
+    text,
+    code: replaceCommentsWithSpaces(text, 'comments'),
+    bare: replaceCommentsWithSpaces(text, 'comments-and-strings'),
+  };
 }
 
 export function readSourceFiles(): readonly SourceFile[] {

@@ -173,7 +173,11 @@ async function prepareVolume(
 }
 
 /** Returns the directory that backs a PersistentVolumeClaim, and creates it if needed. */
-export async function getPersistentVolumeClaimPath(plane: ControlPlane, namespace: string, name: string): Promise<string> {
+export async function getPersistentVolumeClaimPath(
+  plane: ControlPlane,
+  namespace: string,
+  name: string,
+): Promise<string> {
   const claim = await plane.request('GET', `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`);
   const folder = join(plane.directory, 'claims', getString(claim, 'metadata', 'uid'));
   mkdirSync(folder, { recursive: true });

@@ -69,7 +69,10 @@ export class DynamicMembershipTestNode {
   readonly #grpcAddress: string;
   #exitCode: number | null | undefined;
 
-  constructor(cluster: DynamicMembershipTestCluster, { name, ports }: { readonly name: string; readonly ports: Ports }) {
+  constructor(
+    cluster: DynamicMembershipTestCluster,
+    { name, ports }: { readonly name: string; readonly ports: Ports },
+  ) {
     this.#cluster = cluster;
     this.name = name;
     this.folder = join(cluster.directory, name);

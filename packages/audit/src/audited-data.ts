@@ -30,7 +30,11 @@ const secretText = /PRIVATE KEY|:[^\s:@/]+@|password=/i;
  * @param nonHmac - Fields whose strings are not hashed. As in Vault, a name matches at any depth.
  * @throws {LockstepError} `too-large` if the data is circular or nested deeper than `auditDataDepthMax`.
  */
-export function serializeWithHashedValues(fingerprints: AuditHasher, data: Json | undefined, nonHmac?: UnhashedAuditFields): string {
+export function serializeWithHashedValues(
+  fingerprints: AuditHasher,
+  data: Json | undefined,
+  nonHmac?: UnhashedAuditFields,
+): string {
   return new DataWriter(fingerprints, nonHmac).write(data, 0, 'hashed');
 }
 
@@ -40,7 +44,11 @@ export function serializeWithHashedValues(fingerprints: AuditHasher, data: Json 
  *
  * @param nonHmac - Top-level fields to include too, if they are short strings.
  */
-export function serializeAsSingleHmac(fingerprints: AuditHasher, data: JsonObject, nonHmac?: UnhashedAuditFields): string {
+export function serializeAsSingleHmac(
+  fingerprints: AuditHasher,
+  data: JsonObject,
+  nonHmac?: UnhashedAuditFields,
+): string {
   const json = stringify(data);
   const plain = (nonHmac?.keys ?? []).flatMap((name) => {
     const value = data[name];

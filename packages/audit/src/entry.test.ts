@@ -199,7 +199,9 @@ describe('audited data', () => {
     ])
       expect(json).not.toContain(plaintext);
     expect(JSON.parse(json)).toMatchObject({ bytes: hmac('CANARY'), text: hmac('CANARY') });
-    expect(() => serializeWithHashedValues(fingerprints, { f: () => 'CANARY' } as never)).toThrow(/contains a function/);
+    expect(() => serializeWithHashedValues(fingerprints, { f: () => 'CANARY' } as never)).toThrow(
+      /contains a function/,
+    );
   });
 
   it('rejects circular data and nesting beyond auditDataDepthMax', () => {

@@ -153,7 +153,10 @@ async function backOff(round: number, deadline: number, signal: AbortSignal | un
 }
 
 /** Returns the result of `promise`, or undefined as soon as `signal` aborts. */
-export function resolveUndefinedOnAbort<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T | undefined> {
+export function resolveUndefinedOnAbort<T>(
+  promise: Promise<T>,
+  signal: AbortSignal | undefined,
+): Promise<T | undefined> {
   if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {
     const onAbort = (): void => resolve(undefined);

@@ -107,7 +107,9 @@ const versionRoutes: readonly Route<KvFact>[] = (
     summary,
     fields: { path: pathField, versions: versionsField },
     exists,
-    handle: withEvent(createVersionChangeEventBuilder(name), (call, fields) => changeVersionDeletionState(call, fields, type)),
+    handle: withEvent(createVersionChangeEventBuilder(name), (call, fields) =>
+      changeVersionDeletionState(call, fields, type),
+    ),
   }),
 );
 

@@ -130,7 +130,9 @@ function buildCertificateFields(
     serial: call.random(8).readBigUInt64BE(),
     type,
     keyId: resolveKeyId(call, role, request),
-    principals: withFieldNameInErrors('valid_principals', () => resolvePrincipals(role, type, request.valid_principals)),
+    principals: withFieldNameInErrors('valid_principals', () =>
+      resolvePrincipals(role, type, request.valid_principals),
+    ),
     validAfter: Math.max(0, now - role.notBeforeSeconds),
     validBefore: now + resolveTtl(call, role, request.ttl),
     criticalOptions: withFieldNameInErrors('critical_options', () =>

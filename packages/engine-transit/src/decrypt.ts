@@ -75,7 +75,9 @@ async function decryptItem(call: Call, key: UsableKey, item: CiphertextItem): Pr
   const associatedData = requireBase64('associated_data', item.associated_data);
   const { ciphertext } = item;
   const parsed = withFieldNameInErrors('ciphertext', () => parseVersionPrefixedValue(ciphertext, 'ciphertext'));
-  const { version } = withFieldNameInErrors('ciphertext', () => selectDecryptionVersion(key, parsed.version, 'ciphertext'));
+  const { version } = withFieldNameInErrors('ciphertext', () =>
+    selectDecryptionVersion(key, parsed.version, 'ciphertext'),
+  );
   requireDerivationContext(key.settings, context);
   const sealed = withFieldNameInErrors('ciphertext', () => decodeVersionedPayload(parsed, 'ciphertext'));
   const { type, settings } = key;

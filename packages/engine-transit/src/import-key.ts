@@ -211,7 +211,10 @@ export const oaepHashesByName: { readonly [name: string]: string } = {
 export function requireOaepHash(name: string): string {
   const hash = Object.hasOwn(oaepHashesByName, name.toUpperCase()) ? oaepHashesByName[name.toUpperCase()] : undefined;
   if (hash === undefined)
-    throw new LockstepError('invalid-input', `hash function must be one of ${Object.keys(oaepHashesByName).join(', ')}`);
+    throw new LockstepError(
+      'invalid-input',
+      `hash function must be one of ${Object.keys(oaepHashesByName).join(', ')}`,
+    );
   return hash;
 }
 

@@ -126,7 +126,9 @@ function getVerificationKey({ settings }: UsableKey, version: KeyVersion, contex
 }
 
 function createHmacVerifier(key: UsableKey, request: SignatureSchemeRequest): Verifier {
-  const hash = withFieldNameInErrors('hash_algorithm', () => requireHashAlgorithm(resolveHashName(request), { sha1: true }));
+  const hash = withFieldNameInErrors('hash_algorithm', () =>
+    requireHashAlgorithm(resolveHashName(request), { sha1: true }),
+  );
   return (item) => {
     const input = requireBase64('input', item.input ?? '', 'unable to decode input as base64: ');
     const { version, given } = withFieldNameInErrors('hmac', () => {

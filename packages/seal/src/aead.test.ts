@@ -16,7 +16,9 @@ const otherKey = createSecretKey(Buffer.alloc(32, 8));
 const context: RecordEncryptionContext = { clusterId: 'c1', purpose: 'state' };
 const location = 's/root/kv1/a';
 
-const createSealer = (overrides: { context?: RecordEncryptionContext; version?: number; key?: KeyObject } = {}): RecordBatchEncryptor =>
+const createSealer = (
+  overrides: { context?: RecordEncryptionContext; version?: number; key?: KeyObject } = {},
+): RecordBatchEncryptor =>
   new RecordBatchEncryptor({
     purposeKey: { version: overrides.version ?? 3, key: overrides.key ?? key },
     context: overrides.context ?? context,

@@ -113,7 +113,9 @@ describe('initialise', () => {
     const rootKey = await unwrapRootKeyWithAutoSeals(configuration, [createTestSeal(1)], signal);
     const barrier = new Barrier({ clusterId, random });
     barrier.unseal(configuration, rootKey);
-    await expect(unwrapRootKeyWithAutoSeals(configuration, [createTestSeal(2)], signal)).rejects.toMatchObject({ code: 'denied' });
+    await expect(unwrapRootKeyWithAutoSeals(configuration, [createTestSeal(2)], signal)).rejects.toMatchObject({
+      code: 'denied',
+    });
     await expect(
       unwrapRootKeyWithAutoSeals(withFirstSeal(configuration, { setId: random(16) }), [createTestSeal(1)], signal),
     ).rejects.toMatchObject({

@@ -1,5 +1,11 @@
 import { assert } from '@lockstep/contract/errors';
-import { AeadAdditionalDataBuilder, RecordBatchEncryptor, type RecordLocation, RecordDecryptor, saltBytes } from './aead.ts';
+import {
+  AeadAdditionalDataBuilder,
+  RecordBatchEncryptor,
+  type RecordLocation,
+  RecordDecryptor,
+  saltBytes,
+} from './aead.ts';
 import type { Keyring, KeyPurpose } from './keyring.ts';
 import type { Random } from './random.ts';
 

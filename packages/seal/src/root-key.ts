@@ -88,7 +88,11 @@ function wrapWithKey(options: {
   const { rootKey, wrappingKey, binding, random } = options;
   const { clusterId } = binding;
   const useKey = { version: 0, key: deriveKeyForPurpose(wrappingKey, { clusterId, use: purpose }) };
-  const sealer = new RecordBatchEncryptor({ purposeKey: useKey, context: { clusterId, purpose }, salt: random(saltBytes) });
+  const sealer = new RecordBatchEncryptor({
+    purposeKey: useKey,
+    context: { clusterId, purpose },
+    salt: random(saltBytes),
+  });
   return sealer.seal(binding.setId, rootKey.reveal());
 }
 

@@ -108,7 +108,10 @@ export interface FirstStartCallbackContext {
 async function runFirstStart(
   node: RunningNode,
   { autoJoin, isJoining, clusterId, http }: NodeConfig,
-  { log, firstStart }: { readonly log: Logger; readonly firstStart: (cluster: FirstStartCallbackContext) => Promise<void> },
+  {
+    log,
+    firstStart,
+  }: { readonly log: Logger; readonly firstStart: (cluster: FirstStartCallbackContext) => Promise<void> },
 ): Promise<void> {
   if (autoJoin === undefined) return;
   const rootToken = deriveInitialRootToken(autoJoin, clusterId);

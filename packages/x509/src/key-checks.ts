@@ -127,7 +127,11 @@ export interface RsaKeyComponents {
  * Rejects an RSA key whose components are invalid or large enough to make operations slow. The caller enforces the
  * minimum key size.
  */
-export function checkRsaKeyComponents({ n, e, d, crt = [] }: RsaKeyComponents, field: string, bitsMax: number = rsaBitsMax): void {
+export function checkRsaKeyComponents(
+  { n, e, d, crt = [] }: RsaKeyComponents,
+  field: string,
+  bitsMax: number = rsaBitsMax,
+): void {
   const bits = bitLength(n);
   if (bits > bitsMax) throw fieldError(field, `must have at most ${bitsMax} bits`);
   if ((n.at(-1) ?? 0) % 2 === 0) throw fieldError(field, 'is not a valid key: an RSA modulus must be odd');

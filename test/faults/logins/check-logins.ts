@@ -4,7 +4,11 @@ import { pollUntil } from '../../support/wait.ts';
 import { openNodeClient } from '../../support/pki-cluster.ts';
 import { type ExpectedLifetime, serverRequestTimeoutMs, type RequestTimeSpan } from './lifetime.ts';
 import type { TrackedLease, LoginLedger } from './login-ledger.ts';
-import { type RequestWithLostResponse, type UndeliveredCredential, findCredentialsWithoutRequest } from './unclaimed.ts';
+import {
+  type RequestWithLostResponse,
+  type UndeliveredCredential,
+  findCredentialsWithoutRequest,
+} from './unclaimed.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
 
 /** Time allowed for expired tokens to be deleted and their leases revoked. */

@@ -2,7 +2,12 @@ import type { Client, JsonObject, Outcome } from '@lockstep/client/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { pause, pickRandom } from '../../support/wait.ts';
 import { openFailoverClient, transports } from '../../support/pki-cluster.ts';
-import { workloadRoleCount, type ServiceJwtSigner, type ShortOrLongTtl, shortAndLongTtlSeconds } from './enable-logins.ts';
+import {
+  workloadRoleCount,
+  type ServiceJwtSigner,
+  type ShortOrLongTtl,
+  shortAndLongTtlSeconds,
+} from './enable-logins.ts';
 import { ExpectedLifetime, type RequestTimeSpan } from './lifetime.ts';
 import { type TrackedLease, type TrackedToken, LoginLedger } from './login-ledger.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
@@ -74,7 +79,8 @@ export class LoginWorkload {
     const leases: TrackedLease[] = [];
     if (this.#chance(0.3)) await this.#times(childrenMax, async () => children.push(...(await this.#makeChild(held))));
     if (this.#chance(0.4)) await this.#times(leasesMax, async () => leases.push(...(await this.#getLease(held))));
-    if (this.#chance(0.6)) await this.#times(renewalsMax, async () => this.#renew(held, shortAndLongTtlSeconds[ttlClass]));
+    if (this.#chance(0.6))
+      await this.#times(renewalsMax, async () => this.#renew(held, shortAndLongTtlSeconds[ttlClass]));
     for (const lease of leases) if (this.#chance(0.3)) await this.#revoke('sys/leases/revoke', lease);
     for (const child of children) if (this.#chance(0.2)) await this.#revoke('auth/token/revoke', child);
     if (this.#chance(0.4)) return;

@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
 import { serverRequestTimeoutMs } from './lifetime.ts';
-import { type RequestWithLostResponse, type UndeliveredCredential, findCredentialsWithoutRequest } from './unclaimed.ts';
+import {
+  type RequestWithLostResponse,
+  type UndeliveredCredential,
+  findCredentialsWithoutRequest,
+} from './unclaimed.ts';
 
 const lost = (requestedMs: number, respondedMs: number, path = 'login'): RequestWithLostResponse => ({
   path,

@@ -76,7 +76,9 @@ async function runTrials(proxied: ProxiedCluster, { options, random, report }: R
   const clients = new Map(
     proxied.cluster.nodes.map((node) => [node.name, openNodeClient(proxied.cluster, node, 'grpc')]),
   );
-  const tallies = new Map<RevocationTestFault, RevocationTestCounts>(revocationTestFaults.map((one) => [one, emptyTally()]));
+  const tallies = new Map<RevocationTestFault, RevocationTestCounts>(
+    revocationTestFaults.map((one) => [one, emptyTally()]),
+  );
   const violations: string[] = [];
   const failed = new Set<number>();
   try {

@@ -42,7 +42,10 @@ const rounds = 3;
  * Runs one revocation test. Grants access, revokes it through one node, then tries to use it on every node. If a node
  * is paused, also queues requests for that node before the revocation.
  */
-export async function runRevocationTest(context: RevocationTestContext, plan: RevocationTestPlan): Promise<readonly ProbeRecord[]> {
+export async function runRevocationTest(
+  context: RevocationTestContext,
+  plan: RevocationTestPlan,
+): Promise<readonly ProbeRecord[]> {
   const client = context.clients.get(plan.revokingNode.name);
   if (client === undefined) throw new Error(`no client for ${plan.revokingNode.name}`);
   const grant = await grantRevocableAccess(client, plan.change, plan.name);

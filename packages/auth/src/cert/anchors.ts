@@ -1,7 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
-import { type PathValidationCertificate, parseCertificateForPathValidation } from '@lockstep/x509/path/path-certificate';
+import {
+  type PathValidationCertificate,
+  parseCertificateForPathValidation,
+} from '@lockstep/x509/path/path-certificate';
 import { trustedCertificateCodec } from './facts.generated.ts';
 
 const getCache = memoizeParser((): { anchors?: readonly PathValidationCertificate[] } => ({}));
@@ -10,7 +13,10 @@ const getCache = memoizeParser((): { anchors?: readonly PathValidationCertificat
  * Returns the trusted certificates of the role stored at `key`. Yields to the event loop after parsing, so that a login
  * that tries many roles does not block other requests.
  */
-export async function loadTrustAnchors(state: ReadableState, key: string): Promise<readonly PathValidationCertificate[]> {
+export async function loadTrustAnchors(
+  state: ReadableState,
+  key: string,
+): Promise<readonly PathValidationCertificate[]> {
   const stored = state.get(key);
   if (stored === undefined) return [];
   const cache = getCache(stored);

@@ -32,7 +32,10 @@ const indexCrl = memoizeParser((stored) => {
  */
 export async function loadRevocationChecker(
   call: Call,
-): Promise<{ readonly isRevoked: (certificate: PathValidationCertificate) => boolean; readonly unchanged: Expectation }> {
+): Promise<{
+  readonly isRevoked: (certificate: PathValidationCertificate) => boolean;
+  readonly unchanged: Expectation;
+}> {
   // Read the CRL version first, so that the login is re-evaluated if a CRL changes while the CRLs are loading.
   const crlsUnchanged = expectUnchanged(call.state, crlVersionStorageKey);
   const keys = await call.state.keys({ prefix: crlPrefix, limit: crlsPerMountMax });

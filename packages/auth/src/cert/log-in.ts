@@ -6,7 +6,10 @@ import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import * as oids from '@lockstep/x509/oids';
 import { ChainBuilder } from '@lockstep/x509/path/chain-builder';
-import { type PathValidationCertificate, parseCertificateForPathValidation } from '@lockstep/x509/path/path-certificate';
+import {
+  type PathValidationCertificate,
+  parseCertificateForPathValidation,
+} from '@lockstep/x509/path/path-certificate';
 import { parseUntrustedCertificate } from '@lockstep/x509/untrusted-key';
 import type { FoundRole } from '../roles/find-role.ts';
 import { roleStorageKey, rolePrefix } from '../roles/role-name.ts';

@@ -18,7 +18,12 @@ import {
 import { findConfig } from './config.ts';
 import { withLdapConnection } from './directory.ts';
 import type { LdapConfig, LdapFact } from './facts.generated.ts';
-import { findDirectoryUser, canFindUserWithoutPassword, type DirectoryUser, authenticateUser } from './directory-user.ts';
+import {
+  findDirectoryUser,
+  canFindUserWithoutPassword,
+  type DirectoryUser,
+  authenticateUser,
+} from './directory-user.ts';
 import { groupPrefix, userPrefix } from './keys.ts';
 import { findGroup, findUser, normalizeName } from './policies.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';

@@ -2,7 +2,10 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../program.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { DynamicMembershipTestCluster, type DynamicMembershipTestNode } from '@lockstep/test/support/dynamic-cluster.fixture';
+import {
+  DynamicMembershipTestCluster,
+  type DynamicMembershipTestNode,
+} from '@lockstep/test/support/dynamic-cluster.fixture';
 
 // The tests run in order: node-3 stops, and then rejoins with a new data directory and its old audit file.
 const cluster = new DynamicMembershipTestCluster();

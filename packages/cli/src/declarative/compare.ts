@@ -38,7 +38,9 @@ function hasUndeclaredKey(current: Json | undefined, desired: Json): boolean {
 
 /** Returns the fields of `desired` whose value in `current` is different. */
 export function pickChangedFields(current: JsonObject, desired: JsonObject): JsonObject {
-  return Object.fromEntries(diffFieldsIncludingExtraMapKeys(current, desired).map(({ field, wanted }) => [field, wanted]));
+  return Object.fromEntries(
+    diffFieldsIncludingExtraMapKeys(current, desired).map(({ field, wanted }) => [field, wanted]),
+  );
 }
 
 /** Compares fields literally. Used for secret values, in which `60` and `1m` are different. */

@@ -11,7 +11,10 @@ export const builtInPolicies: ReadonlySet<string> = new Set(['root', 'default'])
  * Returns the entries of `sys/mounts`, `sys/auth` or `sys/audit` except built-ins, keyed by path without the trailing
  * slash.
  */
-export async function listNonBuiltInMounts(api: ApiClient, table: string): Promise<{ readonly [path: string]: JsonObject }> {
+export async function listNonBuiltInMounts(
+  api: ApiClient,
+  table: string,
+): Promise<{ readonly [path: string]: JsonObject }> {
   const { data = {} } = await api.call('read', table);
   return Object.fromEntries(
     Object.entries(data).flatMap(([path, mount]) =>

@@ -1,7 +1,12 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
-import { type FieldDifference, diffFields, diffFieldsIncludingExtraMapKeys, diffFieldsWithoutNormalizing } from './compare.ts';
+import {
+  type FieldDifference,
+  diffFields,
+  diffFieldsIncludingExtraMapKeys,
+  diffFieldsWithoutNormalizing,
+} from './compare.ts';
 import { caResourceHandler } from './kinds/certificate-authorities.ts';
 import { identityResourceHandler } from './kinds/identity.ts';
 import type { ResourceHandler } from './kinds/resource-handler.ts';

@@ -6,7 +6,13 @@ import type { CertificateRequest, Client } from '../client.ts';
 import { requireApplied } from '../request-error.ts';
 import { createGrpcCertificateProvider } from './grpc-provider.ts';
 import { refreshIntervalMsDefault, renewalDelayMsMin, trustBundleReadsPerCertTtlMin } from './limits.ts';
-import { type BackgroundOptions, invokeCallbackCatchingErrors, pickRenewalDelayMs, RefreshLoop, reportError } from './refresh-loop.ts';
+import {
+  type BackgroundOptions,
+  invokeCallbackCatchingErrors,
+  pickRenewalDelayMs,
+  RefreshLoop,
+  reportError,
+} from './refresh-loop.ts';
 import { getStringListField, requireText, rethrowWithMessagePrefix } from './responses.ts';
 import { isSelfSigned, readTrustBundle } from './trust-bundle.ts';
 

@@ -2,7 +2,12 @@ import { randomUUID } from 'node:crypto';
 import type { AuthenticatedClient } from '../authenticated-client.ts';
 import type { Client } from '../client.ts';
 import { RequestError } from '../request-error.ts';
-import { type DatabaseCredentials, type DatabasePool, LeasedPool, isPossiblyRevokedAccountError } from './leased-pool.ts';
+import {
+  type DatabaseCredentials,
+  type DatabasePool,
+  LeasedPool,
+  isPossiblyRevokedAccountError,
+} from './leased-pool.ts';
 import { drainTimeoutMsDefault, leaseCheckDelayMs } from './limits.ts';
 import { type BackgroundOptions, pickRenewalDelayMs, RefreshLoop, reportError } from './refresh-loop.ts';
 import { isTransientFailure, requireAppliedOutcome, requireText, rethrowWithMessagePrefix } from './responses.ts';

@@ -101,9 +101,13 @@ const fixedSettings =
 function rejectUnsupportedParameters(parameters: DsnParameters): void {
   if (readFlag(parameters, 'allowAllFiles'))
     throwUnsupportedUrlParameter('allowAllFiles', "a connection cannot read the node's files");
-  if (readFlag(parameters, 'allowOldPasswords')) throwUnsupportedUrlParameter('allowOldPasswords', 'that password hash is insecure');
+  if (readFlag(parameters, 'allowOldPasswords'))
+    throwUnsupportedUrlParameter('allowOldPasswords', 'that password hash is insecure');
   if (parameters.has('allowNativePasswords') && !readFlag(parameters, 'allowNativePasswords'))
-    throwUnsupportedUrlParameter('allowNativePasswords=false', "restrict the account's authentication plugin on the server");
+    throwUnsupportedUrlParameter(
+      'allowNativePasswords=false',
+      "restrict the account's authentication plugin on the server",
+    );
   // Reject other drivers' TLS parameters here. The server would reject them too, but only after a login without TLS.
   for (const name of parameters.keys())
     if (name !== 'tls' && /ssl|tls|serverPubKey/i.test(name))

@@ -1,7 +1,11 @@
 import type { EngineHarness } from '@lockstep/contract/try-engine';
 import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { checkCredentialLifecycle, configureEngine, readCredentials } from '../test-servers/credential-lifecycle.fixture.ts';
+import {
+  checkCredentialLifecycle,
+  configureEngine,
+  readCredentials,
+} from '../test-servers/credential-lifecycle.fixture.ts';
 import { type MariadbTestServer, startMariadb } from '../test-servers/mariadb.fixture.ts';
 import { createTestCa } from '../test-servers/test-ca.fixture.ts';
 
@@ -42,7 +46,10 @@ test.each([
   `${base}?charset=utf8mb4,utf8&parseTime=True&loc=Europe%2FOslo&timeout=30s&maxAllowedPacket=0&rejectReadOnly=true`,
   `${base}?allowCleartextPasswords=1&allowNativePasswords=true&sql_mode='ANSI_QUOTES,NO_BACKSLASH_ESCAPES'`,
 ])('accepts the address %j', async (address) => {
-  await checkCredentialLifecycle(await configure(address, { max_open_connections: -1, password_policy: `a'\\` }), logIn);
+  await checkCredentialLifecycle(
+    await configure(address, { max_open_connections: -1, password_policy: `a'\\` }),
+    logIn,
+  );
 });
 
 test('sets session variables', async () => {

@@ -1,5 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { checkCredentialLifecycle, configureEngine, readCredentials } from '../test-servers/credential-lifecycle.fixture.ts';
+import {
+  checkCredentialLifecycle,
+  configureEngine,
+  readCredentials,
+} from '../test-servers/credential-lifecycle.fixture.ts';
 import { startPostgresql } from '../test-servers/postgresql.fixture.ts';
 
 test.for(['crashes', 'hangs'])(

@@ -97,7 +97,10 @@ class PostgresqlDatabase implements Database {
       else await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
     } catch (error) {
       // Ignore the error if the account does not exist, because there is then nothing to drop.
-      if (!isRejectedByDatabase(error) || (await this.#sessions.use(signal, (client) => hasRoleContainingUsername(client, username))))
+      if (
+        !isRejectedByDatabase(error) ||
+        (await this.#sessions.use(signal, (client) => hasRoleContainingUsername(client, username)))
+      )
         throw error;
     }
   }

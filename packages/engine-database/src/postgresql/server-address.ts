@@ -93,7 +93,12 @@ function parseHosts(parameters: ReadonlyMap<string, string>): readonly ServerHos
  * of hosts, and rejects a value that requires a standby.
  */
 function parseTarget(parameters: ReadonlyMap<string, string>, hostCount: number): ServerAddress['target'] {
-  const target = readEnumUrlParameter(parameters, 'target_session_attrs', ['any', 'primary', 'read-write', 'prefer-standby']);
+  const target = readEnumUrlParameter(parameters, 'target_session_attrs', [
+    'any',
+    'primary',
+    'read-write',
+    'prefer-standby',
+  ]);
   if (target === 'primary' || target === 'read-write') return target;
   return hostCount > 1 ? 'primary' : 'any';
 }

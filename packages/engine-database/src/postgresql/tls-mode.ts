@@ -27,7 +27,12 @@ export function parseTlsMode(parameters: ReadonlyMap<string, string>, fields: Tl
     throw fieldError('connection_url', 'must have sslmode=require or stronger with sslnegotiation=direct');
   if (mode === 'disable') return { kind: 'off' };
   const sendsCertificate = readEnumUrlParameter(parameters, 'sslcertmode', ['allow', 'disable']) === 'allow';
-  const minVersion = readEnumUrlParameter(parameters, 'ssl_min_protocol_version', ['TLSv1.2', 'TLSv1.3', 'TLSv1.1', 'TLSv1']);
+  const minVersion = readEnumUrlParameter(parameters, 'ssl_min_protocol_version', [
+    'TLSv1.2',
+    'TLSv1.3',
+    'TLSv1.1',
+    'TLSv1',
+  ]);
   const options: ConnectionOptions = {
     ...(fields.ca === '' ? {} : { ca: fields.ca }),
     ...(sendsCertificate && fields.certificate !== '' ? { cert: fields.certificate, key: fields.privateKey } : {}),

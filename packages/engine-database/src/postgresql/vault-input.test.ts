@@ -1,6 +1,10 @@
 import type { EngineHarness } from '@lockstep/contract/try-engine';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { checkCredentialLifecycle, configureEngine, readCredentials } from '../test-servers/credential-lifecycle.fixture.ts';
+import {
+  checkCredentialLifecycle,
+  configureEngine,
+  readCredentials,
+} from '../test-servers/credential-lifecycle.fixture.ts';
 import { type PostgresqlTestServer, startPostgresql } from '../test-servers/postgresql.fixture.ts';
 import { createTestCa } from '../test-servers/test-ca.fixture.ts';
 

@@ -34,7 +34,9 @@ export function startTidy(call: Call, values: TidyParams): Decision<PkiFact> {
     http: { status: 202, headers: {} },
   });
   if (!hasTidyOperation(work))
-    return { reply: acceptedReply(`Manual tidy requested but no tidy operations were set. ${missingTidyOperationHint}`) };
+    return {
+      reply: acceptedReply(`Manual tidy requested but no tidy operations were set. ${missingTidyOperationHint}`),
+    };
   if (getLastRun(call.state)?.state === 'running')
     return { reply: acceptedReply('Tidy operation already in progress.') };
   return {

@@ -18,7 +18,10 @@ export function createStaticSeal({ key, random }: { readonly key: Secret; readon
     name: staticSealType,
     kind: staticSealType,
     wrap: async (rootKey, associatedData) =>
-      new RecordBatchEncryptor({ purposeKey: useKey, context, salt: random(saltBytes) }).seal(associatedData, rootKey.reveal()),
+      new RecordBatchEncryptor({ purposeKey: useKey, context, salt: random(saltBytes) }).seal(
+        associatedData,
+        rootKey.reveal(),
+      ),
     unwrap: async (wrapped, associatedData) => {
       try {
         return new Secret(new RecordDecryptor({ context, getKey: () => useKey.key }).open(associatedData, wrapped));

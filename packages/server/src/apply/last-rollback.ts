@@ -17,7 +17,10 @@ const parseLastRecovery = memoizeParser((bytes) => lastRecoveryCodec.decode(byte
  * Returns the most recent rollback of the state: the last snapshot restore or the last forced recovery, whichever is
  * later.
  */
-export function readLastRestoreOrRecovery(host: Pick<ReadableState, 'get'>, restored: LastRestore = noRestore): StateRollback {
+export function readLastRestoreOrRecovery(
+  host: Pick<ReadableState, 'get'>,
+  restored: LastRestore = noRestore,
+): StateRollback {
   const stored = host.get(lastRecoveryKey);
   const recovery = stored === undefined ? undefined : parseLastRecovery(stored);
   // Count a forced recovery only if it happened after the last snapshot restore. An earlier one came from the snapshot,

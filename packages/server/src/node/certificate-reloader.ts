@@ -99,7 +99,9 @@ export function startCertificateReloaders(
     config,
     log,
     wallMs,
-  }: Pick<CertificateReloaderOptions, 'log' | 'wallMs'> & { readonly config: Pick<DynamicMembershipConfig, 'http' | 'grpc'> },
+  }: Pick<CertificateReloaderOptions, 'log' | 'wallMs'> & {
+    readonly config: Pick<DynamicMembershipConfig, 'http' | 'grpc'>;
+  },
   listeners: Readonly<Record<'http' | 'grpc', Pick<CertificateReloaderOptions, 'setCertificate'>>>,
   opened: AsyncDisposableStack,
 ): readonly CertificateReloader[] {

@@ -7,7 +7,11 @@ import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 import type { AuditApiRestrictions, AuditDeviceConfig } from '../features/audit/audit-config.ts';
 import { parseConfig } from '../config-reader.ts';
 import { readConfigFile } from './config-file.ts';
-import { createDevAndDataDirSchema, createDynamicMembershipSchema, createStaticMembershipSchema } from './config-schema.ts';
+import {
+  createDevAndDataDirSchema,
+  createDynamicMembershipSchema,
+  createStaticMembershipSchema,
+} from './config-schema.ts';
 import type { AutoJoinConfig } from '../features/cluster/auto-join/protocol.ts';
 import type { TracesConfig } from '../telemetry/tracing/traces.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';

@@ -70,7 +70,10 @@ const listenerKeys = {
 type Settings = z.output<z.ZodObject<typeof httpKeys>>;
 
 /** Returns the schema of the `http` or `grpc` setting for a node with a static member list. */
-export function createStaticMemberListenerSchema(protocol: Protocol, context: ListenerContext): z.ZodType<ListenerConfig> {
+export function createStaticMemberListenerSchema(
+  protocol: Protocol,
+  context: ListenerContext,
+): z.ZodType<ListenerConfig> {
   return createConfigSectionSchema(listenerKeys[protocol]).transform(
     withConfigErrors((given) => ({ ...toListener(given), tls: loadTls(given, context) })),
   );

@@ -24,7 +24,9 @@ const listSchema = z
 const cidrsSchema = listSchema.transform(withConfigErrors((items) => items.map(parseCidr))).optional();
 
 /** Schemas of the load balancer settings of the `http` and `grpc` listeners. */
-export const proxySettingSchemas: { readonly [Key in keyof ProxySettings]-?: z.ZodOptional<z.ZodType<ProxySettings[Key]>> } = {
+export const proxySettingSchemas: {
+  readonly [Key in keyof ProxySettings]-?: z.ZodOptional<z.ZodType<ProxySettings[Key]>>;
+} = {
   proxy_protocol_behavior: z
     .enum(
       ['use_always', 'allow_authorized', 'deny_unauthorized'],

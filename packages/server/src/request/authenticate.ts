@@ -1,5 +1,10 @@
 import { isBatchToken, openBatchToken } from '@lockstep/auth/token/batch-token';
-import { authenticateToken, getTokenLineage, isLimitedUseTokenFromBeforeRollback, type Token } from '@lockstep/auth/token/lookup';
+import {
+  authenticateToken,
+  getTokenLineage,
+  isLimitedUseTokenFromBeforeRollback,
+  type Token,
+} from '@lockstep/auth/token/lookup';
 import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
 import { type Identity, resolveIdentity } from '@lockstep/auth/identity/read-identity';
 import { isAddressInCidrs } from '@lockstep/net/cidr';

@@ -86,7 +86,10 @@ describe('QuorumStatusLogger', () => {
   const none = (checks: number): undefined[] => Array.from({ length: checks });
 
   test('an election is routine', () => {
-    expect(run(['a', ...none(leaderlessChecksBeforeWarning - 1), 'b', 'b'])).toEqual(['info leader-changed', 'info leader-changed']);
+    expect(run(['a', ...none(leaderlessChecksBeforeWarning - 1), 'b', 'b'])).toEqual([
+      'info leader-changed',
+      'info leader-changed',
+    ]);
   });
 
   test('a lasting absence of a leader is an error', () => {

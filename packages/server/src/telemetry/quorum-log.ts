@@ -1,4 +1,8 @@
-import { leaderlessChecksBeforeWarning, leaderlessChecksBeforeStartWarning, leaderlessChecksBetweenWarnings } from './limits.ts';
+import {
+  leaderlessChecksBeforeWarning,
+  leaderlessChecksBeforeStartWarning,
+  leaderlessChecksBetweenWarnings,
+} from './limits.ts';
 import type { Logger } from './log.ts';
 
 /** The parts of a node's status that show whether it reaches a quorum. */
@@ -27,7 +31,8 @@ export class QuorumStatusLogger {
   /** Logs any change of leader or quorum. Call every `quorumCheckIntervalMs`. */
   check({ leader, term, voters, isParticipating }: QuorumStatus): void {
     if (leader !== undefined) {
-      if (this.#checksWithoutLeader >= leaderlessChecksBeforeWarning) this.#log.info('quorum-restored', { leader, term });
+      if (this.#checksWithoutLeader >= leaderlessChecksBeforeWarning)
+        this.#log.info('quorum-restored', { leader, term });
       else if (leader !== this.#lastLeader) this.#log.info('leader-changed', { leader, term });
       this.#lastLeader = leader;
     }

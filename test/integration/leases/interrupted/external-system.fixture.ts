@@ -51,7 +51,10 @@ export class FakeExternalSystem {
   }
 
   /** Pauses calls with the given process ID, operation and role. `gate` selects the point at which they pause. */
-  hold(call: { readonly pid: number; readonly operation: string; readonly role: string }, gate: ExternalCallPausePoint): void {
+  hold(
+    call: { readonly pid: number; readonly operation: string; readonly role: string },
+    gate: ExternalCallPausePoint,
+  ): void {
     this.#held.set(`${call.pid} ${call.operation} ${call.role}`, {
       arrived: Promise.withResolvers(),
       released: Promise.withResolvers(),

@@ -23,7 +23,10 @@ export async function requireAllowedAuditDevice(
   await requireAllowedTarget(device.sink.target, restrictions);
 }
 
-async function requireAllowedTarget(target: AuditDeviceDestination, { directory, addresses }: AuditApiRestrictions): Promise<void> {
+async function requireAllowedTarget(
+  target: AuditDeviceDestination,
+  { directory, addresses }: AuditApiRestrictions,
+): Promise<void> {
   switch (target.kind) {
     case 'local':
       return;

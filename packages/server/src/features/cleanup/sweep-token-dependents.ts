@@ -70,7 +70,11 @@ export async function sweepTokenDependents(
 }
 
 /** Lists up to `limit` dependents of each kind. */
-async function listDependents(host: Host, { key, afterLeaseId }: TokenCleanupCursor, limit: number): Promise<Dependents> {
+async function listDependents(
+  host: Host,
+  { key, afterLeaseId }: TokenCleanupCursor,
+  limit: number,
+): Promise<Dependents> {
   const state = host.state(host.mounts.token);
   const tokenId = key.slice(tokenCleanupStoragePrefix.length);
   const keepsChildren = (state.get(key)?.length ?? 0) > 0;

@@ -74,7 +74,11 @@ export class ScheduledJobWorker {
         { runningMax, sharedMax, runningPerGroupMax, waitingPerGroupMax: scheduledJobsPerScanMax },
         onDrained,
       );
-    this.#externalQueue = createQueue(concurrentExternalJobsMax, externalJobFairnessThreshold, jobsPerExternalSystemMax);
+    this.#externalQueue = createQueue(
+      concurrentExternalJobsMax,
+      externalJobFairnessThreshold,
+      jobsPerExternalSystemMax,
+    );
     this.#internalQueue = createQueue(concurrentInternalJobsMax, concurrentInternalJobsMax, concurrentInternalJobsMax);
     this.#untrustedQueue = createQueue(
       concurrentExternalJobsMax,

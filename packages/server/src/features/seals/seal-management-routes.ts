@@ -130,7 +130,8 @@ async function remove(node: SealContext, name: string): Promise<Reply> {
   if (configuration === undefined) throw new LockstepError('sealed', 'Vault is sealed');
   const left = { ...configuration, seals: without(configuration) };
   const keepsShares = findShamirSeal(left) !== undefined;
-  if (!keepsShares) (await unwrapRootKeyWithAutoSeals(left, sealController.autoSeals, AbortSignal.timeout(requestDeadlineMs))).wipe();
+  if (!keepsShares)
+    (await unwrapRootKeyWithAutoSeals(left, sealController.autoSeals, AbortSignal.timeout(requestDeadlineMs))).wipe();
   if (keepsShares)
     await changeSealConfiguration(node, () =>
       sealController.barrier.prepareSealChange(async (_, current) => without(current)),

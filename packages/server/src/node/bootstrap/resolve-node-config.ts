@@ -1,6 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { DynamicMemberListenerConfig, DynamicMembershipConfig, ListenerConfig, NodeConfig, StartConfig } from '../config.ts';
+import type {
+  DynamicMemberListenerConfig,
+  DynamicMembershipConfig,
+  ListenerConfig,
+  NodeConfig,
+  StartConfig,
+} from '../config.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { runAutoJoin } from './auto-join.ts';
 import type { AutoJoinConfig } from '../../features/cluster/auto-join/protocol.ts';
@@ -35,7 +41,10 @@ export async function resolveNodeConfig(
   }
 }
 
-async function loadIdentityOrJoin(config: DynamicMembershipConfig, options: ResolveNodeConfigOptions): Promise<NodeConfig> {
+async function loadIdentityOrJoin(
+  config: DynamicMembershipConfig,
+  options: ResolveNodeConfigOptions,
+): Promise<NodeConfig> {
   const folder = new NodeIdentityStore(config.dataDirectory);
   const identity = folder.read();
   if (identity !== undefined) return buildNodeConfig(config, identity);
