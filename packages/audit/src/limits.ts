@@ -60,7 +60,7 @@ export const unauthenticatedLineBurstMax = 500;
 /** Rate limit on audit lines for rejected unauthenticated requests. It caps their volume at 1 GiB per day. */
 export const unauthenticatedLinesPerSecond = 10;
 /** Interval between summary lines for unauthenticated requests that were not logged individually. */
-export const unauthenticatedSummaryIntervalMs = 1_000;
+export const droppedAuditLineSummaryIntervalMs = 1_000;
 /**
  * Maximum client addresses listed in one summary of unauthenticated requests. Further addresses are counted together.
  */

@@ -3,7 +3,7 @@ import {
   addressesPerAuditSummaryMax,
   unauthenticatedLineBurstMax,
   unauthenticatedLinesPerSecond,
-  unauthenticatedSummaryIntervalMs,
+  droppedAuditLineSummaryIntervalMs,
 } from './limits.ts';
 import { UnauthenticatedAuditLimiter } from './unauthenticated-limiter.ts';
 
@@ -38,7 +38,7 @@ describe('auditing of rejected unauthenticated requests', () => {
   it('logs requests individually up to the burst limit and summarizes the rest by address', async () => {
     expect(countAllowed(unauthenticatedLineBurstMax)).toBe(unauthenticatedLineBurstMax);
     expect([countAllowed(3), countAllowed(2, '10.0.0.2')]).toEqual([0, 0]);
-    expect(timers.map(({ atMs }) => atMs)).toEqual([unauthenticatedSummaryIntervalMs]);
+    expect(timers.map(({ atMs }) => atMs)).toEqual([droppedAuditLineSummaryIntervalMs]);
     await limiter.flush();
     expect(summaries).toEqual([{ refused: 5, by_remote_address: { '10.0.0.1': 3, '10.0.0.2': 2 } }]);
     expect(timers).toEqual([]);

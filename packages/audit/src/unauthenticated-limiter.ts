@@ -2,7 +2,7 @@ import {
   addressesPerAuditSummaryMax,
   unauthenticatedLineBurstMax,
   unauthenticatedLinesPerSecond,
-  unauthenticatedSummaryIntervalMs,
+  droppedAuditLineSummaryIntervalMs,
 } from './limits.ts';
 
 export interface UnauthenticatedAuditLimiterOptions {
@@ -75,6 +75,6 @@ export class UnauthenticatedAuditLimiter {
     const key = isNew && this.#counts.size >= addressesPerAuditSummaryMax ? 'others' : address;
     this.#counts.set(key, (this.#counts.get(key) ?? 0) + increment);
     if (!this.#isClosed)
-      this.#cancelTimer ??= this.#options.after(unauthenticatedSummaryIntervalMs, () => void this.flush());
+      this.#cancelTimer ??= this.#options.after(droppedAuditLineSummaryIntervalMs, () => void this.flush());
   }
 }

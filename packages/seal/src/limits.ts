@@ -10,8 +10,8 @@ export const recordsPerDerivedKeyMax: number = 2 ** 20;
 export const recordBytesMax: number = 8 * MiB;
 
 /**
- * Maximum size of the storage key or log position that is authenticated with a record. It sets the size of a reused
- * buffer.
+ * Maximum size of a record's storage key or log position, which is part of its additional authenticated data. It sets
+ * the size of a reused buffer.
  */
 export const recordLocationBytesMax: number = 4 * KiB;
 

@@ -112,8 +112,8 @@ export interface Identity {
    */
   readonly keys: readonly string[];
   /**
-   * Storage keys of the entity's aliases. Check these keys for conflicts only if a write uses alias data, because any
-   * login may update an alias.
+   * Storage keys of the entity's aliases. Add expectations on them only if the write depends on alias data: any login
+   * may update an alias, and would then make the write conflict.
    */
   readonly aliasKeys: readonly string[];
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
-import type { PolicyTestResult, PolicySource } from '@lockstep/policy/expectations';
+import type { PolicyTestResult, PolicySource } from '@lockstep/policy/policy-tests';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
 import { localErrorExitCode, createLocalError } from '../failure.ts';
@@ -39,7 +39,7 @@ export function buildPolicyTestCommand(terminal: Terminal, exitWith: (code: numb
 }
 
 async function testFile(file: string): Promise<readonly FileOutcome[]> {
-  const { parsePolicyTestFile, testPolicies } = await import('@lockstep/policy/expectations');
+  const { parsePolicyTestFile, runPolicyTests } = await import('@lockstep/policy/policy-tests');
   const { files, expected } = withFileContext(file, () => parsePolicyTestFile(readText(file)));
   // Policy paths are relative to the test file, not to the working directory.
   const sources = files.map((path): PolicySource & { readonly at: string } => {
@@ -47,8 +47,8 @@ async function testFile(file: string): Promise<readonly FileOutcome[]> {
     return { at, name: basename(path, extname(path)).toLowerCase(), text: readText(at) };
   });
   // Parse each policy separately first, so that an error names its file.
-  for (const source of sources) withFileContext(source.at, () => testPolicies([], [source]));
-  return withFileContext(file, () => testPolicies(expected, sources)).map((outcome) => ({ file, ...outcome }));
+  for (const source of sources) withFileContext(source.at, () => runPolicyTests([], [source]));
+  return withFileContext(file, () => runPolicyTests(expected, sources)).map((outcome) => ({ file, ...outcome }));
 }
 
 function readText(file: string): string {

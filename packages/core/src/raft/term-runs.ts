@@ -40,8 +40,8 @@ export class RunLengthEncodedTerms {
   }
 
   /**
-   * Returns the largest index up to `index` whose term is at most `term`. If that index precedes the snapshot, its term
-   * is unknown: the returned term is then 0, and the index is only an upper bound.
+   * Finds the last entry at or before `index` whose term is at most `term`. If the search reaches compacted entries,
+   * the result has term 0 (unknown), and its position is only an upper bound.
    */
   findConflictByTerm(index: LogIndex, term: Term): { readonly index: LogIndex; readonly term: Term } {
     let from = index;

@@ -12,7 +12,7 @@ import { testLogin } from './login-check.ts';
  *
  * @throws {LockstepError} `unavailable` if the role has no credential yet.
  */
-export async function selectCredential(
+export async function selectWorkingStaticCredential(
   call: Call,
   role: StaticRole,
 ): Promise<{ readonly credential: StaticCredential; readonly warnings?: readonly string[] }> {

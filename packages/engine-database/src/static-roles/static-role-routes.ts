@@ -32,7 +32,7 @@ import { credentialFields } from '../roles/role-routes.ts';
 import { createStatementsField } from '../statements/statement-fields.ts';
 import { importAccount } from './import-account.ts';
 import { finishStaticRoleRotation, rotateStaticRoleNow } from './rotate.ts';
-import { selectCredential } from './select-credential.ts';
+import { selectWorkingStaticCredential } from './select-credential.ts';
 
 const route = createRouteFactory<DatabaseFact>();
 const named = { name: nameField };
@@ -187,7 +187,7 @@ function deleteStaticRole(call: Call, { name }: { readonly name: string }): Deci
 
 async function readCredential(call: Call, { name }: { readonly name: string }): Promise<Decision<DatabaseFact>> {
   const { role } = requireRoleForCredentialRequest(findStaticRole(call.state, name), name);
-  const { credential: current, ...warnings } = await selectCredential(call, role);
+  const { credential: current, ...warnings } = await selectWorkingStaticCredential(call, role);
   return {
     isSecret: true,
     reply: {

@@ -55,7 +55,7 @@ export const jsonTokensMax: number = 32 * KiB;
  * Maximum count of numbers in a request body whose format must be preserved, such as `1.10`. Each costs as much to
  * parse as 20 ordinary JSON tokens.
  */
-export const jsonVerbatimNumbersMax: number = 4 * KiB;
+export const jsonNumbersKeptAsTextMax: number = 4 * KiB;
 
 /** Maximum number of times the JSON scan reads each byte, which keeps its cost linear. Enforced by tests. */
 export const jsonScanPassesMax = 3;

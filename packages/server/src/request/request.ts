@@ -23,7 +23,7 @@ import { buildEventFacts } from '../apply/event-facts.ts';
 import { chargeRateLimitQuota } from './charge-quota.ts';
 import { runEffects } from './run-effects.ts';
 import { finalizeResponse } from './finalize-response.ts';
-import { consumeTokenUseOnFailure, type FailedRequestState } from './token-uses.ts';
+import { consumeTokenUseOnFailure, type RequestProgressAtFailure } from './token-uses.ts';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../apply/transaction.ts';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import type { IdempotencyRequest } from '@lockstep/contract/log.generated';
@@ -44,7 +44,7 @@ import { describeLoginFailure } from './login-failures.ts';
 export async function handleRequest(host: Host, request: ApiRequest, trace?: RequestTrace): Promise<ApiResponse> {
   const deadline = getRequestDeadline(request, performance.now());
   const audited = host.audit.begin(request);
-  let progress: FailedRequestState | undefined;
+  let progress: RequestProgressAtFailure | undefined;
   let admitted: AdmittedRequest | undefined;
   let subject: LoginSubject = {};
   const noteLogin = (noted: LoginSubject): void => {

@@ -29,7 +29,7 @@ export async function consumeTokenUse(host: Host, token: Token, deadline: number
 }
 
 /** How far a request got before it failed. */
-export interface FailedRequestState {
+export interface RequestProgressAtFailure {
   readonly now: TimeMs;
   readonly deadline: number;
   /** The caller's token, if the request was admitted. */
@@ -44,7 +44,7 @@ export interface FailedRequestState {
 export async function consumeTokenUseOnFailure(
   host: Host,
   request: ApiRequest,
-  progress: FailedRequestState,
+  progress: RequestProgressAtFailure,
   error: unknown,
 ): Promise<unknown> {
   if (request.token === undefined || host.chargedRequests.has(request) || !isClientError(error)) return error;

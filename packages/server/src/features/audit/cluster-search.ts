@@ -6,10 +6,10 @@ import type { ApplicationRequestOutcome, Consensus } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
 import { memberAuditSearchCheckIntervalMs, memberAuditSearchTimeoutMs } from '../../limits.ts';
 import { mergeAuditPages } from './merge-pages.ts';
-import type { NodeAuditSearcher, NodeSearchRequest, NodeSearchResponse } from './node-search.ts';
+import type { NodeAuditSearcher, NodeAuditSearchRequest, NodeSearchResponse } from './node-search.ts';
 import { AuditSearchQueue } from './search-queue.ts';
 
-export interface ClusterSearchRequest extends NodeSearchRequest {
+export interface ClusterSearchRequest extends NodeAuditSearchRequest {
   /** Name or id of the only member to search, or undefined for all members. */
   readonly node: string | undefined;
 }
@@ -72,7 +72,7 @@ function listTargets(members: readonly Member[], { node: wanted, query }: Cluste
   });
 }
 
-async function searchMember(peers: Peers, to: NodeId, request: NodeSearchRequest): Promise<NodeSearchResponse> {
+async function searchMember(peers: Peers, to: NodeId, request: NodeAuditSearchRequest): Promise<NodeSearchResponse> {
   // Do not wait for the timeout if the member has stopped sending status reports.
   const isUnreachable = (): boolean => !peers.status().reports.has(to);
   if (isUnreachable()) return createRefusal('the node is unreachable');

@@ -11,7 +11,7 @@ import type { AuditSearch, AuditSearchResult } from './search-audit.ts';
 import { AuditSearchQueue } from './search-queue.ts';
 
 /** A search of one node's audit log. Nodes exchange it as JSON. */
-export interface NodeSearchRequest {
+export interface NodeAuditSearchRequest {
   /** Name of the file audit device to search. If undefined, the node's first file device is searched. */
   readonly device: string | undefined;
   /** Search filters. The token accessor may be given in plain text or as its HMAC. */
@@ -49,7 +49,7 @@ export class NodeAuditSearcher {
   }
 
   /** Returns one page of matching requests, or the reason for the failure. Never rejects. */
-  async search(request: NodeSearchRequest): Promise<NodeSearchResponse> {
+  async search(request: NodeAuditSearchRequest): Promise<NodeSearchResponse> {
     return await this.#search(request).catch((error: unknown) => this.#toRefusal(error));
   }
 
@@ -61,7 +61,7 @@ export class NodeAuditSearcher {
       .then((response) => done(Buffer.from(JSON.stringify(response))));
   };
 
-  async #search({ device, query }: NodeSearchRequest): Promise<NodeSearchResponse> {
+  async #search({ device, query }: NodeAuditSearchRequest): Promise<NodeSearchResponse> {
     if (this.#dependencies === undefined) throw new LockstepError('unavailable', 'the node is starting');
     const { configured, enabled, fingerprint, offload } = this.#dependencies;
     const others = (enabled() ?? []).map((record) => toAuditDeviceConfig(record, undefined));

@@ -17,7 +17,7 @@ import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 import { getRequestDeadline } from '../../apply/wait.ts';
 import { breakGlassTokenTtlSeconds, unsealTimeoutMs } from '../../limits.ts';
 import type { ApiRequest, ApiResponse } from '../../request/api-request.ts';
-import { breakGlassFields } from '../../request/describe/seal-fields.ts';
+import { breakGlassTokenRequestFields } from '../../request/describe/seal-fields.ts';
 import { createAutoSeals } from './open-seals.ts';
 import { recordRootToken } from './record-root-token.ts';
 import type { SealContext } from './seal-context.ts';
@@ -28,7 +28,7 @@ export async function handleBreakGlass(
   request: ApiRequest,
 ): Promise<ApiResponse> {
   if (sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
-  const { key, seal: name } = parseFields(breakGlassFields, request.data).values;
+  const { key, seal: name } = parseFields(breakGlassTokenRequestFields, request.data).values;
   await unlink(getProofPath(config.dataDirectory, key)).catch((cause: unknown) => {
     throw new LockstepError('denied', "permission denied: run lockstep break-glass on this node's machine", { cause });
   });

@@ -6,7 +6,7 @@ import type { Host } from '../../request/host.ts';
 import { logTaskFailure, type Logger } from '../../telemetry/log.ts';
 import type { NodeStateMachine } from '../../apply/state-machine.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
-import { RestoreMembershipPreserver, type RestoreMembershipPreserverOptions } from './restore/membership-carryover.ts';
+import { MembershipPreserver, type MembershipPreserverOptions } from './restore/membership-carryover.ts';
 import { RestoreFileStore } from './restore/restore-file-store.ts';
 import { SnapshotRestorer } from './restore/restore-snapshot.ts';
 import { parseRestoreResource, RestoreInstaller } from './restore/restore-installer.ts';
@@ -103,7 +103,7 @@ export interface SnapshotDependencies extends RestoreServices {
 /** Creates the services behind the snapshot save and restore routes. */
 export function createSnapshotServices(
   deps: SnapshotDependencies,
-  readBootstrapCa: RestoreMembershipPreserverOptions['readBootstrapCa'],
+  readBootstrapCa: MembershipPreserverOptions['readBootstrapCa'],
 ): {
   readonly saver: SnapshotSaver;
   readonly restorer: SnapshotRestorer;
@@ -116,7 +116,7 @@ export function createSnapshotServices(
     nodeName: config.node.name,
     clusterId: config.clusterId,
   });
-  const carryover = new RestoreMembershipPreserver({
+  const carryover = new MembershipPreserver({
     dataDirectory: config.dataDirectory,
     host,
     isSealed: () => deps.sealController.isSealed,

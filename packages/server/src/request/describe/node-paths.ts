@@ -1,7 +1,7 @@
 import { type Operation, createRouteFactory } from '@lockstep/contract/engine';
 import { type Fields, type FieldSpecs, textField } from '@lockstep/contract/fields';
 import {
-  breakGlassFields,
+  breakGlassTokenRequestFields,
   generateRootFields,
   initFields,
   rekeyFields,
@@ -46,7 +46,7 @@ const rows: readonly Row[] = [
   ['write', 'seal', 'Seal this node', 'sudo'],
   ['write', 'step-down', 'Transfer leadership to another node', 'sudo'],
   ['read', 'metrics', "Read this node's metrics in JSON or Prometheus format", 'token', metricsFields],
-  ['write', 'break-glass', 'Generate a root token with access to a node and its seal', 'public', breakGlassFields],
+  ['write', 'break-glass', 'Generate a root token with access to a node and its seal', 'public', breakGlassTokenRequestFields],
   ['read', 'generate-root/attempt', 'Read the progress of root token generation', 'token'],
   ['write', 'generate-root/attempt', 'Start root token generation', 'sudo', generateRootFields],
   ['write', 'generate-root/update', 'Submit a key share for root token generation', 'sudo', keyShareFields],

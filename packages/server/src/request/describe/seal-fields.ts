@@ -87,7 +87,7 @@ export const generateRootFields: FieldSpecs<{ readonly pgp_key: string; readonly
   otp: textField({ description: 'Not supported: the server generates the one-time password', default: '' }),
 };
 
-export const breakGlassFields: FieldSpecs<{ readonly key: string; readonly seal: string }> = {
+export const breakGlassTokenRequestFields: FieldSpecs<{ readonly key: string; readonly seal: string }> = {
   key: textField({ description: "Single-use key whose hash names a file in the node's data directory", default: '' }),
   seal: textField({ description: 'Name of the seal that encrypts the token', default: '' }),
 };

@@ -12,7 +12,7 @@ import type { Host } from '../../../request/host.ts';
 import { partialFileSuffix, writeNewFileAtomically } from '../stores/directory-store.ts';
 import { restoreRetryMs } from './limits.ts';
 
-export interface RestoreMembershipPreserverOptions {
+export interface MembershipPreserverOptions {
   readonly dataDirectory: string;
   readonly host: Host;
   readonly isSealed: () => boolean;
@@ -42,8 +42,8 @@ interface SavedRecords {
  * restore discards the current keys. The node therefore reads only these two kinds of fact from it, and uses them only
  * for a restore that it installs after starting.
  */
-export class RestoreMembershipPreserver {
-  readonly #options: RestoreMembershipPreserverOptions;
+export class MembershipPreserver {
+  readonly #options: MembershipPreserverOptions;
   readonly #file: string;
   #saved: SavedRecords | undefined;
   #stopTimer: () => void = () => undefined;
@@ -51,7 +51,7 @@ export class RestoreMembershipPreserver {
   #isClosed = false;
 
   /** Loads the data of a forced restore that a restart interrupted. Must be called before the node is unsealed. */
-  constructor(options: RestoreMembershipPreserverOptions) {
+  constructor(options: MembershipPreserverOptions) {
     this.#options = options;
     this.#file = join(options.dataDirectory, 'membership-carryover');
     if (existsSync(this.#file)) this.#saved = { facts: this.#readFile(), restoredIndex: options.host.restoredIndex };

@@ -18,7 +18,7 @@ import type { SealController } from '../../../apply/seal-controller.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { restoreInstallTimeoutMs, snapshotCopiesDuringRestore, restoreReplicationTimeoutMs } from './limits.ts';
-import type { RestoreMembershipPreserver } from './membership-carryover.ts';
+import type { MembershipPreserver } from './membership-carryover.ts';
 import type { RestoreFileStore } from './restore-file-store.ts';
 import type { RestoreInstaller } from './restore-installer.ts';
 import { replicateRestoreFile } from './replicate-restore-file.ts';
@@ -31,7 +31,7 @@ export interface SnapshotRestorerDependencies {
   readonly pendingWrites: PendingWrites;
   readonly folder: RestoreFileStore;
   readonly restores: RestoreInstaller;
-  readonly carryover: Pick<RestoreMembershipPreserver, 'preserveAcross'>;
+  readonly carryover: Pick<MembershipPreserver, 'preserveAcross'>;
   readonly pull: SnapshotDownloader;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   /** Returns the leader's API address, or undefined if there is no leader. */

@@ -1,6 +1,6 @@
 import { describe, expect, it, test } from 'vitest';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type PolicyTestResult, parsePolicyTestFile, testPolicies } from './expectations.ts';
+import { type PolicyTestResult, parsePolicyTestFile, runPolicyTests } from './policy-tests.ts';
 
 const web = `path "secret/data/web/*" { capabilities = ["read", "list"] }
   path "secret/data/web/key" { capabilities = ["deny"] }
@@ -13,7 +13,7 @@ function runTests(text: string): readonly PolicyTestResult[] {
     { name: 'web', text: web },
     { name: 'admin', text: admin },
   ];
-  return testPolicies(parsePolicyTestFile(text).expected, sources);
+  return runPolicyTests(parsePolicyTestFile(text).expected, sources);
 }
 
 describe('invalid policy test files', () => {

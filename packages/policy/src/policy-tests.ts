@@ -164,7 +164,7 @@ export interface PolicySource {
 /**
  * Runs test cases against policies and returns one result per capability. Throws `invalid-input` for an invalid policy.
  */
-export function testPolicies(
+export function runPolicyTests(
   expected: PolicyTestFile['expected'],
   sources: readonly PolicySource[],
 ): readonly PolicyTestResult[] {
