@@ -25,8 +25,11 @@ export function applyKvFact(state: WritableState, fact: KvFact, at: FactApplyCon
       return updateVersions(state, fact, (version) =>
         isDeletedOrDestroyed(version, at.timeMs) ? version : { ...version, deletionMs: at.timeMs },
       );
-    case 'versionsUndeleted':
-      return updateVersions(state, fact, (version) => (version.isDestroyed ? version : { ...version, deletionMs: 0 }));
+    case 'versionsUndeleted': {
+      // Before fact version 4, an undeleted version never expired.
+      const deletionMs = at.factVersion < 4 ? 0 : computeDeletionMs(state, fact.path, at.timeMs);
+      return updateVersions(state, fact, (version) => (version.isDestroyed ? version : { ...version, deletionMs }));
+    }
     case 'versionsDestroyed':
       return updateVersions(state, fact, (version) => {
         state.delete(secretVersionStorageKey(fact.path, version.version));
@@ -57,13 +60,10 @@ function writeSecret(
   const config = readKvConfig(state);
   const settings = readSecretSettings(state, path);
   const before = readOrInitMetadata(state, path, timeMs);
-  const lifetimes = [config.deleteVersionAfterSeconds, settings.deleteVersionAfterSeconds].filter(
-    (seconds) => seconds > 0,
-  );
   const version: SecretVersion = {
     version: before.currentVersion + 1,
     createdMs: timeMs,
-    deletionMs: lifetimes.length === 0 ? 0 : timeMs + Math.min(...lifetimes) * 1000,
+    deletionMs: computeDeletionMs(state, path, timeMs),
     isDestroyed: false,
   };
   // As in Vault, the larger limit wins: a secret cannot retain fewer versions than its mount specifies.
@@ -152,4 +152,12 @@ function readOrInitMetadata(state: WritableState, path: string, timeMs: number):
 
 function putMetadata(state: WritableState, path: string, metadata: SecretMetadata): void {
   state.put(metadataKey(path), secretMetadataCodec.encode(metadata));
+}
+
+/** Returns the time at which `delete_version_after` deletes a version that is stored at `timeMs`, or 0 for never. */
+function computeDeletionMs(state: WritableState, path: string, timeMs: number): number {
+  const lifetimes = [readKvConfig(state), readSecretSettings(state, path)]
+    .map(({ deleteVersionAfterSeconds }) => deleteVersionAfterSeconds)
+    .filter((seconds) => seconds > 0);
+  return lifetimes.length === 0 ? 0 : timeMs + Math.min(...lifetimes) * 1000;
 }

@@ -121,6 +121,19 @@ describe('Vault-compatible responses', () => {
     expect(tried.state.size).toBe(0);
   });
 
+  it('undeleting a version restarts its delete_version_after', async () => {
+    const tried = engine();
+    await tried.request('write', 'metadata/web', { delete_version_after: '1h' });
+    await tried.request('write', 'data/web', { data: { a: '1' } });
+    tried.advance(3_600_000);
+    await expectNotFound(tried.request('read', 'data/web'));
+    await tried.request('write', 'undelete/web', { versions: [1] });
+    tried.advance(3_599_000);
+    expect((await tried.request('read', 'data/web')).data).toMatchObject({ data: { a: '1' } });
+    tried.advance(1_000);
+    await expectNotFound(tried.request('read', 'data/web'));
+  });
+
   it('writing metadata first creates a secret without versions', async () => {
     const tried = engine();
     await tried.request('write', 'metadata/web', { max_versions: 2 });

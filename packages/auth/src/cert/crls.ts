@@ -30,9 +30,7 @@ const indexCrl = memoizeParser((stored) => {
 /**
  * Loads the mount's CRLs. Returns a revocation check, and a precondition that the CRLs are unchanged at commit time.
  */
-export async function loadRevocationChecker(
-  call: Call,
-): Promise<{
+export async function loadRevocationChecker(call: Call): Promise<{
   readonly isRevoked: (certificate: PathValidationCertificate) => boolean;
   readonly unchanged: Expectation;
 }> {
