@@ -47,7 +47,8 @@ function detectToken(text: string, offset: number): Token | undefined {
 }
 
 function isValueBefore(text: string, offset: number): boolean {
-  // Look for the left operand on the current line only. The formatter never starts a line with a division operator.
+  // A `/` is a division if it follows an operand, and otherwise starts a regular expression. Search only the current
+  // line for the operand, because the formatter never starts a line with a division operator.
   const before = text.slice(text.lastIndexOf('\n', offset) + 1, offset).trimEnd();
   if (/(^|\W)(return|typeof|case|of|in|do|else|await|yield|void|throw)$/.test(before)) return false;
   return /[\w$)\]}'"`]$/.test(before);

@@ -38,8 +38,8 @@ function indent(text: string, linesMax: number): string {
 }
 
 /**
- * Formats a skipped test as `name: reason`. The reason comes from `note`. Without a note, a name that is already in
- * this format is returned unchanged.
+ * Formats a skipped test as `name: reason`, with `note` as the reason. If there is no note and the test's name already
+ * contains a reason, returns the name unchanged.
  */
 function formatSkip(name: string, note: string | undefined): string {
   return note === undefined && name.includes(': ') ? name : `${name}: ${note ?? 'no reason given'}`;

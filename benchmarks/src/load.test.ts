@@ -32,8 +32,8 @@ test('includes queueing delay behind a slow response in open-loop latencies', as
     },
   });
   expect(counts.applied + unsent).toBe(100);
-  // Check for coordinated omission: a load generator that waited for each response would record only 1% of requests as
-  // slow.
+  // Check that the time a request waits to be sent counts as latency. Without it, only 1% of these requests would
+  // appear slow (coordinated omission).
   expect(latencies.quantile(0.7)).toBeGreaterThan(5);
 });
 

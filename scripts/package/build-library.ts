@@ -55,7 +55,7 @@ export function buildLibrary(member: string): { readonly name: string; readonly 
     typesVersions: {
       '*': Object.fromEntries(subpaths.filter(Boolean).map((subpath) => [subpath, [`${locate('cjs', subpath)}.d.ts`]])),
     },
-    // Keep the `prepack` and `postpack` scripts, so that after an interrupted `npm pack` the next one restores the
+    // Keep the `prepack` and `postpack` scripts. If `npm pack` is interrupted, the next run needs them to restore the
     // original package.json. npm does not run them on install.
     scripts,
     dependencies: resolveDependencies(member, files),
@@ -129,7 +129,7 @@ function rewriteImports(member: string, file: SourceFile): string {
 
 /**
  * Returns the npm packages that the library imports, with version ranges. Ranges let an application and the library
- * share one copy of grpc-js, which its credential objects require.
+ * share one copy of grpc-js. Credential objects from one copy do not work with another.
  */
 function resolveDependencies(member: string, files: readonly SourceFile[]): DependencyVersions {
   const imports = files.flatMap((file) => listImports(file).map(({ specifier }) => `${specifier}/`));

@@ -123,10 +123,10 @@ test('a new cluster restores the snapshot, grows and stops without false errors'
   await cluster.waitForEvent('first-start-done');
   await cluster.waitForEvent('unsealed', 3);
   const blocks = [...readPage('snapshots.md').matchAll(/```bash\n(.*?)```/gs)].map(([, block]) => block);
-  // Send health checks throughout the restore. They read the state, and must not cause a corruption report while the
-  // nodes switch to the snapshot's encryption keys.
+  // Send health checks throughout the restore. A health check reads the state, and must not report it as corrupt while
+  // the nodes switch to the snapshot's encryption keys.
   const stopProbing = cluster.startProbing();
-  // Retry the restore, because it is refused, without effect, while a node is being promoted.
+  // Retry the restore, because the cluster refuses it while a node is being promoted. A refused restore has no effect.
   const restore = (): Promise<string> =>
     cluster.run(blocks.join('')).catch((error: unknown) => {
       if (String(error).includes('membership is being changed')) return restore();

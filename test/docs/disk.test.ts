@@ -12,8 +12,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
-// Runs the commands of docs/operations/disk.md on a node with an almost full disk. Deleting the ballast file, which
-// reserves space for emergencies, frees the disk.
+// Runs the commands of docs/operations/disk.md on a node with an almost full disk. The commands free space by deleting
+// the ballast file, which reserves disk space for emergencies.
 const MiB = 1024 * 1024;
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-docs-'));
 const readyTimeoutMs = 60_000;

@@ -33,8 +33,8 @@ test('fails if a patched module is never loaded', { timeout: loadWithinMs }, () 
   expect(status).toBe(1);
 });
 
-// Check each patch here. One that no longer matches the source crashes the node, and a fault test could mistake that
-// crash for the injected bug.
+// Check that each bug-injection patch still matches the source. An outdated patch crashes the node, and a fault test
+// could mistake that crash for the injected bug.
 test.each(sabotages)('%s applies to the current sources', { timeout: loadWithinMs }, (file) => {
   const { status, stderr } = load(['--import', `./${file}`]);
   expect(stderr).toBe('');

@@ -100,7 +100,7 @@ export class SimulatedClients {
         if (node === undefined || !waitsForResponse) next();
         if (node === undefined) return;
         if (random.chance(swarm.readProbability)) return this.#read(client, { node, keys: swarm.keys }, onResponse);
-        // Only clients that wait for responses can retry, because deduplication requires sequential requests.
+        // Allow retries only if the client waits for each response, because deduplication requires sequential requests.
         const retries = waitsForResponse && random.chance(swarm.retryProbability) ? clientWriteRetriesMax : 0;
         const request = retries > 0 ? ++requests : 0;
         this.#writeWithRetries(this.#newWrite(client, request, swarm.keys), retries, { node, onResponse });

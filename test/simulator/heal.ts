@@ -26,8 +26,8 @@ export function clearFaultsAndAssertRecovery(cluster: SimulatedCluster): void {
     // Restart a joining node whose known peers have all been removed. The restart gives it the current member list.
     if (node.isJoining && isStranded(node, members) && node.consensus?.status().membership.voters.length === 0)
       node.crash();
-    // Shut down about half of the removed nodes. The rest keep running and must not disrupt the cluster. Keep a node up
-    // if its removal is unacknowledged, because its peers may still need its log.
+    // Shut down about half of the removed nodes. The rest keep running and must not disrupt the cluster. Do not shut
+    // down a node until its removal is acknowledged, because its peers may still need its log.
     if (cluster.operators.isRemovalAcknowledged(node.id) && random.chance(0.5)) node.retire();
     else node.heal();
   }

@@ -70,8 +70,8 @@ export function checkHistoryLinearizability<Input, Output, State>(
     step: (state, { input, output }) => model.step(state, input, output),
     keyOf: model.keyOf,
     isPast: (state, { input, output }) => isPast?.(state, input, output) ?? false,
-    // The order of unacknowledged, unconditional writes does not matter, because no client read their values.
-    // `resolveObservedWrites` handles the writes that were read.
+    // The search can try unconditional writes with unknown outcomes in any one order, because no client read their
+    // values. `resolveObservedWrites` has already marked the writes that were read as completed.
     isInterchangeable: ({ input }) => unique?.getToken(input) !== undefined && unique.isUnconditional(input),
   };
   const byKey = Map.groupBy(history, (operation) => operation.key);

@@ -65,7 +65,7 @@ interface Reduction {
  */
 function listReductions(swarm: FaultAndLoadConfig): readonly Reduction[] {
   return [
-    // Add one second so that the failure stays within the fault injection phase.
+    // End fault injection one second after the failure, so that the shorter run still includes it.
     { label: 'shorter run', reduce: (run, _swarm, atMs) => withSeconds(run, Math.ceil(atMs / 1000) + 1) },
     { label: 'without any faults', reduce: (run, current) => without(run, listEnabledFaults(current)) },
     ...listEnabledFaults(swarm).map((name): Reduction => {

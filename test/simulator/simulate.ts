@@ -99,7 +99,7 @@ export class SimulatedCluster {
     this.trace = new SimulationTrace(options.watch);
     this.random = new SeededRandom(options.seed);
     this.swarm = options.swarm ?? getFaultAndLoadConfig(options);
-    // Skip the first forked random generator. `getFaultAndLoadConfig` already uses its sequence.
+    // Discard the first forked random generator, because `getFaultAndLoadConfig` has already used the same sequence.
     this.random.fork();
     const { scheduler, trace, swarm } = this;
     // The shortest election timeout, minus a 1 ms margin for event loop delay and rounding.

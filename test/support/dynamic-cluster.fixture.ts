@@ -176,8 +176,8 @@ export class DynamicMembershipTestNode {
   ): Promise<{ readonly [name: string]: unknown }> {
     const deadline = performance.now() + readyTimeoutMs;
     let response = await this.call(method, path, body);
-    // After a disk stall, a node declines leadership for longer than a request waits for a transfer. Nothing was
-    // changed, so retry as a real client would.
+    // Retry if the request timed out during a leadership transfer, as a real client would. This can happen after a disk
+    // stall, when the target node declines leadership for a while. The failed request changed nothing.
     while (response.status === 503 && response.text.includes('"reason":"transferring"') && performance.now() < deadline)
       response = await this.call(method, path, body);
     if (response.status !== 200 && response.status !== 204)

@@ -34,7 +34,10 @@ interface Rule {
   /** Substring of the module's URL. */
   readonly urlFragment: string;
   readonly category: ProfileCategory;
-  /** If the caller belongs to one of these categories, the time is attributed to the caller's category instead. */
+  /**
+   * Overrides this rule: if the calling function belongs to one of these categories, the time is attributed to that
+   * category.
+   */
   readonly unlessCalledBy?: readonly ProfileCategory[];
 }
 

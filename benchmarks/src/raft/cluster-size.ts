@@ -119,7 +119,8 @@ function summarize(options: RaftClusterSizeOptions, results: ReadonlyMap<string,
     load_average: loadavg().map(roundToTenths),
     figures,
     targets: openLoopLoads.map((load) => ratioAt(load, compareRatioToTarget)),
-    // These CPU ratios are informational only. At fixed concurrency, the two clusters run at different throughputs.
+    // These CPU ratios are informational only. With fixed concurrency, the two clusters reach different throughputs, so
+    // their CPU times per commit are not comparable.
     each_at_its_own_speed: closedLoopLoads.map((load) => ratioAt(load, summarizeRatios)),
   };
 }

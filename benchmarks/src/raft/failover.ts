@@ -24,8 +24,8 @@ const jitterMs = 300;
 const recoveryMsMax = 30_000;
 const recoveryPollMs = 50;
 /**
- * Transactions that each surviving node must apply to count as recovered. The value is high enough to require writes
- * sent after the leader was killed.
+ * Transactions that each surviving node must apply to count as recovered. The value exceeds the number of writes in
+ * flight, so some of them must have been sent after the leader was killed.
  */
 const appliedAgainMin = 10 * inFlightPerNode;
 const diskMs = 1_000;

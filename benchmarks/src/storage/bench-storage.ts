@@ -29,7 +29,10 @@ const kinds: readonly LogWriteWorkload[] = [
   { entries: 512, bytes: 256 },
   { entries: 1, bytes: 16 * 1024 },
 ];
-/** The write pattern that decides whether the benchmark passes: the CPU saving on it must be at least `gainMin`. */
+/**
+ * The write pattern that decides whether the benchmark passes. The CPU time saved with this pattern must be at least
+ * `gainMin`.
+ */
 const targetKind = formatPattern({ entries: 64, bytes: 256 });
 const gainMin = 0.3;
 

@@ -48,8 +48,8 @@ path "${namePrefix}-transit/*" { capabilities = ["update"] }
 path "${namePrefix}-kv/data/*" { capabilities = ["create", "read", "update"] }`;
 
 /**
- * Creates the mounts, roles and secrets for the `wanted` scenarios. Returns a function that gives the request factory
- * of one of them.
+ * Creates the mounts, roles and secrets for the `wanted` scenarios. Returns a function that looks up a scenario's
+ * request factory.
  */
 export async function setUpScenarios(
   admin: AdminClient,
@@ -102,7 +102,7 @@ async function setUpCa(
   await admin.request('POST', `${namePrefix}-${name}/roles/load`, role);
 }
 
-/** Returns a PEM CSR for a P-256 key. The mount generates it, so that no other tool is needed. */
+/** Returns a PEM CSR for a P-256 key. The server's PKI engine generates the CSR, so that no other tool is needed. */
 async function generateCsr(admin: AdminClient): Promise<string> {
   const wanted = { common_name: 'signed.load.example.com', key_type: 'ec', key_bits: 256 };
   return await admin.requestField('csr', 'POST', `${namePrefix}-pki/intermediate/generate/internal`, wanted);

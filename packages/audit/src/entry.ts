@@ -64,7 +64,10 @@ export type AuditedResponse =
   | {
       readonly kind: 'refused';
       readonly error: string;
-      /** The subject and true reason of a failed login. They contain no secret or unverified name. */
+      /**
+       * The role and user of a failed login, and the failure reason that is hidden from the client. Never contains a
+       * secret or an unverified name.
+       */
       readonly login?: { readonly role: string; readonly user: string; readonly reason: string } | undefined;
     };
 

@@ -30,7 +30,10 @@ export interface AuditActionsPage {
   readonly actions: readonly AuditedAction[];
   /** For each action, the cursor of a page that starts with that action. */
   readonly cursors: readonly string[];
-  /** Timestamp at which the search stopped, in milliseconds since the Unix epoch. Later pages have older actions. */
+  /**
+   * Timestamp of the point in the log where the search stopped, in milliseconds since the Unix epoch. Later pages
+   * contain older requests.
+   */
   readonly reachedMs: number;
   /**
    * Cursor for the next page, or undefined at the end of the log. Even a short or empty page has a cursor if the search
@@ -44,7 +47,9 @@ interface Match {
   readonly action: AuditedAction;
 }
 
-/** A search position. Lines that start before offset `end` in the file remain to be searched. */
+/**
+ * A position in a backward search of the audit log. Lines that start before offset `end` have not been searched yet.
+ */
 interface Position {
   readonly file: number;
   readonly end: number;
@@ -124,7 +129,7 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
   let linesAfter = 0;
   for await (const { file, offset, text } of readLinesFrom(files, block.file, block.from)) {
     const isWithin = file === block.file && offset < block.end;
-    // A request near the end of the block may have its response in the next block.
+    // Read past the end of the block while requests are unanswered, because their responses may be in the next block.
     if (!isWithin && (unanswered.size === 0 || ++linesAfter > auditResponseSearchLinesMax)) break;
     signal.throwIfAborted();
     readBytes += text.length;

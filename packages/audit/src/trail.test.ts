@@ -204,7 +204,7 @@ describe('hash chain', () => {
     for (let n = 0; n < 4; n++) record();
     for (const [index, outcome] of (['resolve', 'reject', 'reject', 'resolve'] as const).entries())
       await settle(index, outcome);
-    // The next audit line reports lines 2 and 3 as lost, but fails to be written too.
+    // The next audit line lists lines 2 and 3 as lost, but writing that line also fails.
     record();
     await settle(4, 'reject');
     record();

@@ -146,7 +146,8 @@ export class AuditTrail {
     sink.write(`${prefix}${line}`).then(
       () => {
         const { sequence, hash: lineHash, timeMs } = waiting;
-        // Record this line as the newest in the hash chain even if its write timed out, because it did reach the sink.
+        // The sink has accepted this line, so record it as the newest in the hash chain, even if the caller has already
+        // received a timeout.
         if (sequence > (this.#head?.sequence ?? 0))
           this.#head = { run: this.#options.run, sequence, hash: lineHash, timeMs };
         if (this.#waiting.delete(waiting)) waiting.resolve();

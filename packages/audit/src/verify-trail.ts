@@ -40,8 +40,8 @@ export interface AuditTrailReport {
    */
   readonly of?: Pick<RecordedChainHead, 'node' | 'device'> | undefined;
   /**
-   * Timestamp of the first line in the files, set if the device is known to have written earlier lines. The missing
-   * lines are not reported as a problem, because retention limits or a lost disk can remove them.
+   * Timestamp of the first line in the files. Set only if the device is known to have written earlier lines. Their
+   * absence is not reported as a problem, because log retention or a lost disk can explain it.
    */
   readonly startsAt?: string | undefined;
   /** The problems found, limited to the first `auditVerifyProblemsMax`. */
@@ -236,15 +236,16 @@ function listDeviceHeads(heads: readonly RecordedChainHead[], member: RecordedCh
     ({ node, device }) =>
       device === member.device && (node === member.node || (name !== undefined && names.get(node) === name)),
   );
-  // Keep the recorded order within each node id, because the clock can go backwards.
+  // Sort by time only between node ids. Entries with the same node id keep their recorded order, because a node's clock
+  // can go backwards.
   return [...Map.groupBy(own, ({ node }) => node).values()]
     .toSorted((a, b) => Date.parse(a[0]?.time ?? '') - Date.parse(b[0]?.time ?? ''))
     .flat();
 }
 
 /**
- * Removes a range of sequence numbers from the list of missing lines, because a recorded write failure explains the
- * range.
+ * Removes the sequence numbers of failed writes from the list of missing lines, so that they are not reported as
+ * tampering.
  */
 function excludeLostRange(state: RunState, [from, to]: readonly [number, number]): void {
   for (const gap of state.gaps.splice(0)) {

@@ -111,7 +111,7 @@ export class RequestRetrier {
       last = await send({ address, timeoutMs, token, idempotencyKey, wrapSeconds, signal });
       if (last.kind === 'applied') return last;
       // A node refuses an idempotency key if the request issues a credential that is not stored, such as a batch token.
-      // Retry without the key, unless the caller chose it.
+      // Retry without the key, unless the caller supplied it or an earlier attempt may have been applied.
       const isKeyOptional = requestOptions.idempotencyKey === undefined && unknownMessage === undefined;
       if (last.kind === 'refused' && last.field === 'idempotency-key' && isKeyOptional) {
         idempotencyKey = undefined;
@@ -134,8 +134,8 @@ export class RequestRetrier {
 }
 
 /**
- * Converts the last failed attempt to an outcome. A write stays `unknown` after a lost response, because a later
- * refusal does not prove that the earlier attempt failed.
+ * Converts the last failed attempt to an outcome. If the response to any attempt of a write was lost, the outcome is
+ * `unknown`: that attempt may have succeeded even if a later one was refused.
  */
 function toOutcome<Data>(last: RequestAttemptResult<Data>, unknownMessage: string | undefined): Outcome<Data> {
   if (unknownMessage !== undefined) return { kind: 'unknown', message: unknownMessage };

@@ -65,8 +65,8 @@ export async function waitForConnection(
 }
 
 /**
- * Returns the DNS, TCP or TLS error of a failed channel. grpc-js reports it only in the status of a call, so this starts
- * a health check, which fails at once and is harmless if the channel has just recovered.
+ * Returns the DNS, TCP or TLS error of a failed channel. grpc-js exposes this error only through a failed call, so this
+ * function sends a health check and reads its error. The health check is harmless if the channel has just recovered.
  */
 function describeConnectionFailure(client: GrpcClient, deadline: number): Promise<string> {
   const copy = (bytes: Buffer): Buffer => bytes;

@@ -35,7 +35,9 @@ const subscribeRpc: Rpc = {
   response: 'EventSubscribeResponse',
 };
 
-/** Methods that change the node that receives them. A failover would apply them to another node. */
+/**
+ * RPC methods that affect only the node that receives them. Failing over to another node would change the wrong node.
+ */
 const nodeLocalMethods: ReadonlySet<string> = new Set([
   'sys.init',
   'sys.seal',

@@ -1,6 +1,6 @@
-// Helpers that declare equivalent forms of a request field, such as `Admin` and `admin`. The ACL must know about each
-// equivalence, or a client could bypass a policy by using a form that it does not list. The server's
-// canonical-routes.test.ts checks all routes for this.
+// Helpers that declare which values of a request field are equivalent, such as `Admin` and `admin`. The ACL check needs
+// this information. Without it, a client could bypass a rule for `admin` by sending `Admin`. The server's
+// canonical-routes.test.ts verifies these declarations for all routes.
 import type { FieldSpec } from './fields.ts';
 
 const lowerCase = (text: string): string => text.toLowerCase();

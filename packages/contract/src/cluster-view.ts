@@ -9,6 +9,9 @@ export interface ClusterView {
    * has.
    */
   readonly rollback: () => StateRollback;
-  /** Looks up an auth mount by accessor. The request is not retried if the mount changes before the request commits. */
+  /**
+   * Looks up an auth mount by accessor. The lookup adds no precondition, so a concurrent change to the mount does not
+   * make the handler run again.
+   */
   readonly loginMount: (accessor: string) => { readonly path: string; readonly kind: string } | undefined;
 }

@@ -7,13 +7,14 @@ export interface EngineEvent {
   /** API path of the request, relative to the mount. */
   readonly path: string;
   /**
-   * Path for reading the affected data; defaults to `path`. Clients that may subscribe to this path receive the event.
+   * Path for reading the affected data; defaults to `path`. The event is sent only to clients that have permission to
+   * subscribe to this path.
    */
   readonly dataPath?: string;
   readonly metadata?: { readonly [name: string]: string };
   /**
-   * Event metadata that is known only after the write is applied, such as a new version number. Each key is a metadata
-   * name. Each value names the property to copy from the result of the engine's `apply` function.
+   * Event metadata that is known only after the write is applied, such as a new version number. Maps each metadata name
+   * to a property of the object that the engine's `apply` function returns.
    */
   readonly fromResult?: { readonly [name: string]: string };
 }

@@ -57,8 +57,8 @@ export function observe(state: Pick<ReadableState, 'get' | 'version'>, key: stri
 }
 
 /**
- * Returns a precondition that the value stored at `key` has not changed between the handler's first read of it and the
- * commit. See `trackReadVersions`.
+ * Returns a precondition that the value at `key` is unchanged at commit time, compared with when the handler first read
+ * it. See `trackReadVersions`.
  */
 export function expectUnchanged(state: Pick<ReadableState, 'version'>, key: string): Expectation {
   return { kind: 'unchanged', key, version: state.version(key) };

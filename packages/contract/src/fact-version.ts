@@ -3,8 +3,8 @@ import { LockstepError } from './errors.ts';
 /**
  * The newest fact version that this build supports. A new cluster starts at this version. An existing cluster activates
  * it only after every member runs this build and an operator runs `lockstep upgrade finish`.
- *
- * Increment it with the first change after a release that adds a fact type, or a field that apply reads.
+ * Increment it when adding a fact type or a field that `apply` reads, unless it has already been incremented since the
+ * last release.
  */
 export const newestFactVersion = 4;
 

@@ -11,7 +11,7 @@ export function generateAlphanumeric(random: (size: number) => Buffer, length = 
   let name = '';
   while (name.length < length) {
     for (const byte of random(length)) {
-      // Reject bytes from 248 (4 × 62) up to avoid modulo bias.
+      // Discard byte values of 248 (4 × 62) and above, to avoid modulo bias.
       if (byte < 248 && name.length < length) name += alphanumeric[byte % 62];
     }
   }

@@ -1,15 +1,19 @@
 import { type ErrorCode, LockstepError } from './errors.ts';
 
 /**
- * The role and user of a login attempt, as passed to `Call.noteLogin`. Set a name only after finding it in the state, a
- * directory or a verified credential, because an unknown name may be a password typed into the wrong field.
+ * The role and user of a login attempt, as passed to `Call.noteLogin`. Set a name only if it is known to exist: in the
+ * mount's state, an LDAP directory or a verified credential. An unknown name could be a password typed into the wrong
+ * field.
  */
 export interface LoginSubject {
   readonly role?: string | undefined;
   readonly user?: string | undefined;
 }
 
-/** A failed login whose true reason the client must not learn. Only operators see `reason`. */
+/**
+ * A login failure whose cause is hidden from the client. The client gets a generic message, and only operators see
+ * `reason`.
+ */
 export class LoginFailedError extends LockstepError {
   readonly #reason: string;
 

@@ -14,7 +14,7 @@ function createState(...keys: readonly string[]): MemoryState {
 
 describe('keys', () => {
   it('sorts by UTF-8 bytes, not UTF-16 code units', async () => {
-    // U+FFFD sorts before U+1F600 in bytes and after its surrogates in UTF-16.
+    // U+FFFD sorts before U+1F600 in UTF-8 byte order, but after it in JavaScript's UTF-16 order.
     const state = createState('k/\u{1f600}', 'k/\ufffd', 'k/Z', 'k/a', 'k/');
     const keys = await state.readable.keys({ prefix: 'k/', limit: 10 });
     expect(keys).toEqual(['k/', 'k/Z', 'k/a', 'k/\ufffd', 'k/\u{1f600}']);

@@ -1,7 +1,7 @@
 const marker = '[secret]';
 /**
- * Minimum length at which a secret is redacted anywhere in a text. Shorter secrets could occur inside ordinary words,
- * so they match only as whole words.
+ * Secrets of at least this length are redacted wherever they occur. Shorter secrets are redacted only as whole words,
+ * because they could occur by chance inside ordinary words.
  */
 const distinctiveLengthMin = 10;
 const alphanumeric = /[a-z0-9]/i;

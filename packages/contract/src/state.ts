@@ -1,8 +1,8 @@
 /** The read-only view of a mount's state that handlers receive. Keys are relative to the mount. */
 export interface ReadableState {
   /**
-   * Returns the value at `key`, or undefined. An unchanged value may return the same array, so parsed results can be
-   * cached by identity (see `memoizeParser`). Callers must not modify it.
+   * Returns the value at `key`, or undefined. Callers must not modify the array. Repeated calls can return the same
+   * array while the value is unchanged, which lets `memoizeParser` cache parsed results.
    */
   readonly get: (key: string) => Uint8Array | undefined;
   /** Returns the log index of the last write to `key`, or 0 if it is absent. Used to detect conflicting writes. */

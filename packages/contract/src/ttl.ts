@@ -8,8 +8,8 @@ export interface EffectiveTtl {
 }
 
 /**
- * Calculates the TTL of a new or renewed lease or token. It uses the period, the requested TTL or the mount's default,
- * in that order, capped by the mount's maximum and the explicit maximum.
+ * Calculates the TTL of a new or renewed lease or token. The TTL is the period if set, otherwise the requested TTL,
+ * otherwise the mount's default. It is capped by the mount's maximum and the explicit maximum.
  *
  * @param request - Durations in seconds; 0 means unset. `ageSeconds` is the time since issuance, which counts against
  * the maximums.

@@ -29,7 +29,7 @@ export function unsupportedField(reason: string, neutralValue: unknown): FieldSp
 
 const emptySpellings: ReadonlySet<unknown> = new Set([undefined, null, '', false, 'false', 0, '0', '0s']);
 
-/** Reports whether `raw` is a zero value, which clients send for the options that their user did not set. */
+/** Reports whether `raw` is an empty or zero value. Clients send such values for options that the user did not set. */
 export function isEmptyValue(raw: unknown): boolean {
   return typeof raw === 'object' && raw !== null ? Object.keys(raw).length === 0 : emptySpellings.has(raw);
 }

@@ -6,7 +6,7 @@ import { isEmptyValue, unsupportedField } from './unsupported-field.ts';
 export interface UndeclaredVaultFieldRule {
   /** Engine kinds, or `sys` for the paths below `sys/`. */
   readonly engines: readonly string[];
-  /** Matches the end of the request path. */
+  /** Pattern that the end of the request path must match. */
   readonly path: RegExp;
   readonly fields: readonly string[];
   /** Reason for rejecting a non-default value. If absent, the fields are accepted and ignored, as in Vault. */
@@ -65,7 +65,7 @@ export const undeclaredVaultFieldRules: readonly UndeclaredVaultFieldRule[] = [
   accept('pki intermediate/(cross-sign|generate/*)|generate/intermediate/*', 'exported not_after not_before not_before_duration ttl'),
   // OIDC providers add `error_uri` to the callback when a login fails.
   accept('jwt,oidc oidc/callback', 'error_uri'),
-  // Clients often write back an object that they read, including its identifying fields. Ignore those fields: only the
+  // Ignore identifying fields in the body, which clients send when they write back an object that they read. Only the
   // path may select the record, because policies check only the path.
   accept('identity (entity|group)/name/*', 'id'),
 

@@ -251,7 +251,7 @@ function createRepeatedField<T>(number: number, scalar: Scalar<T>): Field<readon
     wireType: scalar.wireType,
     isRepeated: true,
     initial: () => [],
-    // Never packed: each element has its own tag, which proto3 parsers must accept.
+    // Write each element with its own tag instead of using the packed encoding. Proto3 parsers must accept both forms.
     write: (writer, values) => {
       for (const value of values) {
         writer.varint(tag(number, scalar.wireType));
@@ -262,7 +262,7 @@ function createRepeatedField<T>(number: number, scalar: Scalar<T>): Field<readon
       // Mutating `before` is safe, because `initial` creates a new array for each decode.
       const values = before as T[];
       if (scalar.wireType === 0 && wireType === 2) {
-        // Other encoders send repeated numbers in packed form.
+        // Also accept repeated numbers in packed form, which other protobuf encoders produce.
         const packed = new WireReader(reader.bytes(), reader.depth);
         while (!packed.isAtEnd) values.push(scalar.read(packed));
         return values;

@@ -20,8 +20,8 @@ interface Budget {
   yieldedAtMs: number;
   exceeded: LockstepError | undefined;
   /**
-   * True once the request has ended. Needed because timer and socket callbacks can still reference the request's CPU
-   * budget afterwards.
+   * True once the request has ended. Timer and socket callbacks may outlive the request, and their work must not be
+   * charged to its budget.
    */
   isClosed: boolean;
 }

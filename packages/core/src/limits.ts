@@ -59,10 +59,7 @@ export const logEntriesRetainedAfterCompaction = 5_000;
 /** Maximum size of the entries retained after compaction. */
 export const logBytesRetainedAfterCompaction: number = 32 * MiB;
 
-/**
- * Number of Raft log entries between two samples of the log's total size. The samples are used for size-based
- * compaction.
- */
+/** The log's total size is sampled once per this many entries. The samples are used for size-based compaction. */
 export const entriesBetweenLogSizeSamples = 64;
 
 /**

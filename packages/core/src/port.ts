@@ -160,8 +160,8 @@ export interface EntryEncoder {
  */
 export interface PeerMessageCipher {
   /**
-   * Encrypts a message with `position` as associated data, which must also be passed to `open`. Pass `first` to use the
-   * first key version, so that a member that has missed key rotations can decrypt the message.
+   * Encrypts a message. `position` is the AEAD associated data, and `open` must receive the same value. Pass `first` to
+   * encrypt with the oldest key, which even a member that has missed key rotations holds.
    */
   readonly seal: (position: Uint8Array, plaintext: Uint8Array, keyVersion?: 'first') => Uint8Array;
   /** Decrypts a message with `position` as associated data. Returns undefined if authentication fails. */

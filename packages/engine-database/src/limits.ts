@@ -52,8 +52,8 @@ export const rotationRetryDelayMs = 10_000;
  */
 export const pendingPasswordTestTimeoutMs = 5_000;
 /**
- * A slow rotation can overwrite the password of a newer one, and must then restore that password. This limits the
- * attempts. Another attempt is needed only if yet another rotation finishes meanwhile.
+ * Maximum attempts to restore the newest password after a slow rotation has overwritten it. A retry is needed only if
+ * another rotation finishes during an attempt.
  */
 export const passwordRestoreAttemptsMax = 10;
 /** Time to wait for a catalog lock while disabling an account. The account's own session may hold that lock. */

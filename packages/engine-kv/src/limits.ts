@@ -10,7 +10,10 @@ export const secretDepthMax = 64;
  * Maximum number of keys in one version, at all levels. Enough for a configuration file, and parses in milliseconds.
  */
 export const secretKeysMax = 10_000;
-/** Maximum number of JSON values in a secret, as in a request body. It bounds the cost of reading a patched secret. */
+/**
+ * Maximum number of JSON values in a secret, the same as in a request body. Patches can grow a secret, so this limit
+ * bounds the cost of reading it.
+ */
 export const secretValuesMax = 32_768;
 /** Maximum size of one key in secret data. */
 export const secretKeyBytesMax = 512;

@@ -129,7 +129,10 @@ function getChildName(rest: string): string {
   return slash < 0 ? rest : rest.slice(0, slash + 1);
 }
 
-/** Returns the first possible key after `name` and, for a folder, after its contents. "0" follows "/" in ASCII. */
+/**
+ * Returns the first storage key that can follow `name`. For a folder, this skips its contents, because "0" follows "/"
+ * in ASCII.
+ */
 function getKeyAfter(prefix: string, name: string): string {
   return name.endsWith('/') ? `${prefix}${name.slice(0, -1)}0` : `${prefix}${name}\0`;
 }

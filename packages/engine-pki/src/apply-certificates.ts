@@ -20,7 +20,7 @@ export function applyCertificateIssued(state: WritableState, fact: CertificateIs
   return result;
 }
 
-/** Stores a certificate. If the certificate has no role, also adds it to the legacy expiry index. */
+/** Stores a certificate. One that was issued without a role is also added to the legacy expiry index. */
 export function putCertificate(state: WritableState, serial: string, certificate: Certificate): void {
   state.put(key.certificateStorageKey(serial), certificateCodec.encode(certificate));
   if (certificate.role === '') state.put(key.legacyExpiryIndexKey(certificate.notAfterSeconds, serial), emptyValue);

@@ -82,7 +82,7 @@ export function formatPrivateKey(key: KeyObject, { publicBlob, check }: { public
   if (key.asymmetricKeyType === 'ec') return key.export({ format: 'pem', type: 'sec1' }).toString();
   const { x = '', d = '' } = key.export({ format: 'jwk' });
   const [point, seed] = [Buffer.from(x, 'base64url'), Buffer.from(d, 'base64url')];
-  // The format repeats a 4-byte check value to detect a wrong passphrase, even if the key is unencrypted.
+  // The OpenSSH format stores a 4-byte check value twice, to detect a wrong passphrase. Unencrypted keys need it too.
   const secret = [
     check,
     check,

@@ -212,8 +212,8 @@ function resolveOptions(request: StringMap, role: Role, which: 'critical' | 'ext
         : `extensions [${refused.join(' ')}] are not on allowed list`,
     );
   if (!isCritical) return request;
-  // Keep the role's default critical options that the client may not override. Otherwise a client could drop a
-  // restriction such as force-command.
+  // Always include the role's default critical options, except those that the role lets clients set. Otherwise a client
+  // could drop a restriction such as force-command.
   const fixed = role.defaultCriticalOptions.filter(({ name }) => !allowed.has(name));
   return { ...request, ...fromNameValuePairs(fixed) };
 }

@@ -17,8 +17,8 @@ export const quotaSettingsKey = 'quota-settings';
 export const keyShareBackupStorageKey = 'share-backup';
 export const disabledMountPrefix = 'disabled/';
 /**
- * Storage key prefix of recently disabled mounts. They are kept in order to revoke credentials that were still being
- * created during the unmount.
+ * Storage key prefix of recently disabled mounts. Their records are kept so that credentials whose creation overlapped
+ * the unmount can still be revoked.
  */
 export const detachedMountPrefix = 'left/';
 

@@ -22,7 +22,10 @@ export const systemLeaseTtlSeconds: number = 768 * 3_600;
  * them unhealthy.
  */
 export const lastContactThresholdSecondsMin = 1;
-/** Minimum `dead_server_last_contact_threshold`, as in Vault. A restart or reboot must not get a member removed. */
+/**
+ * Minimum `dead_server_last_contact_threshold`, as in Vault. It is long enough that autopilot does not remove a member
+ * that is only restarting.
+ */
 export const deadServerThresholdSecondsMin = 60;
 /**
  * Lowest `min_quorum` allowed when dead server cleanup is enabled, as in Vault. Three voters can tolerate one failure.

@@ -74,8 +74,8 @@ export function findMountById(state: TableState, id: string): MountEntry | undef
 }
 
 /**
- * Returns a recently disabled mount, which clients can no longer see. It is kept in order to revoke credentials that
- * were still being created during the unmount.
+ * Returns a recently disabled mount, which clients can no longer see. Its record is kept so that credentials whose
+ * creation overlapped the unmount can still be revoked.
  */
 export function findDetachedMount(
   state: TableState,

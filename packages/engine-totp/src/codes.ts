@@ -52,8 +52,8 @@ export function checkCode(call: Call, request: { readonly name: string; readonly
       'rate-limited',
       `too many wrong codes for key "${name}"; try again in ${Math.ceil((lockedUntilMs - call.now) / 1_000)}s`,
     );
-  // Commit this attempt only if the failure count is still unchanged, even if the code is correct. Otherwise concurrent
-  // guesses could bypass the lockout.
+  // Commit this attempt, even with a correct code, only if no other attempt has changed the failure count. Otherwise
+  // concurrent guesses could bypass the lockout.
   const expects = [failedAttemptsStorageKey, usedCodesStorageKey, totpRecordStorageKey].map((buildKey) =>
     expectUnchanged(call.state, buildKey(name)),
   );

@@ -208,7 +208,10 @@ function parseNumber(value: unknown): number {
     : refuse('has an invalid number');
 }
 
-/** Converts a Go duration (int64 nanoseconds) to seconds. Values above 104 days arrive as a bigint. */
+/**
+ * Converts a Go duration (int64 nanoseconds) to seconds. Durations above 104 days exceed 2^53 nanoseconds, so `value`
+ * may be a bigint.
+ */
 function parseDurationSeconds(value: unknown): number {
   if (typeof value === 'bigint' && value < 2n ** 63n) return Number(value / 1_000_000_000n);
   return Math.floor(parseNumber(value) / 1e9);

@@ -97,7 +97,7 @@ function exportSymmetricKey(key: Uint8Array, format: string): string {
 
 const hasRawFormat = ({ family }: KeyType): boolean => family === 'ed25519' || family === 'mldsa' || family === 'raw';
 
-/** Ends the text with a newline for RSA keys, and removes it for other types, as OpenBao does. */
+/** Adds a trailing newline to an exported RSA key and removes it from other key types, as OpenBao does. */
 const normalizeTrailingNewline = ({ family }: KeyType, text: string): string =>
   `${text.trimEnd()}${family === 'rsa' ? '\n' : ''}`;
 

@@ -9,8 +9,8 @@ export const batchItemsMax = 10_000;
 /** Maximum processing time for a batch. Matches the usual client timeout. */
 export const batchTimeoutMs = 60_000;
 /**
- * Maximum estimated time to sign one batch of SLH-DSA signatures. It is a third of the request timeout, so that a busy
- * node still finishes in time.
+ * Maximum estimated signing time for one SLH-DSA batch. It is a third of the request timeout, so that a busy node still
+ * finishes in time.
  */
 export const batchSigningMicrosecondsMax = 10_000_000;
 /** Maximum total size of post-quantum signatures in a batch. In base64 they fit gRPC's default 4 MiB message limit. */

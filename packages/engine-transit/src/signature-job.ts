@@ -10,7 +10,7 @@ export interface SignatureJob {
   /** Whether `input` is already a digest. */
   readonly isPrehashed: boolean;
   readonly rsaPadding: 'pss' | 'pkcs1v15';
-  /** PSS salt length. `max` signs with the longest salt that fits and verifies any length. */
+  /** PSS salt length. With `max`, signing uses the longest salt that fits, and verification accepts any length. */
   readonly saltBytes: number | 'max' | 'hash';
   /** ECDSA signature encoding: a DER sequence, or r and s concatenated. */
   readonly encoding: 'der' | 'ieee-p1363';

@@ -7,7 +7,8 @@ import { SecureContextCache } from './tls-options.ts';
  * An HTTP/1.1 client that keeps connections alive. Every request has a deadline and a response size limit. The client
  * never follows a redirect, uses a proxy, retries or decompresses.
  *
- * Each request has a connection to itself, because undici's own pools cannot abort a request that is still connecting.
+ * The client manages its own pool, with one request per connection at a time, because undici's pools cannot abort a
+ * request that is still connecting.
  */
 export class HttpClient {
   readonly #active = new Set<Connection>();

@@ -126,8 +126,8 @@ function buildAclFromTables(tables: readonly RuleTable[], templates: readonly Te
 }
 
 /**
- * Builds fail-closed rules for path templates that cannot be expanded because some identity attributes are unknown.
- * Each such rule restricts every path that it could match, and grants nothing.
+ * Builds fail-closed rules for path templates that refer to unknown identity attributes. Each rule grants nothing, and
+ * applies its restrictions to every path that its template could expand to.
  */
 function buildUnresolvedRestrictions(
   templates: readonly TemplateRule[],

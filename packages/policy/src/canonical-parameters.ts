@@ -43,8 +43,8 @@ export function findNormalizedParameterViolation(
   for (const [name, listed] of allowed) {
     const found = supplied.get(getPrimaryName(fields, name));
     if (found === undefined || listed.length === 0) continue;
-    // If a field alias has its own entry in `allowed_parameters`, skip the values sent under that alias. This loop
-    // checks them when it reaches that entry.
+    // Skip values that were sent under a field alias with its own entry in `allowed_parameters`. They are checked
+    // against that entry in another iteration of this loop.
     const values = found.values.filter((value) => value.name === name || !allowed.has(value.name));
     if (!isAllowed({ ...found, values }, listed)) return `the value of the parameter "${name}" is not allowed`;
   }

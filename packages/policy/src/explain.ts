@@ -160,8 +160,8 @@ function isSamePattern(rule: Rule, deciding: Rule | undefined, { canonicalPath }
 }
 
 /**
- * Suggests an exact-path rule that would allow the request. The rule also includes the capabilities of the wildcard
- * rule that it would override. Returns undefined if the request would still be denied.
+ * Suggests an exact-path rule that would allow the request. Such a rule overrides any wildcard rule for the path, so it
+ * repeats the wildcard rule's capabilities. Returns undefined if the request would still be denied.
  */
 function suggestRule(
   required: RequiredAccess,

@@ -3,8 +3,8 @@ export const policyPrefix = 'acl/';
 export const policyCountStorageKey = 'count';
 
 /**
- * Returns the storage key of an ACL policy. If the policy authorizes a write, that write must commit only if the policy
- * is still unchanged.
+ * Returns the storage key of an ACL policy. A write that the policy authorizes must commit only if this key is still
+ * unchanged.
  */
 export function policyStorageKey(name: string): string {
   return `${policyPrefix}${name}`;

@@ -3,8 +3,8 @@ export const policyBytesMax: number = 64 * 1024;
 /** Maximum nesting depth of blocks and lists, which protects the parser's stack. A policy needs only three levels. */
 export const hclNestingDepthMax = 16;
 /**
- * Maximum total number of segments in a policy's paths that use the `+` wildcard. Matching one request may examine them
- * all, which takes about 5 ms.
+ * Maximum number of path segments in a policy, summed over its rules that use the `+` wildcard. Matching one request
+ * may examine every segment, which takes about 5 ms.
  */
 export const wildcardPathSegmentsPerPolicyMax = 8192;
 /** Maximum length of a rule's path, equal to the longest request path that the listeners accept. */

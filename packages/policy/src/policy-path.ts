@@ -17,9 +17,9 @@ export interface AclPathCheck {
 }
 
 /**
- * Returns the ACL checks that a request must pass. The path as sent is always checked. The lower-case path is checked
- * too if any rule matches it, ignoring case. As a result, a rule for `role/Web` can restrict `role/web` but cannot
- * grant access to it.
+ * Returns the ACL checks that a request must pass. The path is always checked as the client sent it. Its lower-case
+ * form is also checked if any rule matches that form case-insensitively. For example, a rule for `role/Web` can
+ * restrict `role/web` but cannot grant access to it.
  */
 export function listRequiredAclChecks(
   acl: Acl,

@@ -130,7 +130,7 @@ export class Barrier {
     buildSeals: (rootKey: Secret, current: SealConfiguration) => Promise<readonly WrappedRootKey[]>,
   ): Promise<SealConfiguration> {
     const { configuration } = this.#requireUnsealed();
-    // Copy the key. The original is wiped if the node is sealed while the key service is being called.
+    // Copy the root key, because sealing the node during the call to the key service would wipe the original.
     const rootKey = this.#requireRootKey().copy();
     try {
       return { ...nextConfiguration(configuration), seals: await buildSeals(rootKey, configuration) };
@@ -216,7 +216,8 @@ export class Barrier {
 
   #openKeyring(configuration: SealConfiguration, rootKey: Secret): Keyring {
     const localClusterId = this.#clusterId;
-    // Use the cluster ID in the seal configuration. Data restored from another cluster is still encrypted with that ID.
+    // Use the cluster ID from the seal configuration, not this node's. Data restored from another cluster is still
+    // bound to that cluster's ID.
     const { clusterId } = configuration;
     if (clusterId !== localClusterId && configuration.restoredInto !== localClusterId)
       throw new LockstepError(

@@ -19,8 +19,8 @@ export interface SealConfiguration {
   readonly seals: readonly WrappedRootKey[];
   readonly sealedKeyring: Uint8Array;
   /**
-   * If this configuration came from a forced restore of another cluster's snapshot, the ID of the restoring cluster.
-   * Otherwise empty.
+   * ID of the cluster that adopted this configuration by force-restoring another cluster's snapshot. Empty if there was
+   * no such restore.
    */
   readonly restoredInto: string;
   /** Policy for automatic keyring rotation. */

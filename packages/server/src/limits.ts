@@ -17,8 +17,8 @@ export const revalidateCredentialsAfterMs = 1_000;
 /** Maximum in-flight requests per node. Requests in a longer backlog would time out before being served. */
 export const requestsInFlightMax = 20_000;
 /**
- * Number of recent log entries whose results are cached. A follower may apply its own write before the leader tells it
- * the write's log index.
+ * Number of recent log entries whose results are cached. A follower may apply a write that it forwarded before the
+ * leader tells it the write's log index, and must then look up the result.
  */
 export const cachedApplyResultsMax = 1024;
 /** Lifetime of an idempotency record, measured by the timestamps of log entries. */
@@ -61,8 +61,8 @@ export const stepsPerExternalOperationMax = 8;
 /** Maximum concurrent scheduled jobs that call external systems. */
 export const concurrentExternalJobsMax = 1_024;
 /**
- * Number of concurrent jobs that any external system may use. Beyond it, a job starts only if its system has no running
- * job. This stops an unresponsive system from starving the others.
+ * Number of running external jobs above which a new job starts only if its external system has none running. This stops
+ * an unresponsive system from starving the others.
  */
 export const externalJobFairnessThreshold = 64;
 /** Maximum concurrent scheduled jobs per external system, such as one database connection. */
@@ -71,11 +71,20 @@ export const jobsPerExternalSystemMax = 16;
  * Maximum concurrent scheduled jobs that call no external system. Concurrent jobs can share one log entry and fsync.
  */
 export const concurrentInternalJobsMax = 512;
-/** Maximum leases that end in one transaction, if no external system is involved. Small batches avoid stalling requests. */
+/**
+ * Maximum number of leases revoked in one transaction, for leases that involve no external system. Small batches avoid
+ * stalling requests.
+ */
 export const leasesPerExpiryBatchMax = 128;
-/** Maximum such transactions in flight. They can share one log entry, which delays requests while it is applied. */
+/**
+ * Maximum number of lease expiry batches in flight. Concurrent batches can share one log entry, and applying a large
+ * entry delays requests.
+ */
 export const concurrentLeaseBatchesMax = 4;
-/** Maximum such batches waiting per mount. They must last until the next scan. */
+/**
+ * Maximum number of queued lease expiry batches per mount. It is high enough that the queue does not run empty before
+ * the next scan for expired leases.
+ */
 export const leaseBatchesWaitingMax = 128;
 /** Maximum number of scheduled jobs read from storage in one scan. */
 export const scheduledJobsPerScanMax = 1_024;
@@ -93,7 +102,10 @@ export const rateLimitAddressesMax = 50_000;
 export const leasesPerBatchMax = 1_000;
 /** Default size limit for responses to outbound HTTP requests. A key set or token review is a few kilobytes. */
 export const outboundResponseBytesMax: number = 1024 * 1024;
-/** Maximum worker threads for short tasks, and again for all others. Kept low to leave CPU time for consensus. */
+/**
+ * Maximum worker threads in each of the two pools: one for short tasks, and one for all others. Kept low to leave CPU
+ * time for consensus.
+ */
 export const workerThreadsMax = 2;
 /** Maximum resident memory of the process that runs user-supplied programs. Node and the interpreter use about half. */
 export const isolatedProcessMebibytesMax = 256;
@@ -118,7 +130,10 @@ export const tokensScannedPerCleanupMax = 256;
  * and cubbyholes.
  */
 export const revokedTokensPerCleanupMax = 128;
-/** Maximum dependents of each kind in the first read for each of these tokens. Bounds the keys that a round discards. */
+/**
+ * Maximum number of child tokens, leases or cubbyhole entries that cleanup first reads for each revoked token. It is
+ * small because a round reads many tokens at once, and discards what does not fit in its batch.
+ */
 export const tokenDependentsFirstReadMax = 16;
 /** Maximum overdue keys that a metrics scrape counts in each index. A larger backlog is reported as this number. */
 export const backlogGaugeValueMax = 50_000;
@@ -267,8 +282,8 @@ export const readinessWaitMs = 500;
  */
 export const caPublishIntervalMs = 30_000;
 /**
- * Interval at which a node checks whether to write the CA certificate to its Kubernetes ConfigMap. It is also the retry
- * delay.
+ * Interval at which a node checks whether to write the CA certificate to its Kubernetes ConfigMap. A failed write is
+ * retried after the same interval.
  */
 export const caPublishRetryMs = 2_000;
 /**

@@ -85,7 +85,10 @@ function forceExit(log: Logger): void {
 }
 
 export interface ServerOptions extends LogFlags {
-  /** Rereads a configuration that was passed already parsed. Called on SIGHUP. */
+  /**
+   * Returns the current configuration. Called on SIGHUP if the node was started with a parsed configuration instead of
+   * a file path.
+   */
   readonly rereadConfig?: (() => ConfigSource) | undefined;
   readonly stopsWithStdin?: boolean;
   readonly joinTokenFile?: string | undefined;

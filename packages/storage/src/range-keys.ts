@@ -35,8 +35,8 @@ export async function listKeysInRange(options: {
     lt: getPrefixSuccessor(prefix + range.prefix),
     // Read more keys than the limit, because each queued deletion may remove one from the result.
     limit: limit + deleted.size,
-    // Allocating buffers costs more than the rest of the query. With a binary value encoding, classic-level allocates
-    // an empty one for each key, although it reads no values.
+    // Use string encodings to avoid allocating buffers, which costs more than the rest of the query. With a binary
+    // value encoding, classic-level allocates an empty buffer for each key, even though no values are read.
     keyEncoding: 'utf8',
     valueEncoding: 'utf8',
   };
@@ -77,7 +77,8 @@ function maxKey(a: Buffer, b: Buffer): Buffer {
 /** Returns the first string, in UTF-8 byte order, that follows all strings that start with `prefix`. */
 function getPrefixSuccessor(prefix: string): string {
   const characters = Array.from(prefix.toWellFormed());
-  // U+10FFFF has no successor. The mount's prefix is never empty and ends in a slash, so another character remains.
+  // Drop trailing U+10FFFF characters, which cannot be incremented. At least one character remains, because the mount's
+  // prefix ends in a slash.
   while (characters.at(-1) === '\u{10ffff}') characters.pop();
   const last = characters.pop()?.codePointAt(0) ?? 0;
   // Skip the surrogates, which UTF-8 cannot encode.

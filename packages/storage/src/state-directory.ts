@@ -310,7 +310,8 @@ async function initializeDatabase(
   database: StateDatabase,
   location: { readonly number: number; readonly path: string; readonly clusterId: string },
 ): Promise<StateMetadata> {
-  // An empty database is corrupt unless it is the node's first. Later ones are filled before they are activated.
+  // Only the node's first database may be empty. Every later one is filled from a snapshot or initialized before it is
+  // activated, so an empty one indicates corruption.
   if (location.number !== 1)
     throw new LockstepError('corrupt', `state: the database in ${location.path} is empty, though it was installed`);
   const metadata = createEmptyMetadata();
@@ -330,8 +331,8 @@ async function quarantineLogsAfterGap(path: string): Promise<void> {
       await scanLevelDb(path, { gapBetweenLogs: 'refuse', tables: 'skip' });
       return;
     } catch (cause) {
-      // Check that the failure was only a gap between log files. This second scan accepts gaps but throws on corruption
-      // within a file.
+      // Scan again, this time accepting gaps between log files, to confirm that a gap was the only problem. The scan
+      // still throws on corruption within a file.
       await scanLevelDb(path, { gapBetweenLogs: 'accept', tables: 'skip' });
       const logs = (await readdir(path)).filter((name) => /^\d+\.log$/.test(name));
       const newest = logs.toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10)).at(-1);

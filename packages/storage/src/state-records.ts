@@ -88,8 +88,8 @@ export const installedSnapshotRecordCodec: RecordCodec<SnapshotMeta> = {
 const installedCodec = withChecksum('installed snapshot', installedSnapshotCodec);
 
 /**
- * Codec for the state digest and its log index. The digest is stale if that index differs from the applied index. Older
- * Lockstep versions cause this, because they do not update the digest.
+ * Codec for the state digest and its log index. The digest is stale if that index differs from the applied index. This
+ * happens after running an older Lockstep version, which applies entries without updating the digest.
  */
 export const digestRecordCodec: RecordCodec<{ readonly digest: Uint8Array; readonly index: number }> = withChecksum(
   'digest',

@@ -82,8 +82,8 @@ function checkPkcs1PrivateKey(der: Uint8Array, field: string): void {
 }
 
 /**
- * Checks an ECPrivateKey (RFC 5915). Its curve must match `outer`, the curve in the PKCS #8 wrapper. Otherwise OpenSSL
- * would ignore `outer`.
+ * Checks an ECPrivateKey (RFC 5915). Its curve must match `outer`, the curve named in the PKCS #8 wrapper. OpenSSL does
+ * not detect a mismatch, and would use the inner curve.
  */
 function checkSec1(der: Uint8Array, outer: NamedCurve | undefined, field: string): void {
   const key = enterKey(der, field);

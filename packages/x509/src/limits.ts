@@ -71,8 +71,8 @@ export const derKeyBytesMax = 8192;
  */
 export const pemBlocksMax = 320;
 /**
- * Maximum PEM blocks in a TLS client's chain or key. The limit is low because they are parsed together with a CA
- * bundle, which alone can take 100 ms.
+ * Maximum PEM blocks in a TLS client's certificate chain or key. The limit is low because these blocks are parsed in
+ * the same step as the CA bundle, which alone can take 100 ms.
  */
 export const clientChainPemBlocksMax = 16;
 /** Maximum length of the PEM CA bundle for an outbound connection: more than twice that of Mozilla's root store. */

@@ -62,8 +62,8 @@ export async function checkScenario(
 }
 
 /**
- * Returns a fast-check generator of test actions ("commands") for one scenario operation. The fast-check model only
- * decides whether an action can run. OpenBao provides the expected results.
+ * Returns a fast-check generator of test actions ("commands") for one scenario operation. The expected results come
+ * from OpenBao, not from the fast-check model, which only decides whether an action can run.
  */
 function generateCommand({
   name,

@@ -58,8 +58,8 @@ async function checkNoLogWrites(ours: AdminClient): Promise<void> {
   const signature = await ours.requestField('signature', 'POST', 'transit/sign/quiet', { input });
   const withKey = ['encrypt', 'decrypt', 'rewrap', 'sign', 'verify', 'hmac', 'datakey/wrapped'];
   for (const path of [...withKey.map((operation) => `${operation}/quiet`), 'hash', 'random']) {
-    // Check that at least one of ten requests leaves the Raft log unchanged. One request is not enough, because
-    // background jobs also append log entries.
+    // Verify that the request does not write to the Raft log. Background jobs also append entries, so send ten requests
+    // and require that at least one leaves the log unchanged.
     const added: number[] = [];
     for (let left = 10; left > 0; left--) {
       const before = await index();

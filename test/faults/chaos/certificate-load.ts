@@ -9,8 +9,8 @@ interface Issuance {
   /** Serial numbers that the cluster acknowledged. Each retry revokes and replaces the previous certificate. */
   readonly serials: readonly string[];
   /**
-   * Whether any attempt had an unknown outcome. Such an attempt may have issued a certificate that replaced all those
-   * in `serials`.
+   * Whether any attempt had an unknown outcome. If so, the live certificate might not be in `serials`, because that
+   * attempt may have replaced it.
    */
   readonly hasUnknown: boolean;
 }

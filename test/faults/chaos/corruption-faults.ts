@@ -50,8 +50,8 @@ async function corruptFile(
     heal: async () => {
       await pollUntil(outcomeWithinMs, async () => isRefused() || (await isReady(harness, node)));
       const reason = isRefused() ? /^lockstep: (.*)$/m.exec(harness.logSince(node, logged))?.[1] : undefined;
-      // Restore the backup only if the node refused to start. If it rejoined the cluster, restoring would erase the
-      // Raft votes that it has cast since.
+      // Restore the backup only if the node refused to start. A node that rejoined the cluster may have cast Raft
+      // votes, which the backup would erase.
       if (isRefused()) await restore(harness, node, { data, backup });
       rmSync(backup, { recursive: true });
       harness.allowExitCodes(node, []);

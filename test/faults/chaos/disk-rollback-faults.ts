@@ -69,8 +69,8 @@ interface ExpectedDetection {
 /**
  * Starts a node that has lost data, and watches the logs until the cluster detects the loss.
  *
- * Ending the fault restores the node's backup, but only if the loss was detected. Otherwise the node has rejoined, and
- * the backup would erase its new writes.
+ * If the loss was detected, ending the fault restores the node's backup. If not, the node has rejoined the cluster, so
+ * the backup is not restored: it would erase the node's new writes.
  */
 function startAndExpectDetection(
   harness: ChaosHarness,

@@ -46,7 +46,8 @@ export class FaultScheduler {
       for (const fault of shuffle(this.#faults, this.#arena.random)) {
         if (!shouldContinue()) return;
         await this.#injectUntilObserved(fault);
-        // Stop at the first violation, because further faults test nothing if the cluster did not recover.
+        // Stop at the first violation. The cluster may not have recovered, so further faults would give no useful
+        // results.
         if (this.violations.length > 0) return;
       }
     }

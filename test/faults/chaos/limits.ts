@@ -3,12 +3,13 @@ export const proxyQueuedBytesMax: number = 1024 * 1024;
 /** Timeout for a proxy's connection to its node. */
 export const proxyConnectTimeoutMs = 2_000;
 /**
- * Number of registers (KV secrets checked for linearizability) in use at a time. Kept small so that concurrent
- * operations hit the same secret.
+ * Number of KV secrets that the linearizability workload uses at a time. Kept small so that concurrent operations hit
+ * the same secret.
  */
 export const workloadSecretCount = 4;
 /**
- * Maximum operations per register. Operations with unknown outcomes accumulate and enlarge the linearizability search.
+ * Maximum operations per KV secret. The limit keeps the linearizability check fast, because each operation with an
+ * unknown outcome enlarges its search.
  */
 export const operationsPerSecretMax = 150;
 /**

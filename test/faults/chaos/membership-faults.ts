@@ -4,7 +4,10 @@ import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import { pollUntil, pause, pickRandom } from '../../support/wait.ts';
 
-/** Timeout for a membership change, which may wait for a leader, an earlier change and a learner's catch-up. */
+/**
+ * Timeout for a membership change. A change may have to wait for a leader to be elected, an earlier change to finish
+ * and a learner to catch up.
+ */
 const changeTimeoutMs = 60_000;
 const retryIntervalMs = 200;
 /** Approximate time that a membership change is in flight after the request. */
@@ -80,7 +83,10 @@ async function promote(harness: ChaosHarness, node: DevNode, wasSeen: boolean): 
   return wasSeen ? 'demoted and promoted again' : undefined;
 }
 
-/** Requests the role through random nodes until the node has it. Returns false on timeout. */
+/**
+ * Promotes or demotes `node` until it has the given role, sending each request through a random node. Returns false on
+ * timeout.
+ */
 async function ensureRole(harness: ChaosHarness, node: DevNode, role: 'learner' | 'voter'): Promise<boolean> {
   return await pollUntil(changeTimeoutMs, async () => {
     if ((await getRole(harness, node)) === role) return true;

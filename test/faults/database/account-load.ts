@@ -89,8 +89,8 @@ export class DatabaseAccountWorkload {
     this.counts.issued++;
     this.accounts.push(account);
     const loginError = await database.getLoginError(account);
-    // A failed login is a violation only if less than one TTL has passed since the request. After that, the lease may
-    // have expired.
+    // Report a failed database login only if the account was requested less than one TTL ago. An older account's lease
+    // may have expired.
     if (loginError !== undefined && performance.now() - requestedMs < shortTtlSeconds * 1_000)
       this.violations.push(`${account.username} was issued but cannot log in: ${loginError}`);
     if (random() >= renewedShare) return;

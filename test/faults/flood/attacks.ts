@@ -47,7 +47,7 @@ async function sendPartialMessages(node: NodeAddresses): Promise<void> {
       .request(headers)
       .on('error', () => undefined)
       .write(messagePrefix);
-  // Wait on the socket, because a session that closes before it connects emits no event.
+  // Wait for the socket to close, not the HTTP/2 session. A session that closes before it connects emits no event.
   await untilClosed(socket);
   session.destroy();
 }

@@ -74,7 +74,7 @@ async function sendAll(
       const exchange = generateExchange(generator, cluster.rootToken);
       recent.set(turn, formatFuzzExchange(exchange));
       recent.delete(turn - 4 * concurrency);
-      // Peer traffic impersonates the first node with its TLS key, so send it to the other nodes.
+      // Never send peer traffic to the first node, because the fuzzer uses that node's TLS key to impersonate it.
       await sendFuzzExchange(
         generator.pick(exchange.port === 'peer' && others.length > 0 ? others : cluster.nodes),
         exchange,

@@ -67,7 +67,8 @@ async function largePolicies(client: ScenarioClient): Promise<void> {
   ];
   for (const shape of shapes) {
     const names = await writePolicies(client, times(20, shape));
-    // The total size of a token's policies is limited. Tokens with 4 or 9 of these policies come close to that limit.
+    // Test tokens near and above the limit on the total size of a token's policies. Depending on the policy shape, 4 or
+    // 9 policies come close to that limit.
     for (const count of [4, 9, 20]) {
       const token = await createToken(client, names.slice(0, count));
       await client.send('GET', 'sys/internal/ui/resultant-acl', undefined, token);

@@ -14,8 +14,8 @@ const grants: RevocationTestCases = {
 };
 
 /**
- * Names of the ways to revoke access. The test cycles through this list and, in parallel, through a schedule of 60
- * faults. Keep the list's length coprime to 60, or some combinations are never tested.
+ * Names of the ways to revoke access. Each trial takes the next name from this list and the next fault from a repeating
+ * schedule of 60. Keep the list's length coprime to 60, or some combinations are never tested.
  */
 export const revocationMethods: readonly string[] = Object.keys(grants);
 

@@ -56,7 +56,7 @@ export async function checkTokenAndLeaseLifetimes(
 
 const clientOptions = { deadlineMs: 60_000 };
 
-/** Updates a lease's lifetime with the prefix revocations that ran during or after its issuance. */
+/** Updates a lease's expected lifetime to account for prefix revocations that ran during or after its issuance. */
 function applyPrefixRevocations(
   { path, issued: given, lifetime: life }: TrackedLease,
   { prefixRevocations: takenPaths }: LoginLedger,
@@ -105,8 +105,8 @@ function formatViolation(name: string, verdict: ReturnType<ExpectedLifetime['jud
 }
 
 /**
- * Polls until the cluster lists no unexpected tokens or leases. Each must belong to a service or match a request whose
- * response was lost.
+ * Polls until the cluster lists no unexpected tokens or leases. A token or lease is expected if a service holds it, or
+ * if it matches a request whose response was lost.
  */
 async function checkRemaining(client: Client, ledger: LoginLedger): Promise<LoginCheckResult> {
   const livesByAccessor = new Map(ledger.tokens.map(({ accessor, lifetime: life }) => [accessor, life]));

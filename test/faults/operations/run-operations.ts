@@ -87,8 +87,8 @@ export async function runOperatorProcedureTests({ packages, directory, report }:
 }
 
 /**
- * Installs the release archive twice. One copy simulates the previous release by supporting an older fact version, and
- * the machines start with it. Returns the folder of the other, unmodified copy.
+ * Installs two copies of the release archive. The first is limited to an older fact version, to simulate the previous
+ * release, and the machines start with it. Returns the folder of the second, unmodified copy.
  */
 async function install(site: Site, packages: string): Promise<string> {
   const [previous, current] = [join(site.directory, 'previous'), join(site.directory, 'current')];

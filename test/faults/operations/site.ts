@@ -66,8 +66,8 @@ export async function startTestInfrastructure(directory: string, resources: Asyn
   const [address, caFile] = [`https://${haproxy.http}`, join(directory, 'ca.pem')];
   const run = async (machine: Machine, script: string): Promise<string> => {
     const local = machine
-      // Add a slash to remote paths (`host:/etc/…`), so that `localize` skips them. The simulated `scp` resolves them
-      // instead.
+      // `localize` must not rewrite remote paths (`host:/etc/…`), because the simulated `scp` resolves them. Insert an
+      // extra slash so that it does not match them.
       .localize(script.replaceAll(':/etc/', ':/etc//'))
       .replaceAll(/https:\/\/(node-\d)\.example\.com:8200/g, (_, name: string) => getMachine(name).address)
       .replaceAll('lockstep break-glass', `$& --node ${machine.name}`);

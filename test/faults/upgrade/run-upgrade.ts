@@ -8,8 +8,8 @@ import { exerciseEngines } from './use-engines.ts';
 import { WriteWorkload } from './write-load.ts';
 
 /**
- * Number of writes per node to wait for, which takes at least three seconds. Meanwhile, the nodes exchange their
- * versions and state checksums once per second.
+ * Number of writes per node to wait for before an upgrade check. The writes take at least three seconds, enough for the
+ * nodes to exchange their versions and state checksums, which they do once per second.
  */
 const writesForReports = 150;
 const exitWithinMs = 60_000;
@@ -84,8 +84,8 @@ async function replace(
 }
 
 /**
- * Asserts that all nodes are running and none has diverged. Checks the logs, because nodes repair divergent state
- * automatically.
+ * Asserts that all nodes are running and that no node's state has diverged. Nodes repair a divergent state
+ * automatically, so this searches their logs for past divergence.
  */
 function requireHealthy({ nodes }: DevCluster): void {
   for (const { name, process, logFile } of nodes) {

@@ -107,7 +107,7 @@ function median(failures: readonly FailedLogin[]): number {
   return sorted[Math.floor(sorted.length / 2)] ?? Number.NaN;
 }
 
-/** Number of users to time. Each gets one attempt fewer than the lockout threshold. */
+/** Number of users whose failed logins are timed. Each user stays one failure below the lockout threshold. */
 const userCount = 4;
 /**
  * Maximum ratio between median login latencies. High enough to tolerate machine load, but low enough to detect a login

@@ -81,7 +81,8 @@ test('a hung database shows as a backlog, and does not delay other leases of the
 }, async () => {
   const holder = await createToken('1h');
   const before = await list('sys/leases/lookup/ssh/creds/otp');
-  // These leases sort before the SSH lease, and fill a whole cleanup batch.
+  // Create enough database leases to fill a whole cleanup batch. They sort before the SSH lease, so the cleanup reaches
+  // them first.
   const users = keysPerExpirySweepMax + 1;
   await repeat(users, () => node.call('GET', 'database/creds/app', { token: holder }));
   await issueOtp(holder);

@@ -47,7 +47,8 @@ test.concurrent('replaces a long lease when its token nears the maximum TTL', { 
     path "sys/leases/revoke/*" { capabilities = ["update"] }`;
   const client = await cluster.logIn('long', policy, { role: { token_ttl: 4, token_max_ttl: 4 } });
   let poolCount = 0;
-  // This test runs no query, so only the client's new login can make the pool replace its database account.
+  // Expect the pool to replace its database account when the client logs in again. The test runs no query, so nothing
+  // else can trigger the replacement.
   const database = await managePool(client, {
     role: 'long',
     createPool: (credentials) => {

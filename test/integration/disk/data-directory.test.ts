@@ -5,7 +5,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { DataDirectory } from '@lockstep/server/disk/data-directory';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// A node with an incomplete data directory must not start afresh under its old id, and must explain how to recover.
+// A node with an incomplete data directory must not start with empty state under its old ID. Its error message must
+// explain how to recover.
 let node: RealNode;
 
 /** A copy of the data directory, taken after initialization. */

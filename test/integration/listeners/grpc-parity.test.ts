@@ -170,7 +170,8 @@ describe('protos and routes', () => {
     expect(Object.keys(rpcTable).toSorted()).toEqual(services.map(({ typeName }) => typeName).toSorted());
   });
 
-  // The OpenAPI document lacks the fields of these two RPCs, because the server handles them outside its route tables.
+  // The OpenAPI document does not list the fields of these two RPCs, because the server handles both outside its route
+  // tables.
   const undocumented = ['ClusterService.Join', 'EventService.Subscribe'];
 
   test.each(rpcs.filter(({ name }) => !undocumented.includes(name)))('$name has the fields of its route', (rpc) => {

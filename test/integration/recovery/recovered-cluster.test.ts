@@ -133,8 +133,8 @@ test('an unsealed node that missed a key rotation catches up', { timeout: readyT
   await nodeAt(2).process.kill();
   await until(async () => (await call(survivor(), 'POST', 'sys/rotate')).status === 204);
   await Promise.all([survivor().process.stop(), nodeAt(1).process.kill()]);
-  // Unseal the node that missed the key rotation first, while there is no leader. Then restart the other node, which
-  // encrypts with the new key.
+  // First start and unseal the node that missed the key rotation, while there is no leader. Then start the other node,
+  // which encrypts with the new key.
   for (const node of [nodeAt(2), survivor()]) {
     node.process.start();
     await until(() => tryUnseal(node));

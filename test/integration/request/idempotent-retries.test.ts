@@ -2,8 +2,8 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
-// A retry with the same idempotency key replaces the credential issued earlier. These tests check that a delayed,
-// abandoned request cannot replace the credential that the client got from its retry.
+// A retry with the same idempotency key replaces the credential issued earlier. These tests check the reverse order: if
+// the original request is delayed until after the retry, it must not replace the retry's credential.
 let node: RealNode;
 
 beforeAll(async () => {
@@ -49,7 +49,8 @@ test('of two concurrent requests with the same key, one succeeds and the other m
     const both = await Promise.all([issue(key), issue(key)]);
     const done = both.filter(({ status }) => status === 200);
     const refused = both.filter(({ status }) => status !== 200);
-    // If the requests happen not to overlap, the second is an ordinary retry.
+    // Expect at least one success. More than one request can succeed if the requests do not overlap, because the later
+    // one is then an ordinary retry.
     expect(done.length).toBeGreaterThan(0);
     for (const { status, text } of refused)
       expect([status, text]).toEqual([503, expect.stringContaining('was applied concurrently')]);

@@ -109,7 +109,8 @@ test.each([
   const { data } = (await restore()) as { data: { index: number; snapshot_index: number; sealed?: boolean } };
   expect(await value()).toBe('saved');
   expect(data.index).toBeGreaterThan(before);
-  // The applied index may be past the restore, because the node periodically writes its audit log hash to the Raft log.
+  // The applied index can be higher than the restore's index, because the node periodically writes its audit log hash
+  // to the Raft log.
   expect(data.index).toBeLessThanOrEqual(await appliedIndex());
   expect([data.snapshot_index > 0, data.sealed ?? false]).toEqual([true, false]);
 });

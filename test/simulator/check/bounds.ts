@@ -13,7 +13,8 @@ export function assertQueuesWithinLimits(status: RaftNodeLoad, limits: RaftLimit
   const { raft, proposalsWaiting } = status;
   const assertWithin = (label: string, value: number, max: number): void =>
     assertInvariant(rule, value <= max, () => `node ${raft.id}: ${label} is ${value}, at most ${max} is allowed`);
-  // Unapplied entries cannot be evicted from memory. Skip the memory limit if all in-memory entries are unapplied.
+  // Skip the memory limit check if none of the in-memory entries has been applied, because a node cannot evict
+  // unapplied entries.
   const isTailPinned = raft.tailFirstIndex > raft.applied;
   assertWithin('the in-memory log size', isTailPinned ? 0 : raft.tailBytes, limits.tailBytesMax);
   assertWithin('the uncommitted byte count', raft.uncommittedBytes, limits.uncommittedBytesMax + entryBytesMax);

@@ -107,7 +107,8 @@ export class InvariantChecker {
   onWriteStart(id: NodeId, batches: readonly PersistBatch[]): void {
     const node = this.#node(id);
     node.unsynced.push(...batches);
-    // Add the startup recovery write (sequence 0) to the checker's copy of the log. `onReady` adds all other writes.
+    // Apply the write that a node makes during startup recovery (sequence 0) to the checker's copy of the log.
+    // `onReady` applies all other writes.
     for (const batch of batches) {
       if (batch.sequence !== 0) continue;
       node.log.apply(batch);
@@ -133,7 +134,9 @@ export class InvariantChecker {
     node.durable.compact(index);
   }
 
-  /** Asserts that a leader does not compact its log past a snapshot that a follower is still installing. */
+  /**
+   * Asserts that a leader does not compact its log beyond the index of a snapshot that a follower is still installing.
+   */
   onCompactStart(id: NodeId, index: number, role: Role): void {
     if (role !== 'leader') return;
     for (const [peer, offered] of this.#node(id).offeredSnapshots) {
@@ -187,7 +190,8 @@ export class InvariantChecker {
     node.reads.onReceive(message);
     node.commitBound.onReceive(message);
     recordSnapshotAck(node, message);
-    // Count only heartbeats as contact with the leader. The node may delay or drop snapshots and appends.
+    // Count only heartbeats as contact with the leader, because the receiving node may delay or drop snapshots and
+    // appends.
     if (message.type !== 'heartbeat' || message.term < (node.last?.term ?? 0)) return;
     node.lastHeartbeatMs = this.#options.nowMs();
     if (node.campaign === 'done') node.campaign = 'own';

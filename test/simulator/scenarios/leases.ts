@@ -72,8 +72,8 @@ export const leaseScenarios: { readonly [name: string]: () => void } = {
     cluster.shouldDrop = (message) => message.type === 'timeout-now' && held.push(message) > 0;
     cluster.raft(leader).transferLeader(NodeId(to));
     cluster.settle();
-    // Let the leadership transfer time out. Heartbeats still succeed, and without a transfer they would renew the read
-    // lease.
+    // Let the leadership transfer time out. Heartbeats still succeed meanwhile, but they must not renew the read lease,
+    // because the delayed transfer message can still start an election.
     leased.tick(electionTicks + 3);
     cluster.partition([leader], others);
     for (const message of held) cluster.raft(to).step(message);

@@ -82,7 +82,8 @@ async function startNodes({
     writeFileSync(join(folder, 'config.json'), JSON.stringify(config, null, 2));
     const log = openSync(join(folder, 'node.log'), 'a', 0o600);
     const process = spawn(bao, ['server', '-config', join(folder, 'config.json')], {
-      // All nodes share one relative audit path, so each needs its own working directory.
+      // Give each node its own working directory. All nodes use the same relative audit log path, and would otherwise
+      // write to one file.
       cwd: folder,
       stdio: ['ignore', log, log],
     });

@@ -5,8 +5,8 @@ import { openFileSink } from './file-sink.ts';
 import { createStdoutSink } from './standard-output.ts';
 
 /**
- * Octal mode of the audit file. Only the owner may write. The file must not be executable, because clients can
- * influence its content.
+ * Permissions of the audit file, in octal. Write permission is allowed only for the owner. Execute permission is not
+ * allowed, because clients can influence the file's content.
  */
 const mode: FieldSpec<number | undefined> = {
   ...textField({ description: 'File permissions: 0600, or 0640 to allow group reads', default: '' }),

@@ -18,7 +18,7 @@ export interface AuditRetentionRules {
 export interface DeletedAuditFile {
   /** File name, without its directory. */
   readonly name: string;
-  /** The configuration key of the limit. */
+  /** Name of the retention setting that caused the deletion. */
   readonly limit: 'keep_files' | 'keep_for' | 'max_total_bytes';
 }
 

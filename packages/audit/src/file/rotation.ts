@@ -11,7 +11,10 @@ import {
 export interface AuditRotationRules extends AuditRetentionRules {
   readonly maxBytes: number;
   readonly maxAgeMs: number | undefined;
-  /** True if the configuration has no rotation settings. A character device is then accepted, and is not rotated. */
+  /**
+   * True if the configuration has no rotation settings. In that case, the audit path can also be a character device,
+   * which is never rotated.
+   */
   readonly isDefault?: boolean;
 }
 

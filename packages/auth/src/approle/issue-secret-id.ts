@@ -104,8 +104,8 @@ function listSupersededHashes(call: Call, { uid }: AppRole): readonly string[] {
 }
 
 /**
- * Throws if the secret ID was destroyed, has expired or was used. Otherwise a client could get a fresh replacement by
- * retrying the request that issued the secret ID.
+ * Throws if the secret ID was destroyed, has expired or was used. Retrying the request that issued a secret ID replaces
+ * it with a new one, so without this check a client could regain a credential that is no longer valid.
  */
 function requireUnused(call: Call, name: Pick<IssuedSecretId, 'uid' | 'hash'>): readonly Expectation[] {
   const [record, uses] = [

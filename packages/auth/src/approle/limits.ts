@@ -15,7 +15,7 @@ export const metadataValueLengthMax = 512;
 /** Maximum secret IDs of a deleted role purged per transaction, which keeps the log entry to a few kilobytes. */
 export const secretIdPurgeBatchSizeMax = 100;
 /**
- * How long a login may be retried after it has used up its secret ID. The window starts at the first retry and equals
- * the lifetime of an idempotency key.
+ * How long a client can keep retrying a login that consumed the last use of a secret ID, counted from the first retry.
+ * Equals the lifetime of an idempotency key.
  */
 export const loginRetryWindowMs = 600_000;

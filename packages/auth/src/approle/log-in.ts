@@ -32,7 +32,8 @@ export function logIn(
   const presented = unspent ?? findSecretIdForRetriedLogin(call, credentials);
   const needsSecretId = found?.role.needsSecretId ?? true;
   if (needsSecretId && fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');
-  // Check the secret ID's expiry on every failure, so that the response time does not reveal why the login failed.
+  // Every failure performs the expiry check, even if it is not needed, so that the response time does not reveal why
+  // the login failed.
   const refuse = (reason: string): LockstepError =>
     invalidCredentialsError(
       isSecretIdExpired(call, credentials) && needsSecretId ? 'the secret ID has expired' : reason,
@@ -82,8 +83,8 @@ function mayHaveLostUses(call: Call, { numUses, createdMs }: IssuedSecretId): bo
 }
 
 /**
- * Returns a fact that recreates a used-up secret ID, so that a retried login can succeed. The recreated ID has one use,
- * which that login consumes immediately.
+ * Returns a fact that recreates a secret ID whose last use was consumed by an earlier attempt of this login. The
+ * recreated ID has one use, which the retry consumes immediately.
  */
 function restoreForRetry(
   call: Call,
@@ -100,8 +101,8 @@ function buildUseFact({ uid, hash }: IssuedSecretId): AppRoleFact {
 }
 
 /**
- * Renews a token with the role's current settings. The original role must still exist, but as in Vault, the secret ID
- * need not be valid.
+ * Renews a token with the role's current settings. The role used at login must still exist. As in Vault, renewal works
+ * even if the secret ID is no longer valid.
  */
 export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<AppRoleFact>> {
   const login = appRoleLoginCodec.decode(held.payload);

@@ -107,8 +107,9 @@ interface MembershipChanges {
 }
 
 /**
- * Returns the facts to apply before an alias is changed or deleted. They remove the group memberships that the alias
- * granted. If a group gets a new alias, they also delete its old one.
+ * Returns the facts to apply before an alias is changed or deleted. These facts remove the group memberships that were
+ * granted through the alias. If the change gives a group a different alias, they also delete the group's previous
+ * alias.
  */
 function resetGroups(call: Call, before: Alias | undefined, after: Alias | undefined): MembershipChanges {
   if (before?.isGroupAlias === false) return leaveExternalGroups(call, before, after);

@@ -57,8 +57,8 @@ export function aliasLookupKeys(alias: Parameters<typeof aliasNameIndexKey>[0]):
 }
 
 /**
- * Lowercases an alias name, but leaves Unicode look-alikes unchanged. For example, the Kelvin sign would lowercase to
- * `k`, and the name could then match another user's alias.
+ * Lowercases an alias name, but leaves Unicode look-alikes of ASCII letters unchanged. Otherwise the Kelvin sign, for
+ * example, would become `k`, and the name could match another user's alias.
  */
 export function lowercaseAliasName(name: string): string {
   return name.replaceAll(/\p{Lu}/gu, (upper) =>
@@ -72,8 +72,9 @@ export function groupMembershipsStorageKey(memberId: string): string {
 }
 
 /**
- * Returns the storage key prefix of a group's members. Each entry stores the group's `memberEpoch` from when the member
- * joined (empty for 0). An outdated epoch shows that a change to the group's alias has ended the membership.
+ * Returns the storage key prefix of a group's members. Each entry stores the value that the group's `memberEpoch` had
+ * when the member joined (empty for 0). Changing the group's alias increments `memberEpoch`, which invalidates the
+ * memberships that logins created earlier.
  */
 export function groupMembersPrefix(groupId: string): string {
   return `members/${groupId}/`;

@@ -74,8 +74,8 @@ function requireEntity(call: Call, entityId: string, which: 'to' | 'from'): Enti
 }
 
 /**
- * Selects one alias per auth mount. If a mount has several aliases, `keep` must list the ID of the one to retain.
- * Throws `invalid-input` otherwise.
+ * Selects the aliases that the merged entity keeps, one per auth mount. If a mount has several aliases, `keep` must
+ * contain the ID of one of them, or `invalid-input` is thrown.
  */
 function resolveAliasConflicts(
   aliases: readonly Alias[],

@@ -112,8 +112,8 @@ export interface Identity {
    */
   readonly keys: readonly string[];
   /**
-   * Storage keys of the entity's aliases. Add expectations on them only if the write depends on alias data: any login
-   * may update an alias, and would then make the write conflict.
+   * Storage keys of the entity's aliases. Require them to be unchanged at commit only if the write depends on alias
+   * data. Any login can update an alias, so checking these keys causes extra write conflicts.
    */
   readonly aliasKeys: readonly string[];
 }

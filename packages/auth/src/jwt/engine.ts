@@ -26,8 +26,8 @@ const clientNonce = textField({
   default: '',
   max: nameLengthMax,
 });
-// This field's length limit is deliberately above the JWT limit, so that the JWT parser reports oversized tokens with
-// its own error.
+// This field accepts more than the maximum JWT length, so that an oversized token reaches the JWT parser and gets the
+// parser's error message.
 const jwtField = trimmedField(textField({ description: 'Signed JWT', default: '', max: 2 * tokenLengthMax }));
 const authUrlFields = {
   role,

@@ -59,8 +59,8 @@ describe('OIDC login', () => {
   });
 
   it("does not repeat a client secret from the provider's error", async () => {
-    // Use the provider's error code as the client secret. The provider's error then contains the secret, which must be
-    // redacted.
+    // Set the client secret to the same text as the provider's error code. The provider's error then appears to contain
+    // the secret, and must be redacted.
     await mount.request('write', 'config', { ...config(), oidc_client_secret: 'invalid_client' });
     expect(await captureError(complete(await getCallbackParams(await begin())))).toMatch(/: \[secret\]$/);
   });

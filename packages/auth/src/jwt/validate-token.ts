@@ -41,8 +41,8 @@ function resolveLeeway(leeway: number | undefined, fallback: number): number {
 }
 
 /**
- * Throws unless the token's `aud` claim contains one of the `bound` audiences. If `bound` is empty, any token with an
- * audience is rejected as intended for another service.
+ * Throws unless the token's `aud` claim contains one of the `bound` audiences. If `bound` is empty, the token must have
+ * no audience: a token that has one is assumed to be for another service.
  */
 export function requireAudience(claims: JsonObject, bound: readonly string[]): void {
   const { aud } = claims;

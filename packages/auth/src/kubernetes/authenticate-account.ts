@@ -153,8 +153,8 @@ function readAccountFromReview(
 function readAccountFromClaims(token: ParsedToken, nowMs: number): ServiceAccount | InvalidToken {
   const { exp, nbf, sub } = token.claims;
   const bound = token.claims['kubernetes.io'];
-  // Reject expired tokens and legacy Kubernetes tokens without an expiry. Revocation of a legacy token cannot be
-  // checked locally.
+  // Reject tokens that have expired or have no expiry. The latter are legacy Kubernetes tokens, whose revocation cannot
+  // be checked locally.
   if (typeof exp !== 'number') return { reason: 'the token has no expiry, so it cannot be verified locally' };
   if (nowMs >= exp * 1000) return { reason: 'the token has expired' };
   if (nbf !== undefined && !(typeof nbf === 'number' && nowMs + clockSkewMsMax > nbf * 1000))

@@ -15,8 +15,8 @@ const route = createRouteFactory<KubernetesFact>();
 const nameFields = { name: roleNameField };
 const loginFields = {
   role: textField({ description: 'Role name', default: '' }),
-  // This field's length limit is deliberately above the JWT limit, so that the JWT parser reports oversized tokens as
-  // invalid.
+  // This field accepts more than the maximum JWT length, so that an oversized token reaches the JWT parser and is
+  // reported as an invalid token.
   jwt: trimmedField(textField({ description: "The service account's token", default: '', max: 2 * tokenLengthMax })),
 };
 

@@ -3,8 +3,8 @@ export const boundNamesPerRoleMax = 256;
 /** Maximum length of a label selector, enough for a few dozen expressions. */
 export const labelSelectorLengthMax = 8192;
 /**
- * Maximum lexemes (YAML tokens, including whitespace) in a label selector. Reporting each malformed lexeme takes about
- * 25 µs.
+ * Maximum lexemes (YAML tokens, including whitespace) in a label selector. This bounds parsing time: the parser spends
+ * about 25 µs on each malformed lexeme.
  */
 export const labelSelectorLexemesMax = 2048;
 /** Maximum nesting depth of a label selector. Valid selectors need at most 6 levels. */

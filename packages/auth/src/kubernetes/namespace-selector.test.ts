@@ -36,7 +36,8 @@ describe('a selector', () => {
     expect(() => parseLabelSelector('selector', json)).toThrow(`selector ${message}`);
   });
 
-  // The YAML library needs cubic time for nested keys, and creates an Error for each unexpected token.
+  // These inputs are expensive to parse: the YAML library takes cubic time on nested keys, and creates an Error for
+  // each unexpected token.
   it.each([
     ['nested keys', `${'{'.repeat(100)}${'}'.repeat(100)}`],
     ['nested explicit keys', '? '.repeat(100)],

@@ -19,7 +19,8 @@ export function parseLabelSelector(field: string, text: string): Requirement {
   if (isTooComplex(text)) return refuse('is nested too deeply or has too many elements');
   let selector: unknown;
   try {
-    // Label values are strings, even if they look like numbers or booleans. JSON is a subset of YAML.
+    // Parse all values as strings, because labels are strings even if they look like numbers or booleans. The YAML
+    // parser also accepts JSON.
     selector = parse(text, {
       schema: 'failsafe',
       customTags: ['null'],

@@ -65,8 +65,8 @@ export async function authenticateUser(
 }
 
 /**
- * Reports whether the user's entry matches the configured `userfilter`. Binding directly as the user does not apply
- * that filter.
+ * Reports whether the user's entry matches the configured `userfilter`. This separate check is needed when a login
+ * binds directly as the user, because a bind does not apply the filter.
  */
 async function matchesUserFilter(
   directory: LdapConnection,

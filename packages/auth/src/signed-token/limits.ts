@@ -12,7 +12,8 @@ export const jwksCacheTtlMs = 300_000;
 /** Maximum age of cached keys while their issuer is unreachable. */
 export const staleJwksAgeMsMax = 3_600_000;
 /**
- * Minimum interval between JWKS refetches. Any client can trigger a refetch by sending a token with an unknown key ID.
+ * Minimum interval between JWKS refetches. The limit is needed because any client can trigger a refetch by sending a
+ * token with an unknown key ID.
  */
 export const jwksRefetchIntervalMsMin = 2_000;
 /** Timeout for key and token requests to an issuer, so that a login does not outlast the client's own timeout. */

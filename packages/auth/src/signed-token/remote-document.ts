@@ -59,7 +59,8 @@ export class RemoteDocumentCache<T> {
       try {
         return await inFlight.fetched;
       } catch (error) {
-        // Another request started this fetch. Retry below if that request was aborted, and rethrow any other failure.
+        // The failed fetch was started by another request. If it failed because that request was aborted, fetch again
+        // below. Otherwise rethrow the error.
         if (!inFlight.signal.aborted) throw error;
       }
     }

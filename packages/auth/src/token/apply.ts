@@ -88,8 +88,8 @@ function revoke(state: WritableState, revoked: { readonly id: string; readonly o
   state.delete(tokenUseCountStorageKey(record.id));
   if (record.expiresMs > 0) state.delete(expiryIndexKey(record.expiresMs, record.id));
   if (record.isIndexed) unindex(state, record, revoked);
-  // Deleting a token's record invalidates all its descendants. To keep them valid, `revoke-orphan` stores a tombstone
-  // instead. The tombstone is permanent, because child tokens may never expire.
+  // `revoke-orphan` must keep the token's descendants valid, but deleting the token's record would invalidate them.
+  // Replace the record with a tombstone instead. The tombstone is permanent, because child tokens might never expire.
   if (revoked.orphansChildren) state.put(tokenStorageKey(record.id), encodeTokenRecord(buildTokenTombstone(record)));
   else state.delete(tokenStorageKey(record.id));
 }
@@ -110,7 +110,8 @@ function consumeUse(state: WritableState, id: string): undefined {
   // Skip the use counter if the token is gone, for example because this request revoked it.
   if (readUnrevokedRecord(state, id) === undefined) return;
   const key = tokenUseCountStorageKey(id);
-  // Increment the use counter. Do not delete a used-up token here, because a deleted counter would read as zero uses.
+  // Increment the use counter. Keep the token and its counter even after the last use, because a missing counter would
+  // be read as "never used".
   state.put(key, encodeCounter(readCounter(state.get(key)) + 1));
 }
 

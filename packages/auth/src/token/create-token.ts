@@ -33,8 +33,8 @@ interface CreationMode {
 }
 
 /**
- * Creates a child of the caller's token, or an orphan token. Only a root or sudo caller may set a custom ID or period,
- * or grant policies that the caller lacks.
+ * Creates a child of the caller's token, or an orphan token. Setting a custom ID or a period requires root or sudo
+ * privileges. So does granting policies that the caller lacks.
  */
 export async function createToken(
   call: Call,
@@ -50,8 +50,8 @@ export async function createToken(
   const params = applyRoleSettings(requested, { role: mode.role, parent, address: call.from?.address ?? '' });
   requireAlias(request.entity_alias, mode.role);
   const isBatchWanted = params.type === 'batch';
-  // Resolving `entity_alias` may create an entity, which an invalid request must not do. The code below therefore calls
-  // `decide` once beforehand, only to validate the request.
+  // Resolving `entity_alias` can create an entity. To keep an invalid request from creating one, `decide` is called
+  // twice: first only to validate the request, then with the resolved entity.
   const decide = (aliasEntityId: string): Decision<TokenFact> =>
     isBatchWanted
       ? createBatch(call, params, { parent, mode, host, aliasEntityId })
@@ -85,7 +85,10 @@ interface CreationContext {
   readonly aliasEntityId: string;
 }
 
-/** Requires a role that allows the `entity_alias`. Otherwise any caller could impersonate any entity. */
+/**
+ * Throws unless a token role is used and allows the requested `entity_alias`. Without this check, any caller could
+ * impersonate any entity.
+ */
 function requireAlias(alias: string, role: TokenRole | undefined): void {
   if (alias === '') return;
   if (role === undefined)

@@ -15,8 +15,8 @@ export function hasPolicyRestrictions(role: TokenRole): boolean {
 }
 
 /**
- * Returns a new token's policies after checking them against the token role. If none are requested, uses the role's
- * allowed policies. If the role has no allow list, uses the caller's policies.
+ * Returns a new token's policies after checking them against the token role. If the request names no policies, the
+ * token gets the role's allowed policies, or the caller's policies if the role has no allow list.
  */
 export function resolveRolePolicies(
   parent: Token,

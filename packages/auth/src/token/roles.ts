@@ -47,8 +47,8 @@ export function readRole(call: Pick<Call, 'state'>, role: string): TokenRole | u
 }
 
 /**
- * Lowercases the role's policy names, which are case-insensitive. This happens on read, so that it also covers roles
- * stored by older releases.
+ * Lowercases the role's policy names, which are case-insensitive. Called when a role is read, because older releases
+ * may have stored names with capital letters.
  */
 function withLowerCasePolicies(role: TokenRole): TokenRole {
   const fold = (names: readonly string[]): readonly string[] => [...new Set(names.map((one) => one.toLowerCase()))];

@@ -39,8 +39,8 @@ async function requestToken(options: BreakGlassOptions, terminal: Terminal): Pro
   const { formatLocalUrl } = await import('@lockstep/server/node/listener-config');
   const { requestBreakGlassToken } = await import('@lockstep/server/features/seals/break-glass');
   const { config } = readStartConfig(options.config ?? loadConfigSource(options));
-  // Skip certificate verification, because the certificate may be expired or lack the local address. This is safe: the
-  // request has no token, and the response is encrypted by the node's seal.
+  // Skip certificate verification, because the node's certificate may be expired or not list the local address. This is
+  // safe: the request has no token, and the response is encrypted with the node's auto-unseal key.
   const address = options.address ?? formatLocalUrl(config.http);
   const settings = resolveClientSettings(
     { ...options, address, tlsSkipVerify: true },

@@ -22,8 +22,8 @@ interface Options {
 }
 
 /**
- * Upper limit of the timeout per request. It is short, because without a quorum every authenticated request may wait
- * until it times out.
+ * Maximum timeout of each API request. It is short because, in a cluster without a quorum, every authenticated request
+ * can hang for the full timeout.
  */
 const requestTimeoutMsMax = 10_000;
 

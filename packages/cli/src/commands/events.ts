@@ -57,8 +57,8 @@ async function subscribe(
     const ended = await listening.catch((error: unknown) => handleReconnectError(error, { isLater: tries > 0 }));
     if (remaining === 0) return;
     if (ended.kind === 'ended') {
-      // Do not reconnect after a permanent failure. WebSocket close code 1008 means that the token is invalid or that
-      // the missed events were discarded.
+      // Do not reconnect after a permanent failure. For example, WebSocket close code 1008 means that the token is
+      // invalid or that the server no longer has the events needed to resume.
       if (ended.code === 1008 || ended.code === 1003) throw new CliError(remoteErrorExitCode, ended.reason);
       position = ended.position === '' ? position : ended.position;
       tries = 0;

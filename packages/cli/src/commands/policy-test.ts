@@ -13,8 +13,8 @@ interface FileOutcome extends PolicyTestResult {
 }
 
 /**
- * Builds the `lockstep policy test` command, which checks without a server that policies allow and deny what a test
- * file says.
+ * Builds the `lockstep policy test` command, which checks policies against a file of requests that should be allowed or
+ * denied. It needs no server.
  */
 export function buildPolicyTestCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   return command('test', 'test policy files against expectations, without a server', [

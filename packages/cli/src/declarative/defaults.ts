@@ -13,7 +13,8 @@ export function getDefaultsForOmittedFields(
   { path, data }: { readonly path: string; readonly data: JsonObject },
   current: JsonObject,
 ): JsonObject {
-  // Skip TOTP keys. Their settings come from their URL, and writing a key again would replace its secret.
+  // Return no defaults for a TOTP key (recognized by its `qr_size` field). Applying defaults would write the key again,
+  // which would replace its secret.
   if (!isConfigurationPath(template) || 'qr_size' in fields) return {};
   const declared = new Set(Object.keys(data).map((name) => getCanonicalFieldName(fields, name)));
   const handlerDefaults = { ...constantDefaults, ...getContextualDefaults(path, data, current) };
@@ -46,8 +47,8 @@ export function getZeroValue(value: Json | undefined): Json {
 }
 
 /**
- * Non-zero defaults that the OpenAPI document lacks, because the handler applies them only when it creates a resource.
- * drift.test.ts compares them with a running server.
+ * Non-zero field defaults that are missing from the OpenAPI document, because the server applies them only when it
+ * creates a resource. drift.test.ts checks these values against a running server.
  */
 const constantDefaults: JsonObject = {
   // Auth roles

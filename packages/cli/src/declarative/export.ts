@@ -176,7 +176,8 @@ async function exportGroups(api: ApiClient): Promise<JsonObject> {
       members,
       member_group_ids: subgroups,
     } = await read(`identity/group/name/${name}`);
-    // Subgroups are listed by ID, and IDs are not valid in another cluster, so mark that field as ignored.
+    // Add `member_group_ids` to `ignore_changes` instead of exporting it, because group IDs are not valid in another
+    // cluster.
     const ignored = Array.isArray(subgroups) && subgroups.length > 0 ? ['member_group_ids'] : [];
     all[`groups/${name}`] = omitEmpty({ type, policies: allowed, metadata, aliases, members, ignore_changes: ignored });
     for (const member of Array.isArray(members) ? members.map(formatValue) : []) {

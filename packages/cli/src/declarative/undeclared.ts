@@ -41,8 +41,9 @@ export async function findUndeclaredPaths(
 }
 
 /**
- * Adds the built-in text of the `default` policy if the file declares other policies only. That policy cannot be deleted,
- * so `--prune` resets it. Otherwise a grant to every token would go unnoticed.
+ * If the cluster file declares policies but not `default`, adds the `default` policy with its built-in text. That
+ * policy cannot be deleted, so `--prune` resets it instead. This removes undeclared rules, which would apply to almost
+ * every token.
  */
 export function addDefaultPolicy(declared: readonly DeclaredResource[]): readonly DeclaredResource[] {
   const path = `sys/policies/acl/${defaultPolicyName}`;

@@ -13,8 +13,8 @@ interface ValueContext {
   readonly place: string;
   readonly references: EnvAndFileSources;
   /**
-   * Whether the resource is a KV secret. In a secret, a map value must be an `env`, `file` or `generate` reference;
-   * other resources may also contain plain maps.
+   * Whether the resource is a KV secret. A secret's field can be a map only if it is an `env`, `file` or `generate`
+   * reference. Fields of other resources can be any map.
    */
   readonly isSecret: boolean;
 }

@@ -221,7 +221,8 @@ function findDeletionChanges(
     if (known === undefined || known.isDestroyed) continue;
     if (isDestroyed) changes['destroy']?.push(number);
     else if (deletion === '' && known.deletion !== '') changes['undelete']?.push(number);
-    // Delete the version on the target, unless the target already schedules its deletion no later than the source.
+    // The source has a deletion time for this version. Delete the version on the target too, unless it is already
+    // deleted there or scheduled for deletion by that time.
     else if (deletion !== '' && !isDeleted(known) && !(Date.parse(known.deletion) <= Date.parse(deletion)))
       changes['delete']?.push(number);
   }

@@ -16,8 +16,8 @@ export const importResponseTimeoutMs = 60_000;
  */
 export const waitForInFlightWritesMs = 1_500;
 /**
- * Maximum time that client writes are paused while Lockstep takes over a mount from the source Vault. A paused write
- * times out after 20 s. The pause expires before that, even if the importer crashes.
+ * Maximum time that client writes are paused while Lockstep takes over a mount from the source Vault. The pause expires
+ * by itself, even if the importer crashes. It is shorter than the 20 s after which a paused write times out.
  */
 export const switchoverWritePauseSeconds = 15;
 /**

@@ -32,7 +32,8 @@ export async function* walkVersionedSecrets(
         };
     }
     const last = source.names.at(-1);
-    // Stop after this page if it is the last. A server that does not support pagination returns everything at once.
+    // Stop after the last page. Also stop if the server ignores pagination, because it has then returned all names at
+    // once.
     if (source.names.length !== secretListPageSize || last === undefined || last <= after) return;
     after = last;
   }

@@ -75,7 +75,8 @@ export async function runAndReportFailure(
 
 /**
  * Reports a security restriction that the source Vault enforces but Lockstep would not. This blocks the mount's
- * migration, unless the operator passes the path, or all of `fields`, to `--accept-loss`.
+ * migration until the operator accepts the loss, by passing either the path or every name in `fields` to
+ * `--accept-loss`.
  */
 export function reportUnenforcedRestriction(
   { report, accepted = new Set() }: MigrationContext,

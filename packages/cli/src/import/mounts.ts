@@ -98,7 +98,10 @@ export async function ensureTargetMount(
   return true;
 }
 
-/** Returns the mount's `audit_non_hmac_*` settings without the fields that hold secrets, and reports those fields. */
+/**
+ * Returns the mount's `audit_non_hmac_*` settings with the names of secret fields removed. Lists the removed names in
+ * the import report.
+ */
 function selectAuditNonHmacKeys(report: MigrationContext['report'], mount: Mount, config: JsonObject): JsonObject {
   const settings = ['audit_non_hmac_request_keys', 'audit_non_hmac_response_keys'].flatMap((name) => {
     const keys = config[name];

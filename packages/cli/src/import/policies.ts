@@ -109,9 +109,9 @@ function aliasPrefix({ info }: Mount): string {
 }
 
 /**
- * Returns the policy template prefix `identity.entity.aliases.ACCESSOR.`, using the auth method's accessor on the
- * target cluster. Enables the method on the target if needed. If the target still lacks the method, uses the source
- * Vault's accessor.
+ * Returns the policy template prefix `identity.entity.aliases.ACCESSOR.` for an auth method. `ACCESSOR` is the method's
+ * accessor on the target cluster, where the method is enabled first if needed. If it cannot be enabled, the source
+ * Vault's accessor is used.
  */
 async function resolveTargetAliasPrefix(migration: MigrationContext, login: Mount): Promise<string> {
   const find = async () => (await listAuthMounts(migration.to)).find(({ path }) => path === login.path);
@@ -122,8 +122,8 @@ async function resolveTargetAliasPrefix(migration: MigrationContext, login: Moun
 
 function reportTemplateRisks({ report }: MigrationContext, path: string, { templates }: CompiledPolicy): void {
   for (const { text, isDeny } of templates) {
-    // Skip allow rules on `identity/` paths. The import assigns new identity IDs, but these paths use the new IDs too,
-    // so the rules still match.
+    // Do not warn about allow rules on `identity/` paths. The import changes identity IDs, but it changes them in both
+    // the template and the requested path, so these rules still match.
     if (!isDeny && text.startsWith('identity/')) continue;
     const reasons = [
       ...(idTemplate.test(text) ? ['ids change when clients log in here'] : []),

@@ -11,8 +11,8 @@ import { ImportReport } from './report.ts';
 import { ResponseError, type MigrationClient, getStringField } from './migration-client.ts';
 
 /**
- * Fields that may differ between the source Vault and Lockstep, because they do not restrict access or are already
- * verified when copied.
+ * Fields to ignore when comparing the source Vault with Lockstep. They either do not restrict access or were already
+ * verified when they were copied.
  */
 // biome-ignore format: one row for each kind of object
 const exemptFields = {

@@ -2,7 +2,10 @@ import { X509Certificate } from 'node:crypto';
 import { forEachConcurrently, type MigrationContext, listNames } from './migration.ts';
 import { type MigrationClient, getStringField } from './migration-client.ts';
 
-/** Revokes the issuers and unexpired certificates that the source has revoked. The issuers must be imported first. */
+/**
+ * Copies revocations to the target: revokes each issuer and unexpired certificate that is revoked on the source. The
+ * issuers must be imported first.
+ */
 export async function importRevocations(migration: MigrationContext, mount: string): Promise<void> {
   const { from, to, report } = migration;
   const at = `${mount}certs/revoked`;

@@ -61,8 +61,8 @@ export async function switchOverMount(
     }
     await pauseWritesAndSwitch(context);
   } catch (error) {
-    // Resume writes only if the mount is still forwarded. Otherwise this request would turn forwarding back on, hiding
-    // data that clients have since written to Lockstep.
+    // Resume writes only if the mount is still forwarded to the source Vault. After a completed switchover, this
+    // request would re-enable forwarding and hide the data that clients have since written to Lockstep.
     if (await isForwarded(base, mount)) await base.to.request('POST', entry, { hold: false });
     await journal.end();
     throw error;
@@ -171,8 +171,8 @@ function requireComplete({ migration: { report }, mount }: SwitchContext): void 
 }
 
 /**
- * Rescans the source Vault after the migration and reports changes that were not copied because clients wrote to it
- * directly, bypassing Lockstep.
+ * Rescans the source Vault after the migration, and reports changes that clients made there directly. Those changes
+ * bypassed Lockstep, so they were not copied.
  */
 async function findBypassingWrites({ migration, mount, logProgress }: SwitchContext, copied: Digests): Promise<void> {
   logProgress(`${mount.path}: checking the old Vault for writes that bypassed this cluster`);

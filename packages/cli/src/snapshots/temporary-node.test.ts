@@ -26,8 +26,8 @@ const terminal: Terminal = {
   homeDirectory: folder,
 };
 /**
- * HTTP server that stands in for all external systems. It does not respond during setup, which leaves an undelivered
- * webhook event in the snapshot.
+ * HTTP server that stands in for all external systems. It does not respond during setup, so that the snapshot contains
+ * an undelivered webhook event.
  */
 const externalServer = createServer();
 let address: string;

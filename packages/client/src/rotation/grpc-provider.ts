@@ -9,7 +9,8 @@ export function createGrpcCertificateProvider(
   const add = <Update>(listener: (update: Update) => void, convert: (options: TlsOptions) => Update): void => {
     const send = (): void => listener(convert(certificate.tlsOptions()));
     subscriptions.set(listener, certificate.onChange(send));
-    // A grpc-js server misses an update that arrives while it is still adding its listeners.
+    // Defer the first update, because a grpc-js server misses updates that arrive while it is still adding its
+    // listeners.
     queueMicrotask(send);
   };
   const remove = (listener: object): void => {

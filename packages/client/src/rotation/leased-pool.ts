@@ -38,8 +38,8 @@ export class LeasedPool<Pool extends DatabasePool> {
     }
     if (!(this.#pool instanceof EventEmitter)) return;
     // Listen for errors on both the pool and each connection, because an `error` event without a listener ends the
-    // process. pg emits it on the pool for an idle connection, and on the connection itself while that is in use. In
-    // the second case, the application's next query also fails.
+    // process. pg reports an idle connection's errors on the pool, and a checked-out connection's errors on the
+    // connection itself.
     this.#pool.on('connect', (connection: EventEmitter) => connection.on('error', () => undefined));
     this.#pool.on('error', (error) => {
       if (!this.#isEnded) onIdleError(this.#redact(error));

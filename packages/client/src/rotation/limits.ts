@@ -1,6 +1,6 @@
 /**
- * Range of the fraction of a TTL after which a token, lease or certificate is renewed. The range spreads the renewals
- * of processes that started together, and the remainder leaves time for retries.
+ * A token, lease or certificate is renewed after a random fraction of its TTL, chosen from this range. The randomness
+ * keeps processes that started together from renewing together. The rest of the TTL leaves time for retries.
  */
 export const renewalTtlFractionMin = 0.45;
 export const renewalTtlFractionMax = 0.55;

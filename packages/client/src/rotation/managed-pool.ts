@@ -123,7 +123,8 @@ class PoolRotator<Pool extends DatabasePool> {
 
   async #shutDown(): Promise<void> {
     const timer = setTimeout(() => this.#drainTimeout.abort(), this.#options.drainTimeoutMs ?? drainTimeoutMsDefault);
-    // Requests for credentials are never cancelled, because the ID of the lease to revoke would be lost.
+    // Wait for any request for credentials to finish. Cancelling it would lose the new lease's ID, so the lease could
+    // not be revoked.
     await this.#renewal?.stop();
     this.#retireCurrent();
     await Promise.all(this.#retirements);

@@ -28,8 +28,8 @@ interface Token {
 }
 
 /**
- * Logs in on first use and renews the token. Once a renewal grants less than the full TTL, it logs in again. The
- * previous token is left to expire, so that its leases stay valid until their holders have replaced them.
+ * Logs in on first use and renews the token. When a renewal grants less than the full TTL, it logs in again. The
+ * previous token is not revoked, so that its leases stay valid until the application has replaced them.
  */
 export class ManagedToken {
   readonly #client: Pick<Client, 'request'>;

@@ -43,8 +43,8 @@ export class RefreshLoop {
   }
 
   /**
-   * Schedules an early run of the task after `delayMs`. Further calls during the delay have no effect. A run that is
-   * already in progress does not satisfy the request.
+   * Schedules an early run of the task after `delayMs`. Further calls during the delay have no effect. If a run is
+   * already in progress, the task runs again afterwards.
    */
   wake(delayMs = 0): void {
     this.#cancelWakeTimer ??= this.#setTimer(delayMs);

@@ -4,9 +4,9 @@ import { requireApplied } from '../request-error.ts';
 import { getStringListField } from './responses.ts';
 
 /**
- * Returns the root certificates of all issuers of the PKI mounts, as PEM in a stable order. The bundle therefore has a
- * new root before it becomes the default issuer, and an old root until its issuer is deleted.
- *
+ * Returns the root certificates of all issuers in the PKI mounts, as PEM in a stable order. Including all issuers makes
+ * CA rotation safe: a new root is trusted before it becomes the default, and an old root stays trusted until its issuer
+ * is deleted.
  * @throws If a request fails, or the mounts have no root certificate.
  */
 export async function readTrustBundle(

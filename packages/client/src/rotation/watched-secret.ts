@@ -92,8 +92,8 @@ export class WatchedSecret {
     const events = this.#client.event.subscribe({ event_types: 'kv-v2/*', path: this.#dataPath }, { signal });
     let isFirst = true;
     for await (const { event } of events) {
-      // Also read the secret after the first message, which confirms the subscription, to detect changes made before
-      // then.
+      // Reread the secret when it changes. Also reread it when the first message confirms the subscription, because it
+      // may have changed before the subscription started.
       if (isFirst || event?.data_path === this.#dataPath) this.#reader.wake();
       isFirst = false;
     }

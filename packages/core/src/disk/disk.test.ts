@@ -389,7 +389,8 @@ describe('a disk that was rolled back', () => {
   test('is not reported after a normal restart with log truncation', () => {
     const nodes = startCluster();
     for (let round = 0; round < 4; round++) {
-      // The leader's unreplicated entries are truncated when it rejoins.
+      // Partition the leader and give it an entry that it cannot replicate. That entry is truncated when the node
+      // rejoins.
       const leader = findLeader(nodes) ?? expect.unreachable();
       nodes.partitioned.add(leader.id);
       propose(leader, `lost ${round}`);

@@ -72,7 +72,8 @@ export class RaftDriverLoop {
       this.#isTickDue = false;
       this.#options.turn(isTick);
     } catch (error) {
-      // An unexpected error in Raft, the log store or the state machine means that the node cannot continue safely.
+      // Stop the node, because it cannot continue safely after an unexpected error in Raft, the log store or the state
+      // machine.
       this.stop();
       this.#options.onError(error);
     }

@@ -393,8 +393,8 @@ export class Driver {
   }
 
   /**
-   * If this node is the leader and is sealed, transfers leadership to `to`. That peer is known to be unsealed, because
-   * it has just forwarded a client request.
+   * Transfers leadership to peer `to` if this node is a sealed leader. The peer has just forwarded a client request, so
+   * it must be unsealed.
    */
   #transferIfSealed(to: NodeId): void {
     if (this.core.role === 'leader' && this.#options.machine.encoder() === undefined) this.core.transferLeader(to);
@@ -411,7 +411,7 @@ export class Driver {
 
   #sendAll(messages: readonly Message[]): void {
     for (const message of messages) {
-      // Suppress heartbeats and appends during a disk stall, so that followers elect a new leader.
+      // Stop sending heartbeats and appends while the local disk is stalled, so that the followers elect a new leader.
       if (this.#disk.isStalled && (message.type === 'heartbeat' || message.type === 'append')) continue;
       if (message.to === this.#options.id) this.core.step(message);
       else this.#messenger.outbox.add(message.to, { kind: 'raft', message });

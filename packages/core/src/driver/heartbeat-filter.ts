@@ -53,7 +53,8 @@ export class RedundantHeartbeatFilter {
   #getActivity(node: NodeId, term: number): PeerActivity {
     const known = this.#activity.get(node);
     if (known?.term === term) return known;
-    // Start `echoed` at -1, below any real sequence number, so that the first heartbeat is never skipped.
+    // `echoed` is the highest ReadIndex sequence number that the peer has acknowledged. Start it at -1, so that the
+    // first heartbeat is never skipped.
     const activity = { term, isSent: false, isAcknowledged: false, acknowledged: 0, echoed: -1, suppressed: 0 };
     this.#activity.set(node, activity);
     return activity;

@@ -92,7 +92,7 @@ describe('with a stolen TLS key', () => {
     peers.setPeers([{ node: self, address: '1:1' }]);
     peers.send(self, [{ kind: 'raft', message: forge(member, term) }]);
     nodes.time.pass(500);
-    // An election must still be possible.
+    // Check that the cluster can still elect a leader after receiving the forged message.
     nodes.get(2).node.campaign();
     nodes.time.pass(3_000);
     let isAppended = false;

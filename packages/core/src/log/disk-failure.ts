@@ -5,8 +5,8 @@
 const diskErrorCodes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG', 'EIO', 'EROFS'];
 
 /**
- * Matches disk errors from LevelDB, which reports only the path and the strerror(3) text of glibc or musl. A truncated
- * table gives "Invalid argument".
+ * Matches the messages of LevelDB's disk errors, which contain only a path and the strerror(3) text of glibc or musl.
+ * "Invalid argument" is included because a truncated table file causes it.
  */
 const levelDbDiskErrorPattern =
   /^IO error: .*: (?:No space left on device|(?:Disk q|Q)uota exceeded|File too large|(?:Input\/output|I\/O) error|Read-only file system|Invalid argument)$/i;

@@ -129,8 +129,8 @@ async function writeForcedMembership(
   records.append({ ...place, type: 'control', data });
   records.flush(batch);
   batch.put(logMetadataStorageKey, encodeLogMeta(meta)).put(hardStateStorageKey, encodeHardState(hardState));
-  // If a forged term is being reset, lower it in the MARKER file first. If the log were changed first, a crash in
-  // between would leave its term below the MARKER file's, which looks like corruption.
+  // When resetting a forged term, update the MARKER file before the log. In the reverse order, a crash could leave the
+  // log with a lower term than the MARKER file, which startup treats as corruption.
   if (impossibleTerm !== undefined) await marker.write({ ...hardState, lastIndex: recovered.stored.lastIndex });
   // Use one atomic write, so that a crash leaves either the old or the new membership.
   await batch.write({ sync: true });

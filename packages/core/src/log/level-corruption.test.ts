@@ -206,8 +206,8 @@ describe('at every record of a closed log', () => {
     for (const offset of offsets.slice(0, -1)) {
       for (const within of [0, 6, 20]) {
         const last = await openAfterFault(closed, async (copy) => flip(await logFile(copy), offset + within));
-        // If the corruption goes undetected, no entry may be missing. This can happen when the corrupted record is the
-        // last one and holds no entries.
+        // If the log opens despite the corruption, it must still contain every entry. It may open when the corrupted
+        // record is the last one and holds no entries.
         if (last !== undefined) expect(last, `record at ${offset}, byte ${within}`).toBe(entryCount);
       }
     }
@@ -242,8 +242,8 @@ test('rejects a log that lost part of an acknowledged write', async () => {
   await store.close();
   const file = (await readdir(image)).find((name) => name.endsWith('.log')) ?? 'none';
   const { size } = await stat(join(image, file));
-  // Truncating this record also loses the vote. The loss is detectable because votes are also saved in the separate
-  // MARKER file.
+  // Truncating this record also loses the node's vote. Startup detects the loss, because the MARKER file holds a copy
+  // of the vote.
   for (const cut of [1, 60, 200]) {
     const copy = join(root, `together-${cut}`);
     await cp(image, copy, { recursive: true });

@@ -237,7 +237,7 @@ export class LevelDbLogStore implements LogStore {
   }
 
   /**
-   * Deletes one batch of compacted records and queues the next. The write is synced because unsynced pages may reach
+   * Deletes one batch of compacted records and queues the next batch. Syncs the write, because unsynced pages can reach
    * the disk out of order.
    */
   async #deleteNextBatch(): Promise<() => void> {

@@ -221,8 +221,8 @@ async function formatLog(
 }
 
 /**
- * Creates the MARKER file for a new log. The file records the last synced index and vote. Throws if the log is not new,
- * because that means the original file was lost.
+ * Creates the MARKER file, which records the last synced index and vote. Throws a corruption error if the log has
+ * already been used, because its MARKER file must then have been lost.
  */
 function createInitialMarker(directory: string, stored: StoredLog): Promise<SyncedLogStateFile> {
   if (stored.lastIndex > 0 || stored.hardState.term > 0)

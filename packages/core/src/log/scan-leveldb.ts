@@ -172,7 +172,8 @@ function parseBatchHeader(
   file: string,
   record: PartialRecord,
 ): { readonly sequence: number; readonly operations: number } {
-  // The batch header may be split across two blocks, and the first fragment may be empty.
+  // Join the first fragments to read the write batch's header. The header may span two blocks, and the first fragment
+  // may be empty.
   const header = Buffer.concat(record.fragments.slice(0, 2));
   if (header.length < batchHeaderBytes) throw createScanError(file, record.at, 'record is too short for a write batch');
   return { sequence: Number(header.readBigUInt64LE(0)), operations: header.readUInt32LE(8) };

@@ -2,10 +2,10 @@ import type { LogDatabase } from './log-recovery.ts';
 import { LogEntryKeyEncoder } from './log-records.ts';
 
 /**
- * Reclaims the disk space of deleted records by running a LevelDB compaction concurrently with other log operations.
+ * Frees the disk space of deleted log records by running a LevelDB compaction in the background.
  *
- * LevelDB compacts a level only when it is full, and each level is ten times larger than the last, so a 100 MB log can
- * retain gigabytes of deleted data. Compacting a fully deleted range reads it but rewrites nothing.
+ * LevelDB on its own compacts a level only when it is full, so a 100 MB log can retain gigabytes of deleted data. The
+ * manual compaction is cheap: all records in the range are deleted, so nothing is rewritten.
  */
 export class LevelDbSpaceReclaimer {
   readonly #database: LogDatabase;

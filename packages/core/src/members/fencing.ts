@@ -16,13 +16,13 @@ export interface NodeFencingOptions extends Pick<NodeOptions, 'id' | 'incarnatio
 }
 
 /**
- * Authenticates the rejection that a node receives when it connects after being removed, excluded by a forced recovery,
- * or given a new disk. Such a rejection takes the node out of service.
+ * Authenticates connection refusals between nodes. A peer refuses a node that was removed, was excluded by a forced
+ * recovery, or has a new disk. The refused node then takes itself out of service.
  *
- * TLS is not enough, because a stolen disk contains a peer's TLS key. Each rejection therefore carries a MAC computed
- * with the cluster keys. Replays are harmless, because the reasons for rejection are permanent.
+ * An attacker with a stolen disk has a peer's TLS key and could forge a refusal. Each refusal therefore carries a MAC
+ * computed with the cluster keys. Replays are harmless, because the reasons for refusal are permanent.
  *
- * A node can safely ignore a rejection that it cannot verify: its peers still refuse its connections.
+ * A node can safely ignore a refusal that it cannot verify: its peers still refuse its connections.
  */
 export class NodeFencing {
   readonly #options: NodeFencingOptions;
@@ -57,8 +57,8 @@ export class NodeFencing {
   receive(by: NodeId, refusal: NodeRejection, proof: Uint8Array | undefined): void {
     const { id, incarnation = 0, machine, core, membership } = this.#options;
     const sealer = machine.memberSealer();
-    // If this node's disk is empty, trust the peer's claim that the disk was replaced. The node has no keys to verify
-    // the claim and no data to lose. A restart clears the claim.
+    // A sealed node with an empty log accepts, without proof, a peer's claim that its disk was replaced. It has no keys
+    // to verify the claim and no data to lose. It forgets the claim when it restarts.
     if (sealer === undefined && core.lastIndex === 0 && refusal.kind === 'other-disk')
       return membership.refused(by, refusal);
     if (proof === undefined) return this.#logUnproven(by, refusal, 'the peer sent no proof');

@@ -85,8 +85,8 @@ export class MembershipChanges {
       // A leader does not remove itself. It transfers leadership, and the request is retried on the new leader.
       const next = findMostUpToDateVoter(core, (node) => plan.after.voters.includes(node));
       if (next !== undefined) core.transferLeader(next);
-      // No successor may be available yet, because Raft's periodic quorum check briefly marks all peers as inactive.
-      // The caller retries the request whether or not a transfer started.
+      // Tell the caller to retry, even if no successor was found. One may be available soon, because Raft's periodic
+      // quorum check briefly marks all peers as inactive.
       const to = next === undefined ? 'the first reachable remaining voter' : `node ${next}`;
       return done({
         kind: 'refused',
@@ -133,8 +133,8 @@ export class MembershipChanges {
   /**
    * Sends the responses for membership changes up to `index`, which are now durable.
    *
-   * Responding earlier is unsafe, because the caller may then stop a removed node. If a crash erased the record that
-   * the removal committed, elections could wait forever for that node's vote.
+   * Responding earlier is unsafe, because the caller may stop a removed node as soon as it gets the response. If this
+   * node then crashed and forgot that the removal had committed, it could wait forever for the stopped node's vote.
    */
   saved(index: LogIndex): void {
     const durable = this.#unsaved.filter((unsaved) => unsaved.index <= index);

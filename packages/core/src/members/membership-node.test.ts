@@ -118,7 +118,8 @@ describe('adding nodes', () => {
     const nodes = startTestCluster(1);
     writeAndWait(nodes, nodes.get(1), 'before');
     joinAsLearner(nodes, 2);
-    // The cached snapshot for node 2 is still recent, but does not list node 3.
+    // Node 3 needs a new snapshot. The one that the leader cached for node 2 is recent, but does not list node 3 as a
+    // member.
     joinAsLearner(nodes, 3);
     expect(nodes.time.nowMs).toBeLessThan(10_000);
     expect(getNodeMembership(nodes.get(3))).toMatchObject({ voters: [1], learners: [2, 3] });

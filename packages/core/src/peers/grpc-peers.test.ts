@@ -603,7 +603,7 @@ async function startBlackholeProxy(to: number): Promise<{ readonly port: number;
   return {
     port: typeof address === 'object' && address !== null ? address.port : 0,
     begin: () => {
-      // New connections hang too.
+      // Stop forwarding new connections too, so that they hang.
       server.removeAllListeners('connection');
       for (const socket of sockets) socket.unpipe().pause();
     },

@@ -16,7 +16,7 @@ export const frameEncodeBufferBytesMax: number = 1 * MiB;
 /** Maximum messages per frame. Typical frames hold only a few, because proposals are already batched. */
 export const frameMessagesMax = 4096;
 
-/** Maximum log entries in one Raft append message. The message's size limit is reached first, at half this number. */
+/** Maximum log entries in one Raft append message. In practice, the limit on message size allows only half as many. */
 export const entriesPerAppendMax = 65_536;
 
 /** Maximum transactions per `propose` message, far above a follower's largest batch. */

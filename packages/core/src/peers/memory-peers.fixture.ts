@@ -15,7 +15,7 @@ import {
   type SnapshotSource,
 } from './snapshot-transfer.ts';
 
-/** A frame in flight. */
+/** A frame that was sent on the simulated network and has not been delivered yet. */
 export interface InFlightFrame {
   readonly from: NodeId;
   readonly to: NodeId;

@@ -23,8 +23,9 @@ export function getPresentedKeyPin(der: Uint8Array | undefined): string | undefi
 }
 
 /**
- * Converts a DER certificate to PEM. Node.js tries to parse any input as PEM first, so an attacker could otherwise
- * impersonate a member by embedding the member's PEM certificate in a DER one.
+ * Converts a DER certificate to PEM, so that Node.js parses the right certificate. Node.js looks for PEM text even in
+ * DER input, so an attacker could otherwise impersonate a member by embedding the member's PEM certificate in their
+ * own.
  */
 function toPem(der: Uint8Array): string {
   const lines = Buffer.from(der)

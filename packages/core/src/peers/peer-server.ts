@@ -49,8 +49,8 @@ export interface PeerServer {
 }
 
 /**
- * Starts the peer listener. It terminates TLS itself, so that clients without a pinned key are refused and logged
- * before any HTTP/2 is parsed.
+ * Starts the peer listener. It handles TLS itself instead of leaving that to gRPC, so that a client with an unknown key
+ * is refused and logged before any HTTP/2 is parsed.
  */
 export async function openPeerServer(options: PeerServerOptions): Promise<PeerServer> {
   const grpc = createGrpcServer(options);

@@ -17,7 +17,7 @@ export type PeerMessage =
     }
   /**
    * Response to `propose`. On success, it identifies the log entry that holds the transactions. `firstOrdinal` is the
-   * position of the first one within that entry.
+   * position of the first forwarded transaction within that entry.
    */
   | {
       readonly kind: 'proposed';
@@ -38,7 +38,10 @@ export type PeerMessage =
   | { readonly kind: 'clock-request'; readonly from: NodeId; readonly id: number }
   | { readonly kind: 'clock'; readonly from: NodeId; readonly id: number; readonly wallMs: number }
   | { readonly kind: 'report'; readonly from: NodeId; readonly report: NodeStatusReport }
-  /** Notifies the receiver that its disk was rolled back below the term and commit index that it reported earlier. */
+  /**
+   * Notifies the receiver that its disk was rolled back: its term or log is now behind the values that it reported
+   * earlier.
+   */
   | { readonly kind: 'rolled-back'; readonly from: NodeId; readonly term: number; readonly floor: number }
   /** Notifies the receiver that it is ignored because its software is too old for the cluster's fact version. */
   | { readonly kind: 'outdated'; readonly from: NodeId; readonly needed: number }

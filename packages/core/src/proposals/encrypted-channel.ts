@@ -84,8 +84,8 @@ export class EncryptedPeerChannel {
     const { id: from, machine } = this.#options;
     const sequence = ++this.#sequence;
     const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
-    // Encrypt with the first key version, because the follower may lack newer ones. It accepts rotated keys only after
-    // it has authenticated the leader.
+    // Encrypt with the oldest cluster key. A lagging follower may lack the newer keys, and accepts them from the leader
+    // only after it has verified this message.
     const sealed = associatedData && machine.memberSealer()?.seal(associatedData, new Uint8Array(0), 'first');
     return sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about: 'key-proof', id: 0, sealed }];
   }
@@ -122,7 +122,10 @@ export class EncryptedPeerChannel {
     this.#provenPeers.delete(node);
   }
 
-  /** Encrypts a message. A request that cannot be encrypted is refused locally and never sent. */
+  /**
+   * Encrypts a message. If encryption is not possible, a request fails locally without being sent, and any other
+   * message is sent unencrypted.
+   */
   #seal(to: NodeId, message: EncryptablePeerMessage): readonly PeerMessage[] {
     const { id: from, machine, deliverLocally } = this.#options;
     const { kind: about } = message;
@@ -131,7 +134,7 @@ export class EncryptedPeerChannel {
     const associatedData = this.#buildAssociatedData({ from, to, sequence }, this.#options.reports().getRunId(to));
     const sealed = associatedData && machine.memberSealer()?.seal(associatedData, encodeMessages([message]));
     const proven = sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about, id, sealed } as const];
-    // Also send an unencrypted copy, in case the recipient is sealed.
+    // Send a disk rollback notice both encrypted and unencrypted, because a sealed recipient cannot decrypt it.
     if (about === 'rolled-back') return [...proven, message];
     if (sealed !== undefined) return proven;
     if (!isRequest(about)) return [message];

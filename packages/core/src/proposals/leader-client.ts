@@ -48,7 +48,7 @@ export class LeaderClient {
   readonly #options: LeaderClientOptions;
   #waiting: QueuedRequest[] = [];
   readonly #inFlight = new Map<number, InFlightRequest>();
-  /** Requests to remove this node that received no response. They succeed if any peer later reports the removal. */
+  /** Unanswered requests to remove this node from the cluster. They succeed if any peer later reports the removal. */
   #leaving: { readonly done: Done; readonly deadlineMs: number }[] = [];
   #nextId: number;
   /** Node that last returned a retryable refusal. Retries to it wait for the next tick, to avoid a busy loop. */

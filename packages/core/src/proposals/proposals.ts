@@ -61,11 +61,14 @@ export class ProposalQueue {
   /** Next request id. It starts at a random value, so that a response from before a restart matches no new request. */
   #nextId: number;
   /**
-   * Commit index when Raft last rejected a proposal. Retries wait until the commit index advances or the next tick,
-   * because each attempt encrypts the entry again.
+   * Commit index at the time that Raft last rejected a proposal. The proposal is not retried until the commit index
+   * advances or the next tick occurs, because each attempt has to encrypt the entry again.
    */
   #fullAt: LogIndex | undefined;
-  /** Node that last refused to act as leader. Retries to it wait for the next tick, to avoid a busy loop. */
+  /**
+   * Node that most recently refused a proposal because it could not act as leader. Proposals to it are retried only on
+   * the next tick, to avoid a busy loop.
+   */
   #refusedBy: NodeId | undefined;
   #isClosed = false;
   unknownCount = 0;

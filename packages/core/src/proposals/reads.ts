@@ -22,8 +22,8 @@ interface PeerRead {
 }
 
 /**
- * An in-flight ReadIndex request shared by a batch of reads. A leader sends it to its Raft core, and a follower to the
- * leader.
+ * An in-flight ReadIndex request shared by a batch of reads. On the leader, the request goes to the local Raft core. On
+ * a follower, it goes to the leader.
  */
 type Round =
   | { readonly with: 'core'; readonly reads: readonly Read[]; readonly peerReads: readonly PeerRead[] }

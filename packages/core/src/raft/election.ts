@@ -42,8 +42,8 @@ function requestVotes(core: RaftState, kind: CampaignKind): void {
   const term = kind === 'pre-vote' ? Term(core.term + 1) : core.term;
   const { id: from, log } = core;
   const { lastIndex, lastTerm } = log;
-  // Send pre-votes to learners too. Their votes do not count, but a learner's reply may report a commit index that no
-  // reachable voter knows.
+  // Send pre-vote requests to learners too. Their votes do not count, but their replies carry their commit index, which
+  // may be newer than that of any reachable voter.
   const learners = kind === 'pre-vote' ? core.membership.learners : [];
   for (const to of new Set([...core.voters.incoming, ...core.voters.outgoing, ...learners])) {
     if (to !== from) core.messages.push({ type, from, to, term, lastIndex, lastTerm, transfer: kind === 'transfer' });

@@ -133,7 +133,8 @@ describe('a lease', () => {
     const timed = startCluster([1, 2, 3]);
     const { cluster, first } = timed;
     const [near = 0, far = 0] = [1, 2, 3].filter((id) => id !== first);
-    // `far` is isolated and has timed out. `near` restarts right after a heartbeat and loses track of the leader.
+    // Isolate node `far` until its election timeout expires. Then restart node `near` right after a heartbeat, so that
+    // it forgets the leader.
     cluster.partition([first, near]);
     timed.tick(3 * electionTicks);
     cluster.node(near).crash();

@@ -164,7 +164,7 @@ export class ReplicationProgress {
     this.#sentCommit = commit;
   }
 
-  /** Whether sending this commit index in an append without entries would advance the peer's commit index. */
+  /** Returns whether an empty append that carries `commit` would advance the peer's commit index. */
   canRaiseCommit(commit: LogIndex): boolean {
     return commit > this.#sentCommit && this.#sentCommit < this.#next - 1;
   }

@@ -276,8 +276,8 @@ describe('a removed node', () => {
     cluster.elect(1);
     cluster.raft(1).proposeMembership(change('auto', remove(1)));
     cluster.processReady(1);
-    // Give node 1 the longer log so that it denies its vote. Node 2 needs that vote until it learns that the removal is
-    // committed.
+    // Give node 1 a longer log, so that it refuses to vote for node 2. Node 2 can then win only after it learns that
+    // node 1's removal is committed.
     cluster.raft(1).propose([encodeText('a')]);
     cluster.shouldDrop = (message) =>
       message.type === 'append' && (message.commit > 1 || message.entries.some(({ type }) => type === 'transactions'));

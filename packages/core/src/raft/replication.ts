@@ -248,8 +248,8 @@ export function broadcastHeartbeat(core: RaftState): void {
     // Cap the commit index at the peer's match index, or the peer could commit a conflicting entry.
     const commit = LogIndex(Math.min(peer.match, log.commit));
     core.messages.push({ type: 'heartbeat', from, to: peer.node, term, commit, readPosition });
-    // Record the commit index sent in this heartbeat. If the leader's commit index is higher, the leader resends it
-    // after the peer's next acknowledgement.
+    // Record the commit index sent in this heartbeat. If it is below the leader's, the leader sends a newer one after
+    // the peer's next acknowledgement.
     peer.sentCommit(commit);
   }
   // Renew the lease now if the leader is the only voter, because no other voter will reply.

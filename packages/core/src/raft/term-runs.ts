@@ -66,7 +66,7 @@ export class RunLengthEncodedTerms {
     const retained = this.#runs.filter((run) => run.firstIndex > base.firstIndex);
     const next = LogIndex(base.firstIndex + 1);
     const split = this.#runs.findLast((run) => run.firstIndex <= base.firstIndex);
-    // If `base` is in the middle of consecutive entries with the same term, keep the term of the remaining entries.
+    // If the entries just after `base` have the same term as `base`, keep a record of their term.
     const isSplit = split !== undefined && next <= last && retained[0]?.firstIndex !== next;
     this.#runs = isSplit ? [{ firstIndex: next, term: split.term }, ...retained] : retained;
     this.#base = base;

@@ -139,7 +139,8 @@ export class SnapshotInstaller {
   #handlePulled(meta: SnapshotMeta, ok: boolean): void {
     if (this.#install.step !== 'pulling' || this.#install.meta !== meta) return;
     const { feed, machine, enter } = this.#options;
-    // The state may have advanced past the snapshot during the download.
+    // Abandon the snapshot if the download failed, or if the state machine reached the snapshot's index during the
+    // download.
     if (!ok || feed.applied >= meta.index) {
       this.#install = { step: 'none' };
       return;

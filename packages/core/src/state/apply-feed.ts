@@ -159,7 +159,8 @@ export class EntryApplier {
   #read(from: LogIndex, entries: readonly Entry[] | 'compacted'): void {
     this.#isReading = false;
     if (entries === 'compacted') {
-      // The entries may be missing only if a snapshot was installed during the read.
+      // The requested entries were compacted. That is legitimate only if a snapshot that covers them was installed
+      // during the read.
       assert(from <= this.#applied, `entry ${from} was compacted before the state had it`);
     } else {
       this.#offerControl(entries);

@@ -110,8 +110,8 @@ export class LogCompactor {
 
   #getCompactionLimit(): number {
     const { feed, heldAt } = this.#options;
-    // Also limit compaction to the log's commit index (`feed.known`). Just after a snapshot is installed, the applied
-    // index can be ahead of the log.
+    // Do not compact past the log's commit index (`feed.known`). Just after a snapshot is installed, the applied index
+    // can be ahead of the log.
     return Math.min(this.#synced, feed.applied, feed.known, heldAt() ?? Number.POSITIVE_INFINITY);
   }
 

@@ -61,7 +61,8 @@ describe('a corrupt state', () => {
     const nodes = startCluster();
     write(nodes, 'a', 'b');
     const [leader, other] = [nodes.get(1), nodes.get(2)];
-    // Make the only node that can supply a snapshot fall behind.
+    // Seal node 2 during the next writes, so that its state falls behind. It will be the only node that can supply a
+    // snapshot.
     other.machine.isSealed = true;
     write(nodes, 'c', 'd');
     other.machine.isSealed = false;

@@ -14,7 +14,8 @@ export function openVaultPlugin(file: PluginFile): DatabaseKind & { readonly clo
     // username limits.
     usernameTemplate: '{{ printf "v_%s_%s" (.RoleName | truncate 7 | replace "-" "_") (random 20) }}',
     usernameLengthMax: 255,
-    // Several plugins have default statements. The others return an error.
+    // Allow roles without creation statements, because several plugins have defaults. A plugin without defaults returns
+    // its own error.
     acceptsEmptyCreationStatements: true,
     open: (details, logStatement) => new VaultPluginDatabase(plugin, details, logStatement),
     close: async () => await plugin.close(),

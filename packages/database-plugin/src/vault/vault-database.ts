@@ -106,8 +106,8 @@ export class VaultPluginDatabase implements Database {
       // Redis's NOPERM error means that the login succeeded, but the account may not run the plugin's next command.
       if (/NOPERM/.test(error.message)) return true;
     }
-    // Check that the administrator can still log in. Otherwise the rejection says nothing about this account's
-    // password.
+    // Before reporting a wrong password, check that the administrator can log in. If that fails too, this account's
+    // password may not be the cause.
     await this.verify(signal);
     return false;
   }
@@ -149,8 +149,7 @@ export class VaultPluginDatabase implements Database {
     } catch (error) {
       const failure = this.#toLockstepError(error, secret);
       if (failure.code === 'unavailable') this.#discardSession(opening);
-      // Test the administrator's login to find out whether it caused the failure. The plugin's error does not indicate
-      // this.
+      // The plugin's error does not show whether the administrator's login was rejected, so test that login separately.
       else await this.verify(signal);
       throw failure;
     }

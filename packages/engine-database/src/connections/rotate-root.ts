@@ -87,7 +87,8 @@ export async function finishRootRotation(call: Call, name: string): Promise<Deci
   try {
     await withDatabase(call, connection, (database) => setPassword(call, database, connection, next)).catch(
       async (error: unknown) => {
-        // If the old password no longer works, an earlier statement or attempt has already set the new one.
+        // Ignore the database's error if the old password no longer works. In that case, an earlier statement or
+        // attempt has already set the new password.
         if (!isRejectedByDatabase(error) || (await canLogIn(call, connection))) throw error;
       },
     );
@@ -107,9 +108,9 @@ export async function finishRootRotation(call: Call, name: string): Promise<Deci
 }
 
 /**
- * Sets the newest password on the database again if it differs from `written`, the one that this request just set. This
- * is needed because two requests can finish the same rotation, and the slower one may overwrite the password of a later
- * rotation.
+ * Repairs the root password after a race between rotations. Two requests can finish the same rotation, and the slower
+ * one may overwrite the password of a later rotation. If `written`, the password that this request set, is no longer
+ * the newest, sets the newest one again.
  */
 async function restoreNewerPassword(
   call: Call,

@@ -34,8 +34,8 @@ async function findOrphans(call: Call, name: string): Promise<Decision<DatabaseF
   const orphans = owned.filter((username) => !isLeased(call.state, username)).slice(0, orphanedAccountsPerSweepMax);
   if (orphans.length === 0) return { reply: {} };
   return {
-    // Commit a fact first, to bring this node up to date with all earlier leases. `dropOrphans` then checks again that
-    // each account has no lease.
+    // Commit a fact before dropping any account, so that this node has applied all earlier leases. `dropOrphans` then
+    // checks again that each account has no lease.
     facts: [{ type: 'orphansFound', connection: name, usernames: orphans }],
     reply: {},
     effect: (during) => dropOrphans(during, connection, orphans),

@@ -192,7 +192,8 @@ test.for([
   await createAdmin(`${user}_admin`, 'ALL');
   await server.query(`CREATE USER ${user}`);
   await server.query(`CREATE TABLE mysql.${user} (password varchar(64) UNIQUE)`);
-  // Simulate a password history: the first attempt records the password and then fails, so it can never be set again.
+  // Simulate a server that forbids password reuse. The first attempt records the password and then fails, so later
+  // attempts cannot set that password.
   const remember = `INSERT INTO mysql.${user} VALUES ('{{password}}')`;
   const engine = await setUp(`${user}_admin`);
   await engine.writeStaticRole(user);

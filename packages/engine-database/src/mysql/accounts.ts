@@ -5,8 +5,8 @@ import type { SqlSession } from '../statements/sql-session.ts';
 import { getErrorNumber, transientErrorNumbers } from './sessions.ts';
 
 /**
- * Returns a username's accounts, quoted as `'user'@'host'`. If none is visible to the administrator, returns one for
- * `%` and for each of `expectedHosts`. Those accounts may not exist.
+ * Returns a username's accounts, quoted as `'user'@'host'`. If the administrator cannot see any, guesses one account
+ * for the host `%` and one for each of `expectedHosts`. The guessed accounts might not exist.
  */
 export async function listAccounts(
   session: SqlSession,
@@ -42,7 +42,10 @@ export function findAccountHosts(statements: readonly string[]): readonly string
   return [...new Set(texts.flatMap((text) => Array.from(text.matchAll(pattern), ([, host = '']) => host)))];
 }
 
-/** Returns a malformed entry unchanged, because it must not prevent an account from being locked. */
+/**
+ * Decodes one entry of a role's statement list. Returns a malformed entry unchanged instead of throwing, so that it
+ * cannot prevent the account from being locked.
+ */
 function tryDecodeStatements(entry: string): string | readonly string[] {
   try {
     return decodeStatements(entry);
@@ -52,8 +55,8 @@ function tryDecodeStatements(entry: string): string | readonly string[] {
 }
 
 /**
- * Locks accounts if the server permits it. Old servers cannot lock accounts, and an administrator may manage them only
- * through stored procedures.
+ * Tries to lock the accounts, and ignores the server's refusal. Old servers do not support locking, and some
+ * administrators have access to accounts only through stored procedures.
  *
  * @returns `absent` if the server reported that none of the accounts exists.
  */
@@ -72,9 +75,9 @@ export async function dropAccounts(session: SqlSession, accounts: readonly strin
 }
 
 /**
- * Kills a user's sessions, which DROP USER leaves open. The administrator sees them only with the PROCESS privilege.
+ * Kills a user's sessions, which DROP USER leaves open. The administrator needs the PROCESS privilege to find them.
  *
- * @returns The number of sessions that the administrator may not kill.
+ * @returns The number of sessions that the server refused to kill.
  */
 export async function killSessions(session: SqlSession, username: string): Promise<number> {
   const sql = 'SELECT ID AS id FROM information_schema.PROCESSLIST WHERE USER = ?';

@@ -149,8 +149,8 @@ class MysqlDatabase implements Database {
     const { username } = account;
     const login = { user: username, password: account.password.revealText() };
     if (await this.#sessions.canLogIn(login, signal)) return true;
-    // Check the account's login restrictions. MySQL returns the same error for a disallowed host or missing TLS as for
-    // a wrong password.
+    // Before reporting a wrong password, check whether the account is restricted to certain hosts or requires TLS.
+    // MySQL returns the same error in all three cases.
     const rules = await this.#sessions.use(signal, (connection) => readAccountLoginRestrictions(connection, username));
     if (rules.length === 0 || rules.some(({ host, requiresTls }) => host === '%' && !requiresTls)) return false;
     const hosts = rules.map(({ host, requiresTls }) => (requiresTls ? `${host} with TLS` : host));

@@ -108,7 +108,8 @@ function rejectUnsupportedParameters(parameters: DsnParameters): void {
       'allowNativePasswords=false',
       "restrict the account's authentication plugin on the server",
     );
-  // Reject other drivers' TLS parameters here. The server would reject them too, but only after a login without TLS.
+  // Reject TLS parameters that belong to other MySQL drivers. The server would reject them too, but only after Lockstep
+  // had logged in without TLS.
   for (const name of parameters.keys())
     if (name !== 'tls' && /ssl|tls|serverPubKey/i.test(name))
       throwUnsupportedUrlParameter(name, 'use tls=true, and put PEM data in the fields tls_ca and tls_certificate_key');

@@ -60,7 +60,8 @@ export class MysqlSessionPool {
       return true;
     } catch (error) {
       if (getErrorNumber(error) === accessDenied) return false;
-      // For an unknown account, MySQL picks a random authentication plugin, which may be disabled.
+      // Treat "plugin not loaded" as a failed login. For an unknown account, MySQL picks a random authentication
+      // plugin, which may be disabled.
       if (getErrorNumber(error) === pluginNotLoaded) return false;
       // A connection limit error means that the password is correct, because the server checks limits after
       // authentication.

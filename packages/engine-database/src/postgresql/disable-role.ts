@@ -8,8 +8,10 @@ import { queryCatalog } from './query-catalog.ts';
 
 /**
  * Disables a role's login and terminates its sessions. Each step commits separately, so a later failure cannot restore
- * access. Steps that the server does not permit or support are skipped, because an administrator may manage accounts
- * only through SECURITY DEFINER functions in custom statements.
+ * access.
+ *
+ * Skips any step that the server does not permit or support. Some administrators lack these privileges and instead call
+ * SECURITY DEFINER functions from custom statements.
  */
 export async function disableRole(session: SqlSession, username: string): Promise<void> {
   const [found] = await ignoreIfForbidden(queryCatalog(session, findRoleSql, username));

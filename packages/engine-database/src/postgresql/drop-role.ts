@@ -27,13 +27,16 @@ export async function dropRole(sessions: PostgresqlSessionPool, username: string
   });
 }
 
-/** Returns whether any role's name contains the username. Custom statements may add to the name or fold its case. */
+/**
+ * Returns whether any PostgreSQL role's name contains the username, ignoring case. An exact match is not enough,
+ * because custom statements can extend the name or change its case.
+ */
 export async function hasRoleContainingUsername(session: SqlSession, username: string): Promise<boolean> {
   const sql = 'SELECT 1 FROM pg_catalog.pg_roles WHERE strpos(lower(rolname), lower($1)) > 0 LIMIT 1';
   return (await queryCatalog(session, sql, username)).length > 0;
 }
 
-// Ignore default privileges and user mappings as owned objects, because they hold no data.
+// Do not count default privileges and user mappings as objects that the role owns, because they hold no data.
 const listDependentDatabasesSql = `
   SELECT coalesce(datname, current_database()) AS name, datname <> current_database() AS is_other,
     bool_or(deptype = 'o' AND classid NOT IN ('pg_catalog.pg_default_acl'::regclass, 'pg_catalog.pg_user_mapping'::regclass)) AS owns_objects

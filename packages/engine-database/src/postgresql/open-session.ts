@@ -137,7 +137,8 @@ async function requestTls(socket: Socket, signal: AbortSignal): Promise<boolean>
   socket.write(tlsRequest);
   try {
     const response = (await untilAborted(promise, signal)).toString('latin1');
-    // Accept exactly one byte. Extra bytes could be plaintext that an attacker injected before the TLS handshake.
+    // Accept only a one-byte response to the TLS request. Extra bytes could be plaintext that an attacker injected
+    // before the TLS handshake.
     if (response === 'S' || response === 'N') return response === 'S';
     throw new Error('the server sent an unexpected response to the TLS request');
   } finally {

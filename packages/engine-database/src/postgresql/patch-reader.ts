@@ -15,8 +15,8 @@ const requireHere = createRequire(import.meta.url);
 const requireFromPg = createRequire(requireHere.resolve('pg'));
 
 /**
- * Patches `pg` to throw when it reads past the end of a buffer. Otherwise it loops forever on an unterminated error
- * message, which lets a malicious server hang the node.
+ * Patches `pg` to throw when it reads past the end of a buffer. Without the patch, a malicious server could make `pg`
+ * loop forever by sending an unterminated error message.
  */
 export function patchPgBufferReader(): PgProtocol {
   const { BufferReader }: { readonly BufferReader: { readonly prototype: Reader } } = requireFromPg(

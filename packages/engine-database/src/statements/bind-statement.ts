@@ -37,8 +37,8 @@ function bindSegment(segment: SqlSegment, binding: Binding): string {
   const { values } = binding;
   switch (segment.kind) {
     case 'text':
-      // A placeholder with its own quotes suggests that the string contains SQL, and a backslash before a placeholder
-      // could undo its escaping. Apply the stricter rules for nested SQL in both cases.
+      // Use the stricter rules for nested SQL if a placeholder in this string is next to a quote or follows a
+      // backslash. A quote suggests that the string itself contains SQL, and a backslash could undo the escaping.
       if (/['"`\\]\{\{|\}\}\\?['"`]/.test(text.slice(1, -1))) return bindNested(text, values);
       return substitute(text, values, (value) =>
         escapeByDoubling(segment.hasEscapes ? escapeByDoubling(value, '\\') : value, segment.quote),

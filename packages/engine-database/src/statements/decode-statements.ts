@@ -20,7 +20,10 @@ export function decodeStatements(entry: string): string | readonly string[] {
   throw new LockstepError('failed-precondition', message);
 }
 
-/** Decodes base64, or returns undefined if the result is not text. A keyword such as ROLLBACK is also valid base64. */
+/**
+ * Decodes base64, or returns undefined if the result is not text. This check is needed because a plain SQL keyword such
+ * as ROLLBACK is also valid base64.
+ */
 function decodeBase64Text(entry: string): string | undefined {
   const encoded = entry.trim().replace(/[\r\n]/g, '');
   const bytes = Buffer.from(encoded, 'base64');

@@ -124,9 +124,9 @@ export async function finishStaticRoleRotation(call: Call, name: string): Promis
 }
 
 /**
- * Sets the account's newest credential again if it is newer than `written`, the one that this request just set. This is
- * needed because two requests can finish the same rotation, and the slower one may overwrite the password of a later
- * rotation.
+ * Repairs an account's credential after a race between rotations. Two requests can finish the same rotation, and the
+ * slower one may overwrite the credential of a later rotation. If `written`, the credential that this request set, is
+ * no longer the newest, sets the newest one again.
  */
 async function restoreNewerCredential(call: Call, name: string, written: StaticCredential): Promise<void> {
   let { rotation } = written;

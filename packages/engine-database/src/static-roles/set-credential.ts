@@ -25,8 +25,9 @@ export async function setCredential(call: Call, role: StaticRole, next: StaticCr
       await database.changeUser(change, call.signal);
     } catch (error) {
       if (error instanceof LoginRefused || !isRejectedByDatabase(error) || credential.type !== 'password') throw error;
-      // Check whether the password was set despite the error. Without transactions, a later statement may have failed.
-      // A password history also rejects a password that an earlier attempt already set.
+      // Check whether the password was set despite the error. The statement that failed may have come after the
+      // password change. Or the server may have rejected the password as reused, because an earlier attempt already set
+      // it.
       if (!(await isPasswordSet(call, database, next))) throw error;
       return [`the password was changed, but a rotation statement failed: ${error.message}`];
     }

@@ -104,8 +104,8 @@ async function requireUnmanagedAccounts(call: Call, role: Omit<StaticRole, 'next
   await mapYielding(keys, (key) => {
     const other = findStaticRole(call.state, key.slice(staticRoleStoragePrefix.length))?.role;
     if (other?.connection !== role.connection || other.name === role.name) return;
-    // Roles with different rotation statements may manage different credentials of one user, such as Snowflake's two
-    // keys.
+    // Allow two roles to share an account if their credential types or custom rotation statements differ. They may
+    // manage separate credentials, such as a Snowflake user's two keys.
     const [ours, theirs] = [role.rotationStatements.join(';'), other.rotationStatements.join(';')];
     if (other.credentialType !== role.credentialType || (ours !== '' && theirs !== '' && ours !== theirs)) return;
     const shared = usernames.find((username) => username === other.username || username === other.secondUsername);

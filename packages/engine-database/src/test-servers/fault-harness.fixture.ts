@@ -61,7 +61,7 @@ export class EngineFaultHarness {
   }
 
   /**
-   * Runs an operation on a new database connection, and injects a fault when the client sends data for the `at`th time,
+   * Runs an operation on a new database connection and injects a fault at the client's socket write number `at`,
    * counting from 1. Returns whether the fault was triggered.
    */
   async runWithFault(operation: DatabaseOperation, scenario: FaultScenario, at: number): Promise<boolean> {
@@ -93,7 +93,7 @@ export class EngineFaultHarness {
   /** Simulates a node's background work: revokes the leases that no client holds and runs all scheduled jobs. */
   async settle(): Promise<void> {
     await this.#engine.close();
-    // Once its sessions are closed, the server has processed everything that it received.
+    // Wait for the sessions to close. Only then has the server processed everything that it received.
     await expect.poll(() => this.#server.countSessions(), { timeout: deadlineMs }).toBe(0);
     for (const lease of this.#engine.leases()) if (!this.#issued.has(lease.id)) await this.#engine.revoke(lease);
     this.#engine.advance(600_000);
@@ -121,7 +121,9 @@ export class EngineFaultHarness {
     this.#issued.clear();
   }
 
-  /** Stops expecting a lease's credentials to work. Call it even if the revocation request fails. */
+  /**
+   * Records that a lease's credentials are no longer expected to work. Call it even if the revocation request fails.
+   */
   markRevoked(lease: HarnessLease): void {
     this.#issued.delete(lease.id);
   }

@@ -1,6 +1,6 @@
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 
-/** A network fault that the proxy injects once: when the client sends data for the `at`th time, counting from 1. */
+/** A network fault that the proxy injects once, at the client's socket write number `at`, counting from 1. */
 export interface ProxyFault {
   readonly at: number;
   /** If set, the fault waits until the client sends data that contains this text. */

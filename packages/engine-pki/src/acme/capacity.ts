@@ -91,7 +91,9 @@ function findLargestGroup(ids: readonly string[], getGroup: (id: string) => stri
   );
 }
 
-/** Rotates the list by a random offset, so that concurrent requests rarely evict the same record. */
+/**
+ * Rotates the list of eviction candidates by a random offset, so that concurrent requests rarely evict the same record.
+ */
 function rotateRandomly({ random }: Call, ids: readonly string[]): readonly string[] {
   const start = random(4).readUInt32BE() % ids.length;
   return [...ids.slice(start), ...ids.slice(0, start)];

@@ -84,8 +84,8 @@ async function validateWithTimeout(call: Call, authorization: AcmeAuthorization,
     config: getAcmeConfig(call.state),
     signal,
   };
-  // Fail the validation before the scheduler aborts the whole job. An aborted job does not count toward the attempt
-  // limit and would be retried forever.
+  // Time out the validation before the scheduler aborts the whole job. An aborted job does not count as an attempt, so
+  // it would be retried forever.
   const timeout = once(signal, 'abort').then(() => ({
     type: 'connection',
     detail: `validation of ${params.name} timed out`,

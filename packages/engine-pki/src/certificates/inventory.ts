@@ -59,7 +59,7 @@ interface SearchQuery {
 export interface CertificateSearchCandidate {
   /** Serial number in lower-case hex. */
   readonly serial: string;
-  /** Certificate record; undefined if it does not match the query. */
+  /** The stored certificate, or undefined if this candidate does not match the search query. */
   readonly certificate: Certificate | undefined;
 }
 

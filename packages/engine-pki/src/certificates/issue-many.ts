@@ -37,8 +37,8 @@ export async function issueMany(
   call: Call,
   values: BatchIssuanceParams & IssuerPathParams,
 ): Promise<Decision<PkiFact>> {
-  // On a retry, the previous attempt's certificates are revoked once for the whole batch, below. Clear `supersedes` so
-  // that each item does not revoke them again.
+  // A retried batch must revoke the previous attempt's certificates only once, which happens below. Clear `supersedes`
+  // so that the individual items do not revoke them too.
   const itemCall: Call = { ...call, supersedes: undefined };
   const decision = await runBatch(values, issueFields, async (fields) => {
     return await issueCertificate(itemCall, { ...fields, ...pickIssuerRef(values) });

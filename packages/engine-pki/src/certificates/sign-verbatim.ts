@@ -176,7 +176,7 @@ function buildVerbatimRole(role: Role | undefined, values: SignVerbatimParams): 
   };
 }
 
-/** Returns the CSR's extensions, supplemented by the request fields for those that it lacks. */
+/** Returns the CSR's extensions, plus any that the request fields specify and the CSR lacks. */
 function buildLeafExtensions(csr: VerifiedCsr, role: Role): readonly Der[] {
   const has = (oid: Buffer): boolean => csr.extensions.some(({ id }) => oid.equals(id));
   rejectCaKeyUsage(csr);

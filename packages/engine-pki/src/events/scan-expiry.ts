@@ -47,8 +47,8 @@ export async function scanExpiringCertificates({ state, now }: Call): Promise<De
 }
 
 /**
- * Returns the scan pass in progress, or starts a new one. A new pass covers only future expiry times that the previous
- * pass did not cover.
+ * Returns the scan pass in progress, or starts a new one. A new pass skips certificates that have already expired or
+ * that the previous pass covered.
  */
 function getCurrentPass(scan: ExpiryScan, nowSeconds: number): ExpiryScan {
   if (scan.cursor !== '') return scan;

@@ -17,8 +17,8 @@ export const issuerPreconditionFields: { readonly issuer_ref: FieldSpec<string> 
 };
 
 /**
- * Wraps a handler so that it rejects an `issuer_ref` in the body that differs from the role's issuer or the default
- * issuer.
+ * Wraps a handler to check `issuer_ref` in the request body. The request is rejected if it names an issuer other than
+ * the one in use: the role's issuer or the default issuer.
  */
 export function withIssuerPrecondition<V extends IssuerPathParams & Partial<RolePathParams>, R>(
   handle: (call: Call, values: V) => R,

@@ -105,7 +105,10 @@ export async function buildIssuerChain(
   return found.slice(1, caChainLengthMax).map(({ issuer }) => issuer.record.certificate);
 }
 
-/** Returns the issuers whose key signed `child`. `verified` caches the results by child and key. */
+/**
+ * Returns the issuers whose key signed `child`. `verified` caches the signature checks, by child ID and parent public
+ * key.
+ */
 export function findParentIssuers(
   child: IssuerEntry,
   candidates: readonly IssuerEntry[],

@@ -126,7 +126,10 @@ function inheritPathLength(values: SignIntermediateParams, { certificate }: Pars
   return values.max_path_length < 0 ? { ...values, max_path_length: pathLength - 1 } : values;
 }
 
-/** Builds the extensions from the request fields. With `use_csr_values`, the CSR supplies those that the fields omit. */
+/**
+ * Builds the extensions from the request fields. With `use_csr_values`, also copies the CSR's extensions that the
+ * request fields do not set.
+ */
 function buildExtensions(csr: VerifiedCsr, values: SignIntermediateParams, caNames: CaNames): readonly Der[] {
   const keyId = resolveSubjectKeyId(csr, values.skid);
   if (!values.use_csr_values) return buildCaExtensions(values, keyId, caNames);

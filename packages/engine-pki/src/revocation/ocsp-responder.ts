@@ -49,7 +49,10 @@ function listSlashRepairs(base64: string): readonly string[] {
   const positions = [...base64.matchAll(/\//g)].map(({ index }) => index).slice(0, slashesMax);
   return [...positions, base64.length].map((at) => `${base64.slice(0, at)}/${base64.slice(at)}`);
 }
-/** Maximum slash positions to try. A typical request has two or three slashes. */
+/**
+ * Maximum number of positions at which to try reinserting a slash that was lost from a base64 OCSP request. A typical
+ * request has two or three slashes.
+ */
 const slashesMax = 16;
 
 export async function handleOcspPost(call: Call): Promise<Decision<PkiFact>> {

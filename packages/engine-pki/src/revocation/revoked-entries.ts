@@ -121,7 +121,10 @@ export class CrlEntryCache {
     return { der: Buffer.concat(retained), lastRevokedAtSeconds };
   }
 
-  /** Drops entries that expire before `seconds`, once they make up at least half of the cache. */
+  /**
+   * Drops the entries of certificates that expire before the Unix time `seconds`. Does nothing until they make up at
+   * least half of the cache.
+   */
   compactExpired(seconds: number): void {
     if (this.#firstNotAfter >= seconds || this.#entries.length < crlCachePruneEntriesMin) return;
     const isKept = ({ notAfterSeconds }: Entry): boolean => notAfterSeconds >= seconds;

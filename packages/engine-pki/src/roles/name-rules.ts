@@ -90,7 +90,8 @@ export function checkNames(requested: RequestedNames, rules: NameRules): Validat
     if (!list.includes(parsed.name)) list.push(parsed.name);
   };
   if (commonName?.parsed !== undefined && !requested.excludesCommonName) {
-    // Add the common name as a SAN only if the role allows that name, even if common name validation is disabled.
+    // A SAN must always satisfy the role. So even if common name validation is disabled, copy the common name to the
+    // SANs only if the role allows it.
     if (commonName.isChecked || findViolation(commonName.parsed, rules) === undefined) add(commonName.parsed);
   }
   if (
@@ -182,8 +183,8 @@ function checkSan(name: string, rules: NameRules): ParsedHostOrEmail {
 }
 
 /**
- * Parses a DNS name that is not a valid hostname, such as one with an underscore or an IP address, if the role permits
- * such names. The caller must still check it against the allowed domains.
+ * Parses a DNS SAN that is not a valid hostname, such as an IP address or a name with an underscore. Returns undefined
+ * unless the role permits such names. The caller must still check the result against the allowed domains.
  */
 function parseIrregularSan(name: string, rules: NameRules): ParsedHostOrEmail | undefined {
   if (isForbiddenAddress(name, rules)) return undefined;

@@ -5,8 +5,8 @@ import { acmeTtlSecondsMax } from '../acme/limits.ts';
 import { acmeAccountCodec, type TidyOptions } from '../facts.generated.ts';
 
 /**
- * Scans one page of ACME accounts. Returns those that have no orders and have had no valid certificate for
- * `acmeSafetySeconds`.
+ * Scans one page of ACME accounts and returns the unused ones. An account is unused if it has no orders and has had no
+ * valid certificate in the last `acmeSafetySeconds`.
  */
 export async function findUnusedAccounts(
   { state, now }: Pick<Call, 'state' | 'now'>,

@@ -44,7 +44,7 @@ export function parseShare(text: string, setId: Uint8Array): Share {
   const hasValidChecksum = timingSafeEqual(bytes.subarray(pointLength), computeChecksum(point, setId));
   bytes.fill(0);
   const coordinate = point[pointLength - 1];
-  // Reject coordinate 0 too. It would be the key itself, so no real share has it.
+  // Also reject x = 0. The polynomial's value there is the key itself, so no real share has that coordinate.
   if (!hasValidChecksum || coordinate === undefined || coordinate === 0) {
     point.fill(0);
     throw new LockstepError('invalid-input', 'unseal key is not part of the current share set');

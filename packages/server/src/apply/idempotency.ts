@@ -99,8 +99,8 @@ export async function listExpiredIdempotencyKeys(
 }
 
 /**
- * Deletes an expired idempotency record and its entry `key` in the expiry index. If a later request has replaced the
- * record, deletes only the index entry.
+ * Deletes the expiry index entry `key` and the idempotency record that it refers to. Keeps the record if a later
+ * request has replaced it.
  */
 export function deleteIdempotencyRecord(writer: EntryWriter, key: string): void {
   const host = writer.mount(internalMountId);

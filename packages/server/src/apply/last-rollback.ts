@@ -23,8 +23,8 @@ export function readLastRestoreOrRecovery(
 ): StateRollback {
   const stored = host.get(lastRecoveryKey);
   const recovery = stored === undefined ? undefined : parseLastRecovery(stored);
-  // Count a forced recovery only if it happened after the last snapshot restore. An earlier one came from the snapshot,
-  // and its log index may belong to another cluster.
+  // Ignore a forced recovery that is older than the last snapshot restore. Its record came from the snapshot, so its
+  // log index may belong to another cluster.
   const isAfterRestore = recovery?.restoredIndex === restored.index && recovery.restoredMs === restored.timeMs;
   const { index, timeMs } = isAfterRestore ? recovery : restored;
   return index === 0 ? neverRolledBack : { index, timeMs, version: index + restored.versionOffset };

@@ -72,8 +72,8 @@ export class SealController {
   }
 
   /**
-   * Whether the node cannot decrypt its state. This is also true if its keys belong to a snapshot that is not installed
-   * yet.
+   * Whether the node cannot decrypt its state. This includes a forced restore in which the node has the snapshot's keys
+   * but has not installed the snapshot yet.
    */
   get isSealed(): boolean {
     return !this.hasKeys || this.#isForcedRestorePending();

@@ -90,7 +90,7 @@ export class NodeStateMachine implements StateMachine {
       const { bootstrap, restore, recovery } = decodeControlEntry(control);
       return bootstrap.length > 0 && restore === undefined && recovery === undefined;
     } catch {
-      // Treat a malformed entry, which a peer may have sent, as not initializing the cluster.
+      // A peer may have sent a malformed entry. Report it as not being a bootstrap entry, instead of throwing.
       return false;
     }
   };
@@ -102,7 +102,8 @@ export class NodeStateMachine implements StateMachine {
   readonly control = (entry: CommittedEntry): void => {
     if (entry.index <= this.#state.controlIndex) return;
     const { seal, restore, recovery } = decodeControlEntry(entry.data);
-    // For a forced recovery, Raft has already changed the membership, and `#applyRecovery` updates the state later.
+    // A forced recovery needs no further work here. Raft has already changed the membership, and `#applyRecovery`
+    // updates the state later.
     if (recovery !== undefined) return this.#pendingWrites.committed(entry.index, entry.term);
     if (restore !== undefined) {
       // Start the snapshot restore, but do not mark its log entry as processed yet. If the node crashes during the

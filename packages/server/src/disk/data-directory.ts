@@ -8,11 +8,12 @@ import type { LogIdentity } from '@lockstep/core/log/log-records';
 import { syncDirectory } from '@lockstep/core/log/sync-directory';
 
 // Layout of the data directory, in order of creation:
-// - `state/`
-// - `log/`: must never be recreated once it holds a Raft vote.
-// - `restores/`
+// - `state/`: the state database.
+// - `log/`: the Raft log. It must never be recreated once it holds a vote.
+// - `restores/`: snapshot files being restored.
 // - `NODE`: identifies the node that owns the directory. Once it exists, both state and log must exist.
-// - `identity/NODE`: a copy of `NODE`, so that a node's private key cannot be restored from a backup without its log.
+// - `identity/NODE`: a copy of `NODE`. It reveals that the node's private key was restored from a backup without the
+// log.
 
 const identityFileName = 'NODE';
 /** Names of the files whose presence shows that the Raft log and the state database have been created. */

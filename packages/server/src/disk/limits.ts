@@ -28,8 +28,8 @@ export const ballastFileBytesMax: number = 64 * 1024 * MiB;
 export const ballastFileChunkBytes: number = 1 * MiB;
 
 /**
- * The ballast file is created only if free space exceeds the warning threshold by this many times the file's size. This
- * keeps the file from filling the disk.
+ * The ballast file is created only if free space is at least the warning threshold plus this multiple of the file's
+ * size. This keeps the file from filling the disk.
  */
 export const ballastFreeSpaceMultiplier = 2;
 

@@ -102,8 +102,8 @@ export class ConnectionTracker {
   resolveOrigin(remote: string, headerValues: (name: string) => readonly string[]): RequestOrigin {
     const { protocol, forwardedFor } = this.#proxy;
     const connection = this.#connections.get(remote);
-    // If the connection has closed, its PROXY header is no longer known. Do not report the proxy's address as the
-    // client's.
+    // If the connection has closed, the client address from its PROXY header is lost. Report an empty address in that
+    // case, because the socket's address is the proxy's.
     const source =
       connection?.source ??
       this.#describeSource(protocol === undefined ? normalizeRemoteAddress(remote.replace(/:\d+$/, '')) : '');
@@ -128,7 +128,7 @@ export class ConnectionTracker {
    */
   authenticate(remote: string, token: Secret | undefined): boolean {
     const connection = this.#connections.get(remote);
-    // A proxy reuses its connection for other clients, so each request needs its own token.
+    // A proxy sends many clients' requests over one connection, so check the token of each request from a proxy.
     if (connection?.kind === 'authenticated')
       return !connection.source.isTrustedProxy || (token !== undefined && this.#tokenChecker.isAlive(token));
     if (token === undefined || connection?.kind !== 'unauthenticated' || !this.#tokenChecker.isAlive(token))
@@ -208,8 +208,8 @@ export class ConnectionTracker {
 
   #admit(socket: Socket, address: string): TrackedConnection {
     const remote = formatRemoteAddress(socket);
-    // Two connections to different local addresses can have the same remote address and port. Close the older one, so
-    // that its PROXY header is not applied to the other.
+    // Connections are tracked by remote address and port, which two connections to different local addresses can share.
+    // Close the older one, so that the client address in its PROXY header is not attributed to the newer one.
     if (this.#proxy.protocol !== undefined) this.close(remote);
     const connection: TrackedConnection = {
       socket,

@@ -29,7 +29,7 @@ export const bodyDrainBytesMax: number = 16 * MiB;
  * `averageBodyChunkBytesMin`). The limit bounds the CPU time spent on tiny chunks.
  */
 export const bodyChunksMax: number = 2 * KiB;
-/** Each additional block of this many bytes allows a request body one more chunk, in addition to `bodyChunksMax`. */
+/** A request body may have `bodyChunksMax` chunks, plus one chunk for every this many bytes of its size. */
 export const averageBodyChunkBytesMin = 64;
 /** Maximum total header size. Service meshes send 20 KiB or more, which exceeds Node's default of 16 KiB. */
 export const headerBytesMax: number = 64 * KiB;
@@ -52,8 +52,8 @@ export const jsonDepthMax = 64;
 /** Maximum number of JSON tokens in a request body. It limits parsing time to about 3 ms. */
 export const jsonTokensMax: number = 32 * KiB;
 /**
- * Maximum count of numbers in a request body whose format must be preserved, such as `1.10`. Each costs as much to
- * parse as 20 ordinary JSON tokens.
+ * Maximum number of numeric literals in a request body that must be kept as text to preserve their format, such as
+ * `1.10`. Each costs as much to parse as 20 ordinary JSON tokens.
  */
 export const jsonNumbersKeptAsTextMax: number = 4 * KiB;
 

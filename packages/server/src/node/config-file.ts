@@ -11,7 +11,8 @@ import { parseDocument } from 'yaml';
  */
 export function readConfigFile(file: string): unknown {
   const text = readText(file);
-  // The policies in a cluster file are HCL, although the file is YAML.
+  // Skip the HCL check for YAML text. A YAML cluster file can embed HCL policies, and would be mistaken for a Vault
+  // configuration.
   const hclNames = yamlKey.test(text) ? [] : [...text.matchAll(hclStatement)].map(([, name = '']) => name);
   if (hclNames.length > 0) throw createVaultConfigError(`${file} is HCL`, hclNames);
   const isJson = file.endsWith('.json') || (!/\.ya?ml$/.test(file) && text.trimStart().startsWith('{'));

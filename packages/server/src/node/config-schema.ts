@@ -50,7 +50,8 @@ export function buildConfigJsonSchema(): object {
 
 /** Returns a schema that reads only `dev` and `data_dir`, which are needed to validate the other settings. */
 export function createDevAndDataDirSchema(file: string, env: EnvironmentVariables): z.ZodType<ConfigContext> {
-  // Leave an invalid `data_dir` to the full schema, which can report a misspelled key.
+  // Do not report an invalid `data_dir` here. The full schema gives a better error, for example if the key is
+  // misspelled.
   return z
     .object({ data_dir: createFilePathSchema(file).catch(''), dev: booleanSchema.nullish() }, 'must be an object')
     .transform(({ data_dir, dev }) => ({ file, env, isDev: dev === true, dataDirectory: data_dir }));

@@ -13,7 +13,8 @@ export type HealthCondition = keyof typeof defaultCodes;
  */
 export function getHealthStatusCode(condition: HealthCondition, query: ApiRequest['data']): number {
   const readFirst = (key: string): unknown => [query[key]].flat()[0];
-  // Parse every code, so that a mistake in a probe shows before the node's condition changes.
+  // Validate every status code parameter, even those that do not apply now. A misconfigured probe then fails
+  // immediately, instead of when the node's condition changes.
   const codes = new Map<string, number | undefined>();
   for (const [name, code] of Object.entries(defaultCodes)) {
     const key = `${name}code`;
@@ -23,7 +24,8 @@ export function getHealthStatusCode(condition: HealthCondition, query: ApiReques
   const standbyok = readFirst('standbyok') ?? false;
   const isStandbyOk = standbyok === '' || parseBoolean('standbyok', standbyok);
   if (condition === 'standby' && isStandbyOk) return codes.get('active') ?? defaultCodes.active;
-  // Liveness probes, and Go clients older than Vault 1.19, set sealedcode to get a success from any running node.
+  // If `haunhealthycode` is not given, use `sealedcode`. Liveness probes, and Go clients older than Vault 1.19, set
+  // `sealedcode` and expect any running node to report success.
   const fallback = condition === 'haunhealthy' ? codes.get('sealed') : undefined;
   return codes.get(condition) ?? fallback ?? defaultCodes[condition];
 }

@@ -99,7 +99,10 @@ async function handleHealth(node: NodeContext, request: ApiRequest): Promise<Api
   });
 }
 
-/** Compacts this node's log up to its durable state. A follower behind that index then needs a snapshot. */
+/**
+ * Compacts this node's Raft log up to the last index whose state is synced to disk. A follower behind that index then
+ * needs a snapshot.
+ */
 async function handleCompact(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['update', 'sudo']);
   const index = await node.compact();

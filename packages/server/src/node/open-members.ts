@@ -11,8 +11,8 @@ import { JoinTlsContext, joinTlsServerName } from '../features/cluster/join-cont
 import { NodeIdentityStore } from './bootstrap/node-identity.ts';
 
 /**
- * Returns a function that reads the CA created at bootstrap. It yields undefined once the key has moved from the local
- * disk to the replicated state.
+ * Returns a function that reads the CA created at bootstrap from the local disk. That function returns undefined once
+ * the CA key has moved to the replicated state.
  */
 export function createBootstrapCaReader(config: NodeConfig): () => ClusterCa | undefined {
   const folder = new NodeIdentityStore(config.dataDirectory);

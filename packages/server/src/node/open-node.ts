@@ -219,8 +219,8 @@ async function openMachine(
 ): Promise<StateComponents> {
   const { config, log, onFatal, freeBytes, metrics, opened, wallMs } = dependencies;
   const barrier = new Barrier({ clusterId: config.clusterId, random: createPooledRandom() });
-  // Provide no keys until a forced restore is installed. The new keys cannot decrypt the old state, which would appear
-  // corrupt.
+  // Withhold the decryption keys while a forced restore is being installed. The snapshot's keys cannot decrypt the
+  // pre-restore state, which would therefore appear corrupt.
   const keys: StateKeys = {
     values: () => (sealController.isSealed ? undefined : barrier.values()),
     stateHashKey: () => barrier.stateHashKey(),

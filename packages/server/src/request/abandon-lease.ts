@@ -31,8 +31,8 @@ async function recordAbandoned(host: Host, lease: Lease, deadline: number): Prom
   };
   await record({ type: 'leaseRevocationsStarted', ids: [lease.id] }, []);
   if (readLease(host.state(host.mounts.lease), lease.id) !== undefined) return;
-  // The lease was revoked before the credential was fully created, so the credential may still exist. Recreate the
-  // lease to trigger another revocation.
+  // The lease is already gone. Its revocation may have run before the credential was created, so the credential may
+  // still exist. Recreate the lease to trigger another revocation.
   const expiresMs = await host.confirmRead(deadline);
   await record({ type: 'leaseCreated', ...lease, expiresMs, isRevoking: true }, [
     { kind: 'absent', mount: host.mounts.lease, key: leaseKey(lease.id) },

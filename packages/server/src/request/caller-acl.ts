@@ -10,7 +10,10 @@ const aclsMax = 1_000;
 /** Maximum sum of `Acl.size` over the cache. An ACL takes up to about twenty times its size in memory. */
 const cachedSizeMax = 12 * 1024 * 1024;
 
-/** Maximum number of entities per set of policies whose ACL is cached with its identity templates filled in. */
+/**
+ * Maximum number of per-entity ACLs cached for each set of policies. Each has its identity templates expanded for one
+ * entity.
+ */
 const expandedAclsMax = 1_000;
 
 interface CompiledAcl {

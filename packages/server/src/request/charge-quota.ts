@@ -9,8 +9,8 @@ import type { Host } from './host.ts';
 
 /**
  * Counts a request against its rate limit quota. Throws `rate-limited` if the quota is exceeded.
- *
- * @param nowMs - Cluster time of a confirmed read. Without it, the request's token is not looked up.
+ * @param nowMs - Current cluster time, from `confirmRead`. It is needed to validate a root token, which is exempt on
+ * `sys/quotas/`. If omitted, that exemption does not apply.
  */
 export function chargeRateLimitQuota(host: Host, request: ApiRequest, nowMs?: number): void {
   if (isLockoutRecovery(host, request, nowMs)) return;
@@ -19,7 +19,10 @@ export function chargeRateLimitQuota(host: Host, request: ApiRequest, nowMs?: nu
   host.rateLimits.take(host.state(host.mounts.system), { path, remoteAddress, role });
 }
 
-/** Reports whether an operator needs the request to remove a quota that blocks all other requests. */
+/**
+ * Returns true if the request is exempt from rate limits, so that an operator can always remove a quota that blocks all
+ * requests. This covers `sys/break-glass`, and `sys/quotas/` with a root token.
+ */
 function isLockoutRecovery(host: Host, { path, token }: ApiRequest, nowMs: number | undefined): boolean {
   if (path === 'sys/break-glass') return true;
   if (!path.startsWith('sys/quotas/') || token === undefined || nowMs === undefined) return false;

@@ -50,8 +50,8 @@ export class RateLimiter {
     const now = this.#nowMs();
     const current = this.#windows.get(name);
     if (current !== undefined && current.endsMs > now) return current;
-    // Evict the oldest counter if the table is full. Forcing an eviction gains an attacker little: it takes many
-    // addresses, and each already has its own quota.
+    // Evict the oldest counter if the table is full. An attacker could fill the table to reset a counter, but gains
+    // little: that takes many addresses, and each address already has its own quota.
     const [oldest] = this.#windows.keys();
     if (this.#windows.size >= rateLimitAddressesMax && oldest !== undefined) this.#windows.delete(oldest);
     // Lengthen the window for rates below 1. For example, 0.5 requests per second becomes one request every two

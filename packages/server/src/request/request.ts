@@ -332,8 +332,8 @@ function buildIdempotencyWrite(
 
 function withWarnings(reply: Reply, admitted: AdmittedRequest, { data }: ApiRequest): Reply {
   if (admitted.unknownFields.length === 0) return reply;
-  // Adding a warning to an empty reply changes its status from 204 to 200, unlike in Vault. Do so only if the client
-  // sent a value that was ignored.
+  // A warning turns an empty 204 reply into a 200, where Vault would return 204. Add the warning to an empty reply only
+  // if an unknown field had a non-empty value.
   const hasBody = reply.data !== undefined || reply.auth !== undefined;
   if (!hasBody && admitted.unknownFields.every((name) => isEmptyValue(data[name]))) return reply;
   const warning = `Endpoint ignored these unrecognized parameters: [${[...admitted.unknownFields].sort().join(' ')}]`;

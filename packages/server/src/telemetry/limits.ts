@@ -9,8 +9,8 @@ export const quorumCheckIntervalMs = 1_000;
  */
 export const leaderlessChecksBeforeWarning = 10;
 /**
- * Replaces `leaderlessChecksBeforeWarning` until a node has seen its first leader. It is higher because the node's peers may still
- * be starting.
+ * Number of consecutive checks that must find no leader before a warning is logged, on a node that has not seen a
+ * leader yet. It exceeds `leaderlessChecksBeforeWarning`, because the node's peers may still be starting.
  */
 export const leaderlessChecksBeforeStartWarning = 300;
 /**

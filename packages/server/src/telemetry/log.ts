@@ -11,7 +11,10 @@ type LogMethod = (event: string, fields?: LogFields) => void;
 
 /** The operational log: one line per event. */
 export interface Logger {
-  /** Logs a failure that needs an operator. Restarts, elections, upgrades and restores must not cause one. */
+  /**
+   * Logs a failure that needs an operator's attention. Normal restarts, elections, upgrades and restores must not log
+   * at this level.
+   */
   readonly error: LogMethod;
   /** Logs an unusual condition that the node tolerates or retries. */
   readonly warn: LogMethod;

@@ -16,8 +16,8 @@ export interface QuorumStatus {
 }
 
 /**
- * Logs leader changes and the loss of quorum. It measures an outage in calls to `check` instead of elapsed time, so
- * that a paused process does not report one before it has read its peers' messages.
+ * Logs leader changes and the loss of quorum. It measures an outage by counting calls to `check`, not by elapsed time.
+ * Otherwise a process that resumes after a pause would report an outage before reading its peers' messages.
  */
 export class QuorumStatusLogger {
   readonly #log: Logger;

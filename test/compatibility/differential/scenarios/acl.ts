@@ -15,8 +15,8 @@ const collections = [
 ] as const;
 const names = ['open', 'guarded', 'GUARDED', 'Guarded', '%47uarded'];
 /**
- * Malformed object names, tested only in writes. OpenBao may return 404 when reading or deleting them, even if the
- * policy allows access.
+ * Malformed object names. They are used only in writes, because OpenBao can return 404 for a read or delete of such a
+ * name even if the policy allows it.
  */
 const malformedNames = ['%20guarded', 'guarded%20', 'guarded/'];
 
@@ -29,8 +29,8 @@ function protect(capabilities: readonly string[]): ApiRequest {
 }
 
 /**
- * Tests ACL bypass through path spelling: a token may manage all objects but one, and tries other spellings of the
- * protected object's name.
+ * Tries to bypass an ACL through path spelling. The token's policy allows access to all objects except one, and the
+ * token requests that object under other spellings of its name.
  */
 export const aclPathBypassScenario: Scenario = {
   name: 'paths',

@@ -299,8 +299,8 @@ test(
     writeFileSync(flag, '');
     const response = callWithLongTimeout(node, 'POST', 'auth/userpass/login/late', { password: 'late' });
     await until('the response is held', () => existsSync(heldMarker));
-    // Start timing only now. The node measures its deadline from the request's arrival, so an earlier start would be
-    // too soon.
+    // Start the timer only after the response is held. The node's own timer starts when the request arrives, so an
+    // earlier start could end the wait before the node's threshold has passed.
     const startMs = performance.now();
     await callOrThrow(witness, 'DELETE', 'sys/auth/userpass');
     await until(

@@ -37,8 +37,8 @@ function getIssuerUrl(call: Call): string {
 }
 
 /**
- * Adds a write that stores the default issuer URL when it is first used. The URL is based on a node's address, so it
- * could otherwise change when nodes join or leave.
+ * Adds a write to the decision that stores the default issuer URL on first use. The default is derived from a node's
+ * address, so storing it keeps it from changing when nodes join or leave.
  */
 function pinDefaultIssuer(call: Call, decision: Decision<IdentityFact>): Decision<IdentityFact> {
   const { config, unchanged } = readConfig(call);

@@ -62,7 +62,10 @@ const fieldsOmittedIfEmpty = new Set([
   'username_template',
 ]);
 
-/** Adds the write request's field names to a read response, for fields that the two name or nest differently. */
+/**
+ * Converts a read response to the field names of a write request, so that the two can be compared. Some fields are
+ * named or nested differently in responses.
+ */
 function toRequestFields(response: JsonObject): JsonObject {
   const { connection_details: details, root_credentials_rotate_statements: statements } = response;
   if (!isObject(details)) return withLegacyFieldNames(response);

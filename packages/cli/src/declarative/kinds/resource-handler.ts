@@ -7,9 +7,7 @@ import type { DeclaredResource } from '../read-file.ts';
 export interface ResourceHandler {
   /** Returns the current state under the cluster file's field names, or undefined if the resource does not exist. */
   readonly read: (api: ApiClient, declared: DeclaredResource) => Promise<JsonObject | undefined>;
-  /**
-   * Returns the declared fields, plus the default of each omitted field whose value in `current` is not the default.
-   */
+  /** Returns the declared fields, plus a default value for each undeclared field that must be reset to its default. */
   readonly addDefaults?: (
     api: ApiClient,
     declared: DeclaredResource,

@@ -46,10 +46,9 @@ export async function predictAclAfterApply(
 }
 
 /**
- * Returns the caller's entity, followed by its direct and inherited groups.
- *
- * @param named - Plan steps. The groups in these steps are considered even if the caller lacks permission to read
- * groups by ID.
+ * Returns the caller's entity, followed by its direct and inherited groups, as they will be after the `applied` steps.
+ * @param named - Plan steps whose groups are also checked for the caller's membership. This finds groups that the
+ * caller lacks permission to read by ID.
  */
 async function predictIdentity(
   { entityPath, token, logins, read }: CallerApplyingPlan,

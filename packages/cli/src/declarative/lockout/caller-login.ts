@@ -28,7 +28,10 @@ export function listCallerLoginMethods(token: JsonObject, entity: JsonObject | u
   return role === undefined ? logins : [...logins, { mount: 'auth/token', resources: [`auth/token/roles/${role}`] }];
 }
 
-/** Maps each login metadata key to the API folder that holds the object it names, such as `users` for `username`. */
+/**
+ * Maps a login metadata key to the API folder of the corresponding object. For example, the user in `username` is
+ * stored under `users`.
+ */
 const collections = { username: 'users', role: 'role', role_name: 'role', cert_name: 'certs' } as const;
 
 function describeLogin(mount: string, metadata: JsonObject = {}): CallerLogin {
@@ -39,12 +42,15 @@ function describeLogin(mount: string, metadata: JsonObject = {}): CallerLogin {
 }
 
 const lifetimeField = /^((token_)?(ttl|max_ttl|explicit_max_ttl|period)|secret_id_ttl)$/;
-/** Matches 1 to 59 seconds. Such a token may expire before `apply` ends. A missing unit, as in `8` for `8h`, causes this. */
+/**
+ * Matches a token lifetime of 1 to 59 seconds, which is so short that the token could expire during `apply`. The usual
+ * cause is a missing unit, such as `8` instead of `8h`.
+ */
 const shortLifetime = /^[1-5]?[1-9]s?$|^[1-5]0s?$/;
 
 /**
- * Returns true if the change cannot make a login fail. Any other change might, and the CLI cannot test that without the
- * caller's credentials.
+ * Returns true if the change cannot make a login fail. All other changes are treated as risky, because the CLI cannot
+ * test a login without the caller's credentials.
  */
 function isHarmless({ field, wanted }: FieldDifference): boolean {
   if (lifetimeField.test(field)) return !shortLifetime.test(formatValue(wanted));

@@ -10,10 +10,10 @@ import { createPlannedStateReader, parseNames } from './planned-state.ts';
 const accessControlPath = /^(auth|identity|sys\/(auth|policy|policies\/acl))\//;
 
 /**
- * Checks whether the caller could still undo a plan's changes to policies, auth methods and identities, both with its
- * token and after its next login. Changes nothing.
- *
- * @returns A description of the lost access, or of the reason why the check failed. Undefined if the plan is safe.
+ * Checks that applying a plan would not lock the caller out. The caller must remain able to undo the plan's changes to
+ * policies, auth methods and identities, both with its current token and after its next login. Changes nothing.
+ * @returns A description of the access that would be lost, or of why the check could not be completed. Undefined if the
+ * plan is safe.
  */
 export async function findCallerAccessLoss(api: ApiClient, plan: readonly PlanStep[]): Promise<string | undefined> {
   const steps = plan.filter(({ path }) => accessControlPath.test(path));

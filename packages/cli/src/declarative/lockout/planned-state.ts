@@ -6,8 +6,8 @@ import { readIfExists } from '../kinds/resource-handler.ts';
 import type { PlanStep } from '../plan.ts';
 
 /**
- * Reads a resource as it will be after the given plan steps. Returns undefined if it does not exist or the caller may
- * not read it.
+ * Reads a resource as it will be after the given plan steps. Returns undefined if it does not exist or the caller lacks
+ * permission to read it.
  */
 export type PlannedStateReader = (path: string, applied: readonly PlanStep[]) => Promise<JsonObject | undefined>;
 

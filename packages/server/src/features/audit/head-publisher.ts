@@ -23,7 +23,8 @@ export interface AuditChainHeadPublisherOptions {
 export class AuditChainHeadPublisher {
   readonly #options: AuditChainHeadPublisherOptions;
   /**
-   * Sequence number of the last audit line whose hash was published, by run id. A run lasts while a device stays open.
+   * Sequence number of the last audit line whose hash was published, by run id. A run is the period from opening an
+   * audit device to closing it.
    */
   #published = new Map<string, number>();
   #stopTimer: () => void = () => undefined;

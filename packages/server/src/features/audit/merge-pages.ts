@@ -9,8 +9,9 @@ export interface MergedPage<Node> {
 }
 
 /**
- * Merges the nodes' audit search results, newest first, up to `limit` results. The page ends early at the time where
- * any node's search stopped, because that node may have more matches that belong before the remaining results.
+ * Merges the nodes' audit search results, newest first, up to `limit` results. If a node has not searched its whole
+ * log, results older than the point that it reached are left for the next page. That node may still have matches that
+ * sort before them.
  */
 export function mergeAuditPages<Node>(
   pages: readonly { readonly node: Node; readonly page: AuditActionsPage }[],

@@ -162,8 +162,8 @@ export class NodeAuditDevices {
     const probed = this.#probed.get(record.name);
     this.#probed.delete(record.name);
     if (probed !== undefined) {
-      // Reuse the device that is still open from the test write, but only if its options match. The test may have
-      // belonged to a different request that failed.
+      // Reuse the device that was opened for the test write, but only if its options match. A failed request may have
+      // tested the same device name with other options.
       if (isDeepStrictEqual(toAuditDeviceConfig(probed.record, undefined), toAuditDeviceConfig(record, undefined)))
         return probed.device;
       await withTimeout(this.#closeDevice(probed.device), auditDeviceOpenTimeoutMs).catch(() => undefined);

@@ -12,13 +12,18 @@ import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents
 export interface TokenCleanupCursor {
   /** Index key of the token at which the scan resumes. */
   readonly key: string;
-  /** Version of that key. A custom token id can be reused, and `afterLeaseId` applies to one use only. */
+  /**
+   * Version of that index key. It detects the reuse of a custom token id, in which case `afterLeaseId` no longer
+   * applies.
+   */
   readonly version: number;
   /** The token's leases up to this id are already marked for revocation. */
   readonly afterLeaseId: string;
 }
 
-/** Part or all of one token's dependents. */
+/**
+ * A token's dependents: its child tokens, leases and cubbyhole keys. The lists are partial unless `isComplete` is set.
+ */
 interface Dependents {
   readonly tokenId: string;
   readonly childIds: readonly string[];

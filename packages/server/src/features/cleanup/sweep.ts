@@ -84,7 +84,7 @@ export async function sweepExpiredRecords(
       passed: () => undefined,
     },
   ];
-  // Advance even if this batch later fails. The next full scan finds any tokens that were missed.
+  // Advance the token scan even if its cleanup batch fails below. The next full scan finds any tokens that were missed.
   cursor.allTokens = dead.next;
   let keys = 0;
   for (const { facts, expects, keys: swept, passed } of batches) {

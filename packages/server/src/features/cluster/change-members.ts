@@ -48,8 +48,8 @@ export async function executeMembershipChange(
   const plan = planMembershipChange(options.view, request, { ...rules, ifMembershipIndex });
   if (isDryRun) return { reply: { data: { dry_run: true, ...buildMembershipChangeReply(plan) } } };
   throwIfRefused(plan);
-  // Record which members should be voters before changing the membership, because a node that removes itself can no
-  // longer write. If the change then fails, this record does not cause any voter to be demoted.
+  // Record the desired roles before changing the membership, because a node that removes itself can no longer write.
+  // This is safe if the change then fails, because the record alone never demotes a voter.
   await recordIntent(options.steps);
   const { votersMin } = rules;
   const index = await requestMembershipChange(consensus, {

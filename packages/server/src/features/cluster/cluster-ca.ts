@@ -98,8 +98,9 @@ export function issueNodeCertificate(ca: ClusterCa, options: NodeCertificateOpti
 type Validity = Pick<ParsedCertificate, 'notBeforeMs' | 'notAfterMs'>;
 
 /**
- * Reports whether a node certificate should be renewed: it is in the last third of its validity and the CA can extend it,
- * or it is not valid yet because it was issued under a wrong clock.
+ * Reports whether a node certificate should be renewed. This is true in two cases:
+ * - The certificate is in the last third of its validity, and the CA can extend it.
+ * - The certificate is not valid yet, because the clock was wrong when it was issued.
  */
 export function isRenewalDue({ notBeforeMs, notAfterMs }: Validity, ca: Validity, nowMs: number): boolean {
   if (nowMs < ca.notBeforeMs || nowMs >= ca.notAfterMs) return false;

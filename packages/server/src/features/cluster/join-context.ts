@@ -6,7 +6,8 @@ import { issueNodeCertificate, generateNodeKey } from './cluster-ca.ts';
 import { certificateRenewalIntervalMs } from './limits.ts';
 
 /**
- * TLS server name (SNI) that a joining node sends to get a certificate signed by the cluster CA from the HTTP listener.
+ * TLS server name (SNI) that a joining node sends. It makes the HTTP listener present a certificate signed by the
+ * cluster CA.
  */
 export const joinTlsServerName = 'lockstep-join';
 

@@ -25,7 +25,8 @@ export const joinTokenLengthMax = 8_192;
 export const clusterCaValidityYears = 30;
 export const nodeCertificateValidityYears = 20;
 /**
- * Interval between checks of whether the node's certificate needs renewal. It also limits the delay after an unseal.
+ * Interval between checks of whether the node's certificate needs renewal. After an unseal, a due renewal waits at most
+ * this long.
  */
 export const certificateRenewalIntervalMs = 60_000;
 

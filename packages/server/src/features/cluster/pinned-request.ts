@@ -108,8 +108,7 @@ async function post(
   { address, path }: { readonly address: string; readonly path: string },
   text: string,
 ): Promise<JoinHttpResponse> {
-  // Register this handler first, because the timeout handler in `connectPinned` closes the socket without an error
-  // message.
+  // Run this timeout handler before the one in `connectPinned`, which would close the socket without an error message.
   socket.prependOnceListener('timeout', () => socket.destroy(new Error('the response timed out')));
   const response = await sendRequest(new URL(`/v1/${path}`, address), {
     method: 'POST',

@@ -1,6 +1,6 @@
 /** Maximum subscriptions per node. Each one filters every event, which competes with requests for CPU. */
 export const eventSubscriptionsPerNodeMax = 256;
-/** Maximum subscriptions per token on one node. Clients that share a token can spread over several nodes. */
+/** Maximum subscriptions per token on one node. Clients that share a token and need more can connect to other nodes. */
 export const subscriptionsPerTokenMax = 32;
 /**
  * Maximum subscriptions per client. Tokens count as one client if they share an entity or, without an entity, an

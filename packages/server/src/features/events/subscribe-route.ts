@@ -42,7 +42,8 @@ export function matchSubscribeRoute({
 }
 
 async function subscribe(node: SubscribeContext, request: ApiRequest): Promise<ApiResponse> {
-  // This check also waits until the local state includes every acknowledged write, so no separate read is needed.
+  // `requireCapability` also waits until the local state includes every acknowledged write, so no separate linearizable
+  // read is needed.
   const now = await requireCapability(node, request, ['read']);
   requireFactVersion(node.host, 3, 'a subscription to events');
   const { values, unknown } = parseFields(fields, request.data);

@@ -20,13 +20,16 @@ import { applyForwardedRevocation, rejectForwardedUnmount } from './revocation.t
 import { authorizeForwardedRequest, isForwardedLogin, requireSudoToBypassForwarding } from './authorize-forwarded.ts';
 import type { ForwardingState } from './forwarding.ts';
 
-/** Header that the importer sends to write to the local copy of a forwarded mount. */
+/**
+ * Header that disables forwarding for a request. The importer sends it to write to this cluster's copy of a forwarded
+ * mount.
+ */
 const noForwardingHeader = 'x-vault-no-request-forwarding';
 const revocationPaths = /^(?:auth\/token|sys|sys\/leases)\/revoke/;
 
 /**
  * Forwards a request to the source Vault if the requested resource has not been migrated yet. Audits the request and
- * response. For a request that is served locally, it only looks up the client's Vault token, if needed.
+ * response. If this cluster serves the request instead, a token issued by the source Vault is still looked up there.
  *
  * @returns Vault's response, or undefined if this cluster must serve the request.
  */
@@ -192,8 +195,8 @@ function buildOutboundRequest(request: ApiRequest, token: Secret | undefined): O
   const { operation, data, rawBody, wrapTtl } = request;
   const hasBody = operation === 'write' || operation === 'patch';
   const type = rawBody === undefined ? 'application/json' : 'application/ocsp-request';
-  // Send scans with the SCAN method, which Vault rejects. Vault would run `GET ?scan=true` as a read, although the
-  // client may lack the `read` capability.
+  // Send a scan with the SCAN method, even though Vault rejects it. The alternative, `GET ?scan=true`, is unsafe: Vault
+  // would treat it as a read, for which the client may lack the capability.
   const method = { read: 'GET', list: 'GET', scan: 'SCAN', write: 'PUT', patch: 'PATCH', delete: 'DELETE' } as const;
   return {
     method: method[operation],

@@ -5,9 +5,7 @@ import { createClientDisconnectedError } from '../../request/unauthenticated-que
 
 /** The client on whose behalf a request is sent to the Vault server being migrated from. */
 export interface ForwardedRequestOrigin {
-  /**
-   * True if the client has a local token, or a token that was recently valid at the Vault server being migrated from.
-   */
+  /** True if the client has a local token, or a token that the source Vault recently accepted. */
   readonly isKnown: boolean;
   readonly address: string;
   readonly signal: AbortSignal;

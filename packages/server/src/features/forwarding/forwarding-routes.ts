@@ -192,8 +192,8 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
 }
 
 /**
- * Returns the stored token for the source Vault. Throws if `address` differs from the stored address. Otherwise a
- * caller could steal the token by changing the address to its own server.
+ * Returns the stored token for the source Vault. Throws if `address` differs from the stored address, so that a caller
+ * cannot steal the token by pointing the address at its own server.
  */
 function readStoredToken(state: ReadableState, address: string): string {
   const stored = readSourceVaultConfig(state);

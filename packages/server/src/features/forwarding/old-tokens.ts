@@ -143,8 +143,8 @@ export class SourceVaultTokenCache {
         const hasUseLimit = Number(data['num_uses'] ?? 0) !== 0;
         const id = getStringField(data, 'entity_id');
         if (id === '') return { token, atMs, hasUseLimit };
-        // Read the token's entity, as the `default` policy allows. Skip this for a token with a use limit, because it
-        // would consume another use.
+        // Read the token's entity, which Vault's `default` policy permits. Skip this for a token with a use limit,
+        // because the read would consume another use.
         const entity = hasUseLimit ? undefined : await read(`identity/entity/id/${encodeURIComponent(id)}`);
         const oldEntity = entity?.['id'] === id ? parseSourceVaultEntity(entity) : 'unreadable';
         return { token: { ...token, oldEntity }, atMs, hasUseLimit };
@@ -167,8 +167,8 @@ export class SourceVaultTokenCache {
 }
 
 /**
- * Checks that a policy missing from this cluster is also missing from the source Vault, and throws `denied` otherwise.
- * Ignoring a policy that has not been imported would skip its deny rules.
+ * Throws `denied` if a policy that this cluster lacks exists at the source Vault. Such a policy has not been imported
+ * yet, and ignoring it would skip its deny rules.
  */
 async function requireNoOldPolicy(vault: OldVault, name: string, signal: AbortSignal): Promise<void> {
   const headers = { 'x-vault-token': vault.token };

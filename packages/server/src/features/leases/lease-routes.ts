@@ -26,7 +26,7 @@ const sync = booleanField({ description: 'Wait for the revocation to complete', 
 const prefix = textField({ description: 'Path prefix of the leases', default: '' });
 const route = createRouteFactory<LeaseFact>();
 
-/** Runs after a prefix is revoked locally. If it rejects, the request fails. */
+/** Runs after this cluster has revoked the leases under a prefix. If the hook rejects, the request fails. */
 type PrefixRevocationHook = (
   revocation: Parameters<typeof revokeLeasesByPrefix>[1] & { readonly call: Call },
 ) => Promise<void>;
@@ -141,8 +141,8 @@ function revocationRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): re
 }
 
 /**
- * Defers `work` until the request's transaction has committed. If `work` revoked the caller's own token before the
- * commit, the request would fail.
+ * Defers `work` until the request's transaction has committed. `work` may revoke the caller's own token, which would
+ * make a later commit fail.
  */
 function asEffect(work: (call: Call) => Promise<Reply>): Decision<LeaseFact> {
   return { reply: {}, effect: async (call) => ({ reply: await work(call) }) };

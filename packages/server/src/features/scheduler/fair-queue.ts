@@ -8,7 +8,7 @@ export interface QueuedJob {
 
 export interface FairQueueBounds {
   readonly runningMax: number;
-  /** When this many jobs are running, a new job starts only if its group has no running job. */
+  /** Concurrency limit shared by all groups. A group with no running job may still start one beyond this limit. */
   readonly sharedMax: number;
   readonly runningPerGroupMax: number;
   readonly waitingPerGroupMax: number;

@@ -44,7 +44,7 @@ export class ScheduledJobWorker {
   readonly #internalQueue: FairQueue;
   /** Queue for jobs that contact hosts chosen by unauthenticated clients, which may stall them on purpose. */
   readonly #untrustedQueue: FairQueue;
-  /** Queue for leases that involve no external system. Many of them end in one transaction. */
+  /** Queue for leases that involve no external system. They are revoked in batches, one transaction per batch. */
   readonly #leaseBatcher = new LeaseBatcher();
   readonly #closing = new AbortController();
   #timer: NodeJS.Timeout | undefined;
@@ -139,8 +139,8 @@ export class ScheduledJobWorker {
   }
 
   /**
-   * Queues a job in the group of its mount and external system. Returns false if that group is full. A lease that can
-   * end in a batch is added to `leasesByMount` instead.
+   * Queues a job, grouping jobs by mount and external system. Returns false if the job's group is full. A lease that
+   * can be revoked in a batch is added to `leasesByMount` instead.
    */
   #enqueue(due: DueJob, now: TimeMs, leasesByMount: Map<string, DueJob[]>): boolean {
     const host = this.#host;
@@ -170,14 +170,15 @@ export class ScheduledJobWorker {
 
   /** Ends leases in one transaction. If that fails, ends each one separately, so that one lease cannot block the rest. */
   async #runLeaseBatch(batch: readonly DueJob[], now: TimeMs): Promise<void> {
-    // The next leader finds these leases in its own scan.
+    // Drop the batch if this node is sealed or no longer the leader. The next leader finds these leases in its own
+    // scan.
     if (!this.#shouldRun()) return;
     try {
       if (!this.#host.areExternalCallsAllowed()) return;
       await this.#endLeases(batch, this.#createJobContext(now));
       this.#doneCount += batch.length;
     } catch {
-      // The separate jobs report the error if it recurs.
+      // Retry each lease as a separate job, which reports the error if it recurs.
       if (!this.#closing.signal.aborted) await Promise.all(batch.map((due) => this.#runJob(due, now)));
     }
   }
@@ -227,7 +228,8 @@ export class ScheduledJobWorker {
         this.#log.debug('scheduled-job-deferred', { mount: due.mount, error: error.message });
       else this.#onFault(error);
       await this.#defer(due, now, error).catch((cause: unknown) => {
-        // Without a quorum the retry delay cannot be stored, so the next scan runs the job again.
+        // Ignore expected errors such as a lost quorum. The retry delay is then not stored, so the next scan runs the
+        // job again.
         if (!(cause instanceof LockstepError)) this.#onFault(cause);
       });
     }

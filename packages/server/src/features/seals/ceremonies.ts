@@ -20,7 +20,7 @@ export type KeyCeremonyStep =
   | { readonly of: 'rekey'; readonly step: 'update' | 'verify'; readonly key: string; readonly nonce: string }
   | { readonly of: 'generate-root'; readonly step: 'read' }
   | { readonly of: 'generate-root'; readonly step: 'start'; readonly pgpKey: PgpKey | undefined }
-  /** An unauthenticated client may cancel only before the first share is submitted. */
+  /** An unauthenticated client is allowed to cancel the attempt only until the first share is submitted. */
   | { readonly of: 'generate-root'; readonly step: 'cancel'; readonly mayEndAny: boolean }
   | { readonly of: 'generate-root'; readonly step: 'update'; readonly key: string; readonly nonce: string };
 

@@ -137,8 +137,8 @@ async function remove(node: SealContext, name: string): Promise<Reply> {
       sealController.barrier.prepareSealChange(async (_, current) => without(current)),
     );
   else {
-    // Rotate the root key, so that the removed seal cannot decrypt it. No rekey is needed, because no key shares
-    // remain.
+    // Replace the root key, so that the removed seal no longer gives access to it. No key shares remain, so this needs
+    // no quorum of share holders.
     const rootKey = generateSymmetricKey(randomBytes);
     await changeSealConfiguration(node, () =>
       sealController.barrier.prepareRekey(

@@ -10,8 +10,8 @@ import { buildEnvelope } from '../../request/response-format.ts';
  */
 export function formatLegacyUnwrapReply(request: ApiRequest, token: Token | undefined, reply: Reply): Reply {
   const { operation, path, requestId } = request;
-  // Only a wrapping token can be single-use and have data in its cubbyhole. An ordinary single-use token would have
-  // been used up by writing that data.
+  // Recognize a wrapping token by its single use. An ordinary single-use token cannot have cubbyhole data to read,
+  // because writing that data would have consumed its only use.
   if (token?.numUses !== 1 || operation !== 'read' || path !== `cubbyhole/${wrappedResponsePath}`) return reply;
   if (reply.data === undefined) return reply;
   return { data: { response: JSON.stringify(buildEnvelope({ kind: 'reply', requestId, reply: reply.data })) } };

@@ -57,8 +57,8 @@ export async function serveGrpcEventStream(
 /** Streams events until `ended` aborts. Always closes the subscription. */
 async function send(call: Stream, subscription: Subscription, ended: AbortSignal): Promise<void> {
   const close = (): void => void subscription.close();
-  // Send the current position periodically. Otherwise, a client whose filter rarely matches would try to resume from a
-  // position that is no longer stored.
+  // Periodically send the current position in the event history. Otherwise, a client whose filter rarely matches would
+  // keep an old position, and could not resume once that position is pruned.
   const sendPosition = (): void => {
     if (!call.writableNeedDrain) call.write({ position: subscription.position() });
   };

@@ -12,7 +12,7 @@ export type GrpcMessage = { readonly [field: string]: unknown };
 export type RouteRequest = Pick<ApiRequest, 'operation' | 'path' | 'expectedMount'> &
   RequestFields & { readonly wrapTtl?: string };
 
-/** Suffix of a bytes field that holds JSON for the HTTP field without the suffix. */
+/** Suffix of a gRPC bytes field that holds JSON. The field `NAME_json` corresponds to the HTTP field `NAME`. */
 export const jsonSuffix = '_json';
 
 /** Parses a bytes field that holds a JSON object. Empty bytes are an empty object. */

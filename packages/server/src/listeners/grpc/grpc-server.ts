@@ -288,7 +288,7 @@ async function serve(
   }
 
   function sendError(reply: ErrorReply): void {
-    // Vault's 404 has no message, which would leave a gRPC caller with only the code.
+    // Add a message to Vault's empty 404. Otherwise a gRPC caller would see only the status code.
     const isBare = reply.code === 'not-found' && reply.messages.join('') === '' && target !== undefined;
     callback(toGrpcError(isBare ? { ...reply, messages: [`no value found at ${target?.path}`] } : reply, requestId));
   }

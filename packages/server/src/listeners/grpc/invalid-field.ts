@@ -4,9 +4,9 @@ import { type GrpcMessage, jsonSuffix } from './grpc-request.ts';
 import { isSent } from './typed-request.ts';
 
 /**
- * Returns a function that sets the `field` of an `invalid-input` error to the name of a gRPC request field. It restores
- * the `_json` suffix, which routes omit. If the error names no such field, it uses the first required field that was
- * not sent.
+ * Returns a function that makes an `invalid-input` error name the offending gRPC request field. Routes report HTTP
+ * field names, so it adds the `_json` suffix where needed. If the error names no field of the request, it uses the
+ * first required field that was not sent.
  */
 export function createInvalidFieldMapper(input: DescMessage): (reply: ErrorReply, message: GrpcMessage) => ErrorReply {
   const required = input.fields.filter(isRequiredField);

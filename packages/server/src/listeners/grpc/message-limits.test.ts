@@ -66,7 +66,8 @@ test.each([
 });
 
 test('does not take the content of a message for a prefix', async () => {
-  // Field 1 is the host, here with bytes that equal the flag of a compressed message.
+  // Fill the request's `host` field (number 1) with bytes of value 1. In a message prefix, that value would mean
+  // "compressed".
   const request = frame(0, Buffer.of(0x0a, 6, 1, 1, 1, 1, 1, 1));
   const chunks = [request.subarray(0, 3), request.subarray(3, 8), Buffer.concat([request.subarray(8), request])];
   expect(await send(reflectionPath, chunks)).toEqual({ code: status.OK, decompressors: 0 });

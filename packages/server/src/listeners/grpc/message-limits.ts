@@ -95,7 +95,8 @@ class IncomingMessage {
       clearTimeout(this.#timeout);
       this.#reservation[Symbol.dispose]();
     });
-    // grpc-js decompresses and decodes every message of a chunk at once, so it must receive only accepted chunks.
+    // Intercept the stream's data, and pass a chunk to grpc-js only after it has passed the checks. grpc-js immediately
+    // decompresses and decodes every message in a chunk that it receives.
     const decoders = this.#stream.listeners('data');
     this.#stream.removeAllListeners('data').on('data', (chunk: Buffer) => {
       if (!this.#isRejected) this.#check(chunk);

@@ -1,7 +1,10 @@
-/** A prefix has a compression flag of one byte and a big-endian length of four. */
+/** Size of the prefix of each gRPC message: a one-byte compression flag and a four-byte big-endian length. */
 const prefixBytes = 5;
 
-/** Follows the length-prefixed messages of a request body across chunks, as defined in "gRPC over HTTP2". */
+/**
+ * Tracks the boundaries of gRPC messages in a request body that arrives in chunks. Each message has a length prefix, as
+ * defined in "gRPC over HTTP2".
+ */
 export class GrpcLengthPrefixScanner {
   #prefixBytesRead = 0;
   #length = 0;
@@ -9,7 +12,7 @@ export class GrpcLengthPrefixScanner {
   #messageCount = 0;
   #hasCompressedMessage = false;
 
-  /** Reads the next chunk, and describes all messages that have begun so far. */
+  /** Scans the next chunk, and returns a summary of all messages that have begun so far. */
   scan(chunk: Buffer): { readonly messageCount: number; readonly hasCompressedMessage: boolean } {
     let offset = this.#remainingBytes;
     while (offset < chunk.length) {

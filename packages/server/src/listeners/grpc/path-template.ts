@@ -4,8 +4,8 @@ import { normalizeRequestPath } from '../request-path.ts';
 type Fields = { readonly [name: string]: unknown };
 
 /**
- * Builds a path from a message's fields, below `parent` if given, and returns it with the unused fields. Validates the
- * path as the HTTP listener does.
+ * Builds a request path from a message's fields, prefixed with `parent` if given. Also returns the fields that the path
+ * did not use. Validates the path as the HTTP listener does.
  */
 export type PathTemplate = (
   fields: Fields,
@@ -40,7 +40,7 @@ export function compilePathTemplate(template: string, reservedSegment?: string):
   };
 }
 
-/** Normalizes a path, and attributes an error to the field whose value was appended last. */
+/** Normalizes a partly built path. If it is invalid, the error names `field`, whose value was just appended. */
 export function normalizePathWithFieldError(field: string, path: string): string {
   try {
     return normalizeRequestPath(path);

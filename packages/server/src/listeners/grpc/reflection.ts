@@ -85,8 +85,8 @@ class ReflectionLimiter {
     call.once('cancelled', () => this.#networks.delete(call));
     handler(call);
     let requestCount = 0;
-    // This listener runs after the reflection library has responded to a request, so it decides whether the stream may
-    // send another one.
+    // The reflection library has already responded to the request when this callback runs. Exceeding a limit therefore
+    // ends the stream before its next request.
     call.on('data', () => {
       requestCount += 1;
       if (requestCount >= reflectionRequestsPerStreamMax || !this.#admitRequest())

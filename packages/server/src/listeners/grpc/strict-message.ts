@@ -6,7 +6,10 @@ import type { GrpcMessage } from './grpc-request.ts';
 /** A message without known fields. Decoding skips every field, which verifies that none is truncated. */
 const anyMessage = message({});
 
-/** Replaces a message that failed to decode, so that the error is audited and returned like any other. */
+/**
+ * Placeholder for a message that failed to decode. It carries the decoding error to the handler, so that the error is
+ * audited and returned like any other.
+ */
 export class UndecodableMessage {
   readonly error: LockstepError;
 
@@ -32,7 +35,7 @@ export function withStrictDecoding(service: ServiceDefinition): ServiceDefinitio
 function createStrictDecoder(decode: (bytes: Buffer) => object): (bytes: Buffer) => GrpcMessage | UndecodableMessage {
   return (bytes) => {
     try {
-      // protobufjs accepts a string that is shorter than its declared length.
+      // Check for truncation first, because protobufjs accepts a string that is shorter than its declared length.
       anyMessage.decode(bytes);
       const decoded: GrpcMessage = { ...decode(bytes) };
       for (const [field, value] of Object.entries(decoded)) validateField(field, value);

@@ -60,7 +60,10 @@ function convertValue(field: DescField, value: unknown): unknown {
   return isBinary && Buffer.isBuffer(value) ? value.toString('base64') : value;
 }
 
-/** Adds the lists and maps that `empty_fields` names, because protobuf does not encode an empty one. */
+/**
+ * Sets each list or map field named in `empty_fields` to an empty value. Clients need this to clear such a field,
+ * because protobuf encodes an empty list or map like an unset one.
+ */
 function addEmptyFields(type: DescMessage, names: readonly unknown[], data: { [name: string]: unknown }): void {
   for (const name of names) {
     const field = type.fields.find((one) => one.name === name && one.name !== 'empty_fields');

@@ -61,7 +61,8 @@ export function createConsoleHandler(folder: string): ConsoleHandler {
     // An OIDC provider redirects to the callback path, with the result in the query.
     const isOidcCallback = path.endsWith('/oidc/callback') && query !== undefined;
     const page = pages.get(path === '/ui/' || isOidcCallback ? '/ui/index.html' : path);
-    // The callback popup must keep its opener, or the browser does not let it close itself.
+    // Omit the opener policy for the OIDC callback popup. The policy would detach the popup from the window that opened
+    // it, and the browser would then not let the popup close itself.
     if (!isOidcCallback) response.setHeader(...openerPolicyHeader);
     send(request, response, page);
     return true;
@@ -83,7 +84,7 @@ function readPages(folder: string): ReadonlyMap<string, Page> {
 
 function getRedirect(path: string): string | undefined {
   if (path === '/' || path === '/ui') return '/ui/';
-  // Redirect URLs of Vault's UI to the console, because other tools link to secrets with them.
+  // Redirect the URLs of secrets in Vault's UI to the console, because other tools still generate such links.
   const secret = /^\/ui\/vault\/secrets\/([^/]+)\/(?:kv|show|edit|list)\/(.*)$/.exec(path);
   if (secret !== null) return `/ui/#/secrets/${secret[1]}/${secret[2]}`;
   return /^\/ui\/vault(?!.*\/oidc\/callback$)/.test(path) ? '/ui/' : undefined;

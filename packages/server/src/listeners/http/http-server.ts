@@ -280,7 +280,8 @@ async function getBodyLimit(
 
 function send(listener: ListenerContext, response: ServerResponse, reply: HttpReply): void {
   const headers: (string | number)[] = ['Cache-Control', 'no-store'];
-  // Vault Agent and Proxy notice a revocation only if its 204 has the JSON type. Otherwise they keep serving the revoked secret.
+  // Send the JSON content type even with an empty 204 response. Without it, Vault Agent and Vault Proxy do not notice a
+  // successful revocation, and keep serving the revoked secret from their cache.
   if (reply.body !== undefined || reply.status === 204) headers.push('Content-Type', reply.contentType);
   if (reply.body !== undefined) headers.push('Content-Length', Buffer.byteLength(reply.body));
   headers.push(...reply.headers);
@@ -359,7 +360,10 @@ function createSniCallback(
   };
 }
 
-/** Handles parse errors: moves a connection that sent LIST or SCAN to a new parser, and rejects all others. */
+/**
+ * Handles HTTP parse errors. If the cause is a LIST or SCAN request, which Node cannot parse, moves the connection to a
+ * new parser. Otherwise rejects the connection.
+ */
 function enableCustomVerbs(server: Server, uploads: UploadTracker): void {
   const moved = new WeakSet<object>();
   const accepted = server instanceof TlsServer ? 'secureConnection' : 'connection';

@@ -78,7 +78,7 @@ export async function sendStream(
       ? { Connection: 'close' }
       : { 'Content-Length': reply.file.bytes, 'Content-Disposition': `attachment; filename="${reply.file.name}"` }),
   });
-  // The first chunk of a stream of unknown length may come much later.
+  // Send the headers now if the stream's length is unknown, because its first chunk may come much later.
   if (reply.file === undefined) response.flushHeaders();
   try {
     await pipeline(reply.chunks, response);

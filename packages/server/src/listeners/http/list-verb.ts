@@ -90,7 +90,8 @@ export class CustomVerbSocket extends Duplex {
     // Ignore errors, because they have already closed the socket. This handler is needed because Node removes its own
     // after a CONNECT request.
     this.on('error', () => undefined);
-    // Adding a 'data' listener also stops the old parser from reading directly from the socket's handle.
+    // Adding a 'data' listener has a needed side effect: Node's old HTTP parser stops reading directly from the
+    // socket's native handle.
     network.on('data', (chunk: Buffer) => this.#feed(chunk));
     network.on('end', () => this.push(null));
     network.on('error', (error) => this.destroy(error));

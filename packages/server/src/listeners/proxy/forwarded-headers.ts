@@ -22,7 +22,10 @@ export interface ForwardedForConfig {
 /** The client that sent a request, directly or through a trusted proxy. */
 export interface RequestOrigin {
   readonly address: string;
-  /** Unverified DER certificates, leaf first. If set, they replace those of the connection, which are the proxy's. */
+  /**
+   * The client's unverified DER certificates as forwarded by a proxy, leaf first. If set, they are used instead of the
+   * connection's TLS certificates, which belong to the proxy.
+   */
   readonly forwardedChain?: readonly Uint8Array[];
   /** Set if the request must be rejected. `address` is then only for the audit log. */
   readonly error?: LockstepError;
@@ -54,7 +57,8 @@ export function resolveRequestOrigin(
 }
 
 /**
- * Selects the client's address from `X-Forwarded-For`, counting from the end. The client can forge the first entries.
+ * Selects the client's address from `X-Forwarded-For`. Counts from the end of the list, because the client can forge
+ * the first entries.
  */
 function selectHop(hops: readonly string[], skips: number): string {
   const hop =

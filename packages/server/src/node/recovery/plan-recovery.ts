@@ -42,8 +42,8 @@ export function planRecovery(disk: RecoveryDiskState, surviving: readonly string
   const self = findMemberById(before, node);
   const refusals = [
     self === undefined ? 'the log has no member list: give --config to read it from the configuration' : undefined,
-    // Allow recovery even with a quorum if the Raft term is too high to increment. No leader can be elected in that
-    // case.
+    // Skip the check for a lost quorum if the Raft term is too high to increment. Even a quorum cannot elect a leader
+    // in that case.
     forced.impossibleTerm === undefined ? checkQuorumLost(before, [node, ...survivors]) : undefined,
     disk.corruption === undefined
       ? undefined

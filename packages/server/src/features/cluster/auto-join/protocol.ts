@@ -41,8 +41,8 @@ export interface AutoJoinRequest {
 }
 
 /**
- * Response to an auto-join request. A node that has not joined a cluster yet responds with `waiting` and its own
- * address. The address prevents an attacker from replaying the response on behalf of another node.
+ * Response to an auto-join request. A node that has not joined a cluster yet responds with `waiting`. It includes its
+ * own address, so that an attacker cannot replay the response as another node's.
  */
 export type AutoJoinResponse =
   | { readonly is: 'waiting'; readonly address: string }

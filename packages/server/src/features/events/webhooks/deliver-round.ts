@@ -30,7 +30,7 @@ interface Round extends WebhookDeliveryContext {
 }
 
 /**
- * Sends a webhook's pending events in order, then saves the delivery progress. This order guarantees at-least-once
+ * Sends a webhook's pending events in order. Progress is saved only after sending, which guarantees at-least-once
  * delivery.
  *
  * @returns True if time ran out and the caller should call again immediately.

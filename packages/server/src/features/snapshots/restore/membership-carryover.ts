@@ -38,9 +38,10 @@ interface SavedRecords {
  * the members but replaces the state that holds this data.
  *
  * The leader copies the data before the restore, and writes it back to the state afterwards. A forced restore may wait
- * for an unseal, so its copy is also saved to a file. That file can be neither encrypted nor authenticated, because the
- * restore discards the current keys. The node therefore reads only these two kinds of fact from it, and uses them only
- * for a restore that it installs after starting.
+ * for an unseal, so its copy is also saved to a file.
+ *
+ * That file is untrusted: the restore discards the keys that could encrypt or authenticate it. The node therefore reads
+ * only the CA and the roles from it, and uses them only if it installs a restore after it has started.
  */
 export class MembershipPreserver {
   readonly #options: MembershipPreserverOptions;
@@ -63,7 +64,8 @@ export class MembershipPreserver {
     await this.#attempt;
     this.#stopTimer();
     try {
-      // Keep existing data. It was saved before an earlier restore, so it is more accurate than the current state.
+      // Keep any membership data that an earlier restore has not written back yet. It is more accurate than the state
+      // that this earlier restore left behind.
       this.#saved ??= { facts: this.#readState(), restoredIndex: this.#options.host.restoredIndex };
       if (isForced && !existsSync(this.#file)) await this.#writeFile(this.#saved);
       return await restore();
@@ -119,7 +121,7 @@ export class MembershipPreserver {
     try {
       if (!this.#options.isSealed()) return await this.#finish(this.#saved);
     } catch (error) {
-      // A missing leader or quorum is expected until enough nodes are unsealed.
+      // Do not report a missing leader or quorum, which is expected until enough nodes are unsealed.
       if (!(error instanceof LockstepError) && !this.#isClosed) this.#options.onFault(error);
     }
     if (this.#isClosed) return;

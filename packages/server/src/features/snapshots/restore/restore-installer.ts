@@ -124,8 +124,8 @@ export class RestoreInstaller {
   async #run(): Promise<void> {
     try {
       for (let pending = this.#pending; pending !== undefined && !this.#isClosed; pending = this.#pending)
-        // Exit the loop only if the node is still sealed. If it was unsealed during the attempt, nothing else would
-        // restart the installation.
+        // Exit the loop only if the node is still sealed; unsealing calls `wake`, which restarts the loop. If the node
+        // was unsealed during this attempt, that call was ignored, so retry now.
         if (!(await this.#tryInstall(pending)) && this.#options.sealer() === undefined) return;
     } finally {
       this.#isRunning = false;

@@ -105,8 +105,8 @@ export class SnapshotRestorer {
   }
 
   /**
-   * Verifies and replicates the file before the restore is proposed. Returns the new seal configuration for a forced
-   * restore, and whether only key shares can unseal it.
+   * Verifies and replicates the file before the restore is proposed. For a forced restore, returns the new seal
+   * configuration, and sets `needsShares` if operators will have to unseal the cluster with the snapshot's key shares.
    */
   async #prepare(
     saved: SavedSnapshot,
@@ -155,7 +155,8 @@ export class SnapshotRestorer {
     const { clusterId, sealController, consensus } = this.#deps;
     const fileSeal = decodeSealConfiguration(saved.seal);
     const version = Math.max(fileSeal.version, sealController.configuration?.version ?? 0) + 1;
-    // Restart the encryption count at the current log index. Automatic key rotation uses this count.
+    // Automatic key rotation counts the log entries since `keyFromIndex`. Restart that count at this cluster's last log
+    // index.
     const keyFromIndex = consensus.status().raft.lastIndex;
     return { ...fileSeal, version, restoredInto: clusterId, keyFromIndex };
   }

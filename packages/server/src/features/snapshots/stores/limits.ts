@@ -7,7 +7,10 @@ const MiB = 1024 * 1024;
 export const uploadPartBytes: number = 16 * MiB;
 export const uploadPartsMax = 10_000;
 
-/** Maximum number of files listed from a backup store. Each snapshot has at most two. */
+/**
+ * Maximum number of files listed from a backup store. Each backup has at most two: the snapshot and its verification
+ * marker.
+ */
 export const backupFilesMax = 20_000;
 
 /** Age at which an incomplete upload is considered abandoned. A save takes hours at most. */

@@ -35,8 +35,8 @@ export function selectBackupsToPrune(backups: readonly StoredBackup[], retainCou
 }
 
 /**
- * Deletes old snapshots and returns their names. Ignores snapshots dated after `newest`, because their timestamps come
- * from an incorrect clock.
+ * Deletes old snapshots and returns their names. A snapshot dated later than `newest` was named by an incorrect clock,
+ * and is ignored.
  */
 export async function pruneBackups(
   store: BackupStore,
