@@ -6,7 +6,7 @@ import { join, relative } from 'node:path';
 import { writeProtoModules } from './generate-protos.ts';
 import {
   findBreakingChanges,
-  describeProtos,
+  buildProtoSchemaLockfile,
   loadProtos,
   protoLockFile,
   listProtoFiles,
@@ -14,7 +14,7 @@ import {
   writeProtoLock,
 } from './proto-lock.ts';
 import { readManifest, writeManifest } from './package/manifests.ts';
-import { computeExports } from './package-exports.ts';
+import { computePackageJsonExports } from './package-exports.ts';
 import { repositoryRoot, readSourceFiles } from './source-tree.ts';
 
 process.exitCode = main();
@@ -30,7 +30,7 @@ function main(): number {
 }
 
 function updateExports(): void {
-  for (const [folder, exports] of computeExports(readSourceFiles())) {
+  for (const [folder, exports] of computePackageJsonExports(readSourceFiles())) {
     const manifest = readManifest(join(repositoryRoot, folder));
     if (JSON.stringify(manifest.exports) === JSON.stringify(exports)) continue;
     writeManifest(join(repositoryRoot, folder), { ...manifest, exports });
@@ -46,7 +46,7 @@ function run(tool: string, args: readonly string[]): boolean {
 }
 
 function extendProtoLock(): boolean {
-  const current = describeProtos(loadProtos(listProtoFiles()));
+  const current = buildProtoSchemaLockfile(loadProtos(listProtoFiles()));
   const lock = existsSync(protoLockFile) ? readProtoLock() : {};
   const broken = findBreakingChanges(lock, current);
   if (broken.length > 0) {

@@ -17,12 +17,12 @@ export function listApiFiles(): readonly string[] {
 
 /** Writes the generated files. Throws if the protos break clients of the committed descriptor set. */
 export function writeApiFiles(): void {
-  if (existsSync(join(repositoryRoot, descriptorSetPath))) checkCompatibility();
+  if (existsSync(join(repositoryRoot, descriptorSetPath))) checkProtoBackwardCompatibility();
   for (const [path, content] of generateApiFiles()) writeFileSync(join(repositoryRoot, path), content);
 }
 
 /** Runs `buf breaking` against the committed descriptor set, and throws its report. */
-export function checkCompatibility(folder: string = join(repositoryRoot, 'protos')): void {
+export function checkProtoBackwardCompatibility(folder: string = join(repositoryRoot, 'protos')): void {
   runBuf(['breaking', '--against', join(repositoryRoot, descriptorSetPath)], folder);
 }
 

@@ -25,7 +25,7 @@ export const publicModules: readonly string[] = [
  *
  * @returns The `exports` fields, keyed by package folder relative to the repository root.
  */
-export function computeExports(files: readonly SourceFile[]): ReadonlyMap<string, Record<string, string>> {
+export function computePackageJsonExports(files: readonly SourceFile[]): ReadonlyMap<string, Record<string, string>> {
   // Find `@lockstep/…` in all string literals, not only in imports. Modules used by `require.resolve` or a child
   // process must be exported too.
   const used = files.flatMap(({ code }) => code.match(/(?<=['"])@lockstep\/[\w./-]+(?=['"])/g) ?? []);

@@ -26,7 +26,7 @@ export function loadProtos(files: readonly string[]): protobuf.Root {
   return loaded;
 }
 
-export function describeProtos(loaded: protobuf.Root): ProtoSchemaLockfile {
+export function buildProtoSchemaLockfile(loaded: protobuf.Root): ProtoSchemaLockfile {
   const described: { [name: string]: readonly string[] } = {};
   const visit = (node: protobuf.ReflectionObject): void => {
     const members = describeMembers(node);

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { compareRatioToTarget, computePerRoundRatios } from './ratios.ts';
+import { compareRatioToTarget, computeClusterRatioPerRound } from './ratios.ts';
 
 test('computes per-round ratios and reports their median', () => {
   const wide = [{ cpu: 30 }, { cpu: 12 }, { cpu: 16 }];
   const small = [{ cpu: 10 }, { cpu: 10 }, { cpu: 10 }];
-  const ratios = computePerRoundRatios(wide, small, ({ cpu }) => cpu);
+  const ratios = computeClusterRatioPerRound(wide, small, ({ cpu }) => cpu);
   expect(ratios).toEqual([3, 1.2, 1.6]);
   expect(compareRatioToTarget('cpu', ratios)).toEqual({
     figure: 'cpu',
@@ -19,9 +19,9 @@ test('computes per-round ratios and reports their median', () => {
 });
 
 test('skips incomplete rounds and misses the target if none remain', () => {
-  expect(computePerRoundRatios([{ cpu: 2 }, { cpu: 3 }], [{ cpu: Number.NaN }, { cpu: 1 }], ({ cpu }) => cpu)).toEqual([
-    3,
-  ]);
-  expect(computePerRoundRatios([{ cpu: 2 }, { cpu: 3 }], [{ cpu: 1 }], ({ cpu }) => cpu)).toEqual([2]);
+  expect(
+    computeClusterRatioPerRound([{ cpu: 2 }, { cpu: 3 }], [{ cpu: Number.NaN }, { cpu: 1 }], ({ cpu }) => cpu),
+  ).toEqual([3]);
+  expect(computeClusterRatioPerRound([{ cpu: 2 }, { cpu: 3 }], [{ cpu: 1 }], ({ cpu }) => cpu)).toEqual([2]);
   expect(compareRatioToTarget('cpu', [])).toMatchObject({ is_met: false });
 });

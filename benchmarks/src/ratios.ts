@@ -4,7 +4,7 @@
 const ratioMax = 1.5;
 
 /** Returns the ratio of two clusters' measurements for each round in which both have a value. */
-export function computePerRoundRatios<T>(
+export function computeClusterRatioPerRound<T>(
   numerators: readonly T[] = [],
   denominators: readonly T[] = [],
   figure: (round: T) => number,

@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-export interface VerificationResult {
+export interface CertificateVerificationResult {
   readonly verifier: 'openssl' | 'node';
   readonly accepted: number;
   /** The first few verification errors. */
@@ -21,13 +21,16 @@ const verifiersMax = 2;
 export async function verifyCertificates(
   caCertificate: string,
   certificates: readonly string[],
-): Promise<VerificationResult> {
+): Promise<CertificateVerificationResult> {
   return spawnSync('openssl', ['version']).status === 0
     ? await verifyWithOpenssl(caCertificate, certificates)
     : verifyWithNode(caCertificate, certificates);
 }
 
-async function verifyWithOpenssl(caCertificate: string, certificates: readonly string[]): Promise<VerificationResult> {
+async function verifyWithOpenssl(
+  caCertificate: string,
+  certificates: readonly string[],
+): Promise<CertificateVerificationResult> {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-verify-'));
   try {
     await writeFile(join(folder, 'ca.pem'), caCertificate);
@@ -81,7 +84,7 @@ function runOpenssl(folder: string, files: readonly string[]): Promise<string> {
   });
 }
 
-function verifyWithNode(caCertificate: string, certificates: readonly string[]): VerificationResult {
+function verifyWithNode(caCertificate: string, certificates: readonly string[]): CertificateVerificationResult {
   const issuer = new X509Certificate(caCertificate);
   const errors: string[] = [];
   let accepted = 0;

@@ -3,13 +3,13 @@ import { join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { findCycle } from './find-cycle.ts';
 import {
-  bundledPackages,
-  examplePackages,
-  folderRules,
+  browserBundledPackages,
+  dependenciesAllowedInExamples,
+  folderImportRules,
   allowedImports,
   cliFilesAllowedToImportServer,
   serverLayers,
-  testPackages,
+  dependenciesAllowedInTests,
 } from './layers.ts';
 import {
   listFilesByExtension,
@@ -119,23 +119,26 @@ describe('imports', () => {
   it('of third-party packages are declared in package.json', () => {
     const undeclared = externalEdges.filter((edge) => {
       const name = getPackageName(edge.specifier);
-      if (getWorkspaceMember(edge.from) === 'examples' && examplePackages.has(name)) return false;
-      if (withoutManifest.includes(getWorkspaceMember(edge.from))) return !testPackages.has(name);
+      if (getWorkspaceMember(edge.from) === 'examples' && dependenciesAllowedInExamples.has(name)) return false;
+      if (withoutManifest.includes(getWorkspaceMember(edge.from))) return !dependenciesAllowedInTests.has(name);
       const {
         dependencies = {},
         devDependencies = {},
         optionalDependencies = {},
       } = readManifest(getWorkspaceMember(edge.from));
-      if (name in dependencies || (bundledPackages.has(getWorkspaceMember(edge.from)) && name in devDependencies))
+      if (
+        name in dependencies ||
+        (browserBundledPackages.has(getWorkspaceMember(edge.from)) && name in devDependencies)
+      )
         return false;
       if (name in optionalDependencies && (edge.isType || edge.isLazy)) return false;
       const isTestCode = isTestFile(edge.from) || getWorkspaceMember(edge.from) === 'test';
-      return !isTestCode || !(testPackages.has(name) || name in devDependencies);
+      return !isTestCode || !(dependenciesAllowedInTests.has(name) || name in devDependencies);
     });
     expect(formatEdges(undeclared)).toEqual([]);
   });
 
-  it.each(folderRules)('of $folder stay within its rule: $because', (rule) => {
+  it.each(folderImportRules)('of $folder stay within its rule: $because', (rule) => {
     const within = edges.filter(
       (edge) => edge.from.startsWith(rule.folder) && (rule.isForTests || !isTestFile(edge.from)),
     );

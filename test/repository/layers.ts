@@ -131,14 +131,14 @@ export const serverLayers: readonly string[] = [
 ];
 
 /** An import restriction for one directory. It also covers test files if `isForTests` is set. */
-export interface FolderRule {
+export interface FolderImportRule {
   readonly folder: string;
   readonly mayImport: readonly RegExp[];
   readonly isForTests: boolean;
   readonly because: string;
 }
 
-export const folderRules: readonly FolderRule[] = [
+export const folderImportRules: readonly FolderImportRule[] = [
   {
     folder: 'packages/core/src/raft/',
     mayImport: [/^packages\/core\/src\/raft\//, /^packages\/contract\/src\/(ids|errors)\.ts$/],
@@ -165,7 +165,7 @@ export const cliFilesAllowedToImportServer: readonly RegExp[] = [
 ];
 
 /** Root dependencies that the tests and checks of every package may import. */
-export const testPackages: ReadonlySet<string> = new Set([
+export const dependenciesAllowedInTests: ReadonlySet<string> = new Set([
   'vitest',
   'fast-check',
   'protobufjs',
@@ -175,7 +175,7 @@ export const testPackages: ReadonlySet<string> = new Set([
 ]);
 
 /** Root dependencies that only the examples import. */
-export const examplePackages: ReadonlySet<string> = new Set(['pg']);
+export const dependenciesAllowedInExamples: ReadonlySet<string> = new Set(['pg']);
 
 /** Packages that are bundled for the browser, so their source may import devDependencies. */
-export const bundledPackages: ReadonlySet<string> = new Set(['console']);
+export const browserBundledPackages: ReadonlySet<string> = new Set(['console']);

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { pullSnapshotMethodPath, receiveMethodPath } from '@lockstep/core/peers/peer-method';
 import protobuf from 'protobufjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { checkCompatibility, generateApiFiles, runBuf } from '../../scripts/generate-api.ts';
+import { checkProtoBackwardCompatibility, generateApiFiles, runBuf } from '../../scripts/generate-api.ts';
 import { generateProtoModule, generateProtoModules } from '../../scripts/generate-protos.ts';
 import {
   findBreakingChanges,
-  describeProtos,
+  buildProtoSchemaLockfile,
   loadProtos,
   protoLockFile,
   type ProtoSchemaLockfile,
@@ -45,7 +45,7 @@ describe('buf', { timeout: 60_000 }, () => {
   });
 
   it('finds no breaking change since protos/api.binpb was generated', () => {
-    expect(() => checkCompatibility()).not.toThrow();
+    expect(() => checkProtoBackwardCompatibility()).not.toThrow();
   });
 
   it('reports a renumbered field as a breaking change', () => {
@@ -54,12 +54,12 @@ describe('buf', { timeout: 60_000 }, () => {
     cpSync(join(repositoryRoot, 'protos'), folder, { recursive: true });
     const file = join(folder, 'lockstep/kv/v1/kv.proto');
     writeFileSync(file, readFileSync(file, 'utf8').replace('cas = 1;', 'cas = 2;'));
-    expect(() => checkCompatibility(folder)).toThrow('"cas"');
+    expect(() => checkProtoBackwardCompatibility(folder)).toThrow('"cas"');
   });
 });
 
 describe('proto lock file', () => {
-  const current = describeProtos(loadProtos(listProtoFiles()));
+  const current = buildProtoSchemaLockfile(loadProtos(listProtoFiles()));
 
   it('has no changed or removed definitions', () => {
     expect(findBreakingChanges(readProtoLock(), current)).toEqual([]);
@@ -73,7 +73,7 @@ describe('proto lock file', () => {
   const describeSource = (source: string): ProtoSchemaLockfile => {
     const parsed = protobuf.parse(`syntax = "proto3"; package lockstep.a; ${source}`, { keepCase: true });
     parsed.root.resolveAll();
-    return describeProtos(parsed.root);
+    return buildProtoSchemaLockfile(parsed.root);
   };
   const before = describeSource(
     'message M { string name = 1; repeated bytes parts = 2; optional bool on = 3; } enum E { A = 0; B = 1; }',

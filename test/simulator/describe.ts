@@ -39,7 +39,7 @@ function describeDetails(message: Message): string {
 }
 
 /** Formats the writes and commits of a `Ready` for the trace. Returns undefined if there are none. */
-export function describeReady(ready: Ready): string | undefined {
+export function formatRaftReady(ready: Ready): string | undefined {
   const { persist, committed, role, term } = ready;
   const parts: string[] = [];
   if (persist?.snapshot !== undefined)

@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import { formatVotingConfig } from './check/membership-model.ts';
-import { convergenceTimeoutSeconds, operationsPerLivenessCheck, electionRoundsAfterFaultsMax } from './limits.ts';
+import { convergenceTimeoutSeconds, operationsPerLivenessCheck, electionTimeoutsToRecoverMax } from './limits.ts';
 import type { SimulatedCluster } from './simulate.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import { withoutFaults } from './swarm.ts';
@@ -33,7 +33,7 @@ export function clearFaultsAndAssertRecovery(cluster: SimulatedCluster): void {
   }
   const lost = new Set(nodes.filter((node) => isStranded(node, members)).map(({ id }) => id));
   const { electionTicks, tickMs } = cluster.swarm;
-  const leaderMs = electionRoundsAfterFaultsMax * 2 * electionTicks * tickMs;
+  const leaderMs = electionTimeoutsToRecoverMax * 2 * electionTicks * tickMs;
   assertInvariant(
     rule,
     cluster.advance(leaderMs, () => findLeader(cluster) !== undefined),

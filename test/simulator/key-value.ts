@@ -29,7 +29,7 @@ export function createKeyValueState(): KeyValueState {
   return { values: new Map(), sessions: new Map(), index: 0, timeMs: 0, hash: 0 };
 }
 
-export function cloneState(state: KeyValueState): KeyValueState {
+export function cloneKeyValueState(state: KeyValueState): KeyValueState {
   return { ...state, values: new Map(state.values), sessions: new Map(state.sessions) };
 }
 

@@ -11,7 +11,7 @@ export const eventsPerSimulationMax = 20_000_000;
 export const convergenceTimeoutSeconds = 120;
 
 /** Time allowed for electing a leader after faults stop, as a number of election timeouts. */
-export const electionRoundsAfterFaultsMax = 20;
+export const electionTimeoutsToRecoverMax = 20;
 
 /** Number of writes, and of reads, that must succeed after faults stop. */
 export const operationsPerLivenessCheck = 10;
@@ -53,7 +53,7 @@ export const generatedSeedMax = 1_000_000_000;
 export const failureMinimizationRunsMax = 300;
 
 /** Default number of trailing trace lines to print. */
-export const traceLinesDefault = 60;
+export const printedTraceLinesDefault = 60;
 
 /** Maximum linearizability search steps per key. A valid history needs about one per operation. */
 export const linearizabilityStepsMax = 1_000_000;

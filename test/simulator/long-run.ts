@@ -1,6 +1,6 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
-import { emptyTotals, type SimulationTotals, addToTotals } from './totals.ts';
+import { emptySimulationTotals, type SimulationTotals, addToTotals } from './totals.ts';
 import type { SimulationResult } from './simulate.ts';
 
 /** Parameters of a multi-seed run. They must not change when the run is resumed. */
@@ -31,7 +31,7 @@ export class ResumableSimulationRun {
     this.#path = path;
     const existing = readCheckpoint(path);
     if (existing !== undefined) assertSamePlan(path, existing, plan);
-    this.#record = existing ?? { ...plan, next: plan.seed, doneBeyond: [], elapsedS: 0, totals: emptyTotals };
+    this.#record = existing ?? { ...plan, next: plan.seed, doneBeyond: [], elapsedS: 0, totals: emptySimulationTotals };
     this.#doneBeyond = new Set(this.#record.doneBeyond);
     this.#elapsedMs = elapsedMs;
   }

@@ -4,7 +4,7 @@ import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import {
   type AppliedTransaction,
   applyEntry,
-  cloneState,
+  cloneKeyValueState,
   decodeKeyValueState,
   createKeyValueState,
   encodeKeyValueState,
@@ -77,7 +77,7 @@ export class SimulatedStateMachine implements StateMachine {
   constructor(options: StateMachineOptions) {
     this.#options = options;
     this.#disk = options.disk;
-    this.#state = cloneState(options.disk.synced);
+    this.#state = cloneKeyValueState(options.disk.synced);
   }
 
   get state(): KeyValueState {
@@ -151,14 +151,14 @@ export class SimulatedStateMachine implements StateMachine {
       // The entry is redelivered after the node is unsealed.
       if (this.isSealed) return;
       this.#apply(entry);
-      this.#markSynced(cloneState(this.#state));
+      this.#markSynced(cloneKeyValueState(this.#state));
       this.#options.onReady();
     });
   }
 
   /** Fsyncs the current state and passes the durable index to `done`. */
   sync(done: (index: LogIndex) => void): void {
-    const state = cloneState(this.#state);
+    const state = cloneKeyValueState(this.#state);
     this.#options.scheduleIo(() => {
       if (state.index > this.#disk.synced.index) this.#markSynced(state);
       done(LogIndex(this.#disk.synced.index));
@@ -233,11 +233,11 @@ export class SimulatedStateMachine implements StateMachine {
     if (meta !== undefined && meta.index > this.#state.index && random.chance(0.5)) this.#switchToSnapshot();
     else if (this.#restoring?.index === this.#state.index + 1 && random.chance(0.5)) {
       applyEntry(this.#state, this.#restoring);
-      this.#markSynced(cloneState(this.#state));
+      this.#markSynced(cloneKeyValueState(this.#state));
       this.#options.onRestored(this.#restoring, this.#state);
     }
     const { unsynced, received } = this.#disk;
-    const survived = cloneState(this.#disk.synced);
+    const survived = cloneKeyValueState(this.#disk.synced);
     for (const entry of unsynced.slice(0, random.below(unsynced.length + 1))) applyEntry(survived, entry);
     this.#disk.synced = survived;
     this.#disk.unsynced = [];
@@ -249,11 +249,11 @@ export class SimulatedStateMachine implements StateMachine {
     const { state, meta } = this.#installing;
     this.#installing = undefined;
     if ((this.#restoring?.index ?? Number.POSITIVE_INFINITY) <= state.index) this.#restoring = undefined;
-    this.#disk.synced = cloneState(state);
+    this.#disk.synced = cloneKeyValueState(state);
     this.#disk.unsynced = [];
     this.#disk.installed = meta;
     this.#disk.received.clear();
-    this.#state = cloneState(state);
+    this.#state = cloneKeyValueState(state);
   }
 
   #markSynced(state: KeyValueState): void {

@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
 import { generateSeed, parseIntegerOption } from './arguments.ts';
-import { seedMax, traceLinesDefault } from './limits.ts';
+import { seedMax, printedTraceLinesDefault } from './limits.ts';
 import { getMutant } from './load-mutant.ts';
 import { type SimulationRunCheckpoint, readCheckpoint } from './long-run.ts';
 import { mutants } from './mutants/mutants.ts';
@@ -23,7 +23,7 @@ Runs whole clusters on a virtual clock, network and disk, one for each seed, wit
   --resume FILE     save progress to FILE, and resume from it if it exists
   --json            the result as one JSON object, and nothing else
   --trace           one seed: print the end of the trace and the result
-  --lines L         with --trace: number of lines; default ${traceLinesDefault}
+  --lines L         with --trace: number of lines; default ${printedTraceLinesDefault}
   --state-trace FILE  one seed: write a trace for etcd's TLA+ specification, one JSON line per step;
                     the specification excludes partial writes, joint consensus, and term changes outside votes and appends
   --minimise        one failing seed: shrink the run and print a command that reproduces it
@@ -102,7 +102,7 @@ export function readOptions(): SimulatorCliOptions | 'help' {
     json: values.json,
     mode: selectMode(trace, minimise, stateTrace),
     stateTrace,
-    lines: parseIntegerOption('lines', values.lines ?? String(traceLinesDefault), { min: 1, max: 1e7 }),
+    lines: parseIntegerOption('lines', values.lines ?? String(printedTraceLinesDefault), { min: 1, max: 1e7 }),
     simplified,
     mutant,
   };

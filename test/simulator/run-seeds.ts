@@ -1,9 +1,9 @@
 import { progressReportIntervalMs } from './limits.ts';
 import { ResumableSimulationRun } from './long-run.ts';
-import { getHostInfo } from './describe-host.ts';
+import { getNodeVersionAndCpu } from './describe-host.ts';
 import { type SimulatorCliOptions, buildReproCommand } from './options.ts';
 import { simulateSeeds } from './seeds.ts';
-import { emptyTotals, type SimulationTotals, addToTotals } from './totals.ts';
+import { emptySimulationTotals, type SimulationTotals, addToTotals } from './totals.ts';
 import type { SimulationResult } from './simulate.ts';
 
 type Print = (line: string) => void;
@@ -15,7 +15,7 @@ export async function runSeeds(options: SimulatorCliOptions, print: Print): Prom
   const elapsedMs = (): number => performance.now() - startMs;
   const run = resume === undefined ? undefined : new ResumableSimulationRun(resume, toRunPlan(options), elapsedMs);
   const remainingSeeds = run?.remainingSeeds() ?? countUp(seed, seed + seeds);
-  let totals = run?.record.totals ?? emptyTotals;
+  let totals = run?.record.totals ?? emptySimulationTotals;
   const isStopped = stopOnSignal();
   let lastReportMs = 0;
   const onResult = (result: SimulationResult): boolean => {
@@ -65,7 +65,7 @@ function describeEnvironment({
   threads,
 }: SimulatorCliOptions): Readonly<Record<string, string | number>> {
   const command = `npm run simulate -- --seed ${seed} --seeds ${seeds} --seconds ${each}`;
-  return { command: nodes === undefined ? command : `${command} --nodes ${nodes}`, ...getHostInfo(), threads };
+  return { command: nodes === undefined ? command : `${command} --nodes ${nodes}`, ...getNodeVersionAndCpu(), threads };
 }
 
 function* countUp(from: number, until: number): Generator<number> {

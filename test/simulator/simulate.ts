@@ -4,7 +4,7 @@ import { EventScheduler } from './event-scheduler.ts';
 import { InvariantChecker } from './check/checker.ts';
 import { type RaftObserver, observeRaftInstances } from './check/observe-core.ts';
 import { SimulatedClients } from './clients.ts';
-import { describeReady } from './describe.ts';
+import { formatRaftReady } from './describe.ts';
 import { FaultInjector } from './faults.ts';
 import { clearFaultsAndAssertRecovery } from './heal.ts';
 import { checkHistoryLinearizability } from './history.ts';
@@ -151,7 +151,7 @@ export class SimulatedCluster {
         const id = this.#activeNode;
         if (id === undefined) return;
         this.trace.annotate(this.scheduler.nowMs, () => {
-          const text = describeReady(ready);
+          const text = formatRaftReady(ready);
           return text === undefined ? undefined : `n${id} ${text}`;
         });
         this.checker.onReady(id, ready);

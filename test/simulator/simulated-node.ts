@@ -5,7 +5,7 @@ import {
   type MemoryLogImage,
   type MemoryLogOperation,
 } from '@lockstep/core/log/memory-log.fixture';
-import type { PeerHighWaterMark } from '@lockstep/core/members/member-reports';
+import type { PeerTermAndCommitIndex } from '@lockstep/core/members/member-reports';
 import type { BootstrapMember } from '@lockstep/core/members/bootstrap';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import type { FreeSpaceLevel } from '@lockstep/core/peers/node-report';
@@ -39,7 +39,7 @@ export class SimulatedNode {
   #contacts: readonly BootstrapMember[] = [];
   /** Free-space level reported to the driver. */
   freeSpace: FreeSpaceLevel = 'ok';
-  readonly #highWaterMarks = new Map<NodeId, PeerHighWaterMark>();
+  readonly #highWaterMarks = new Map<NodeId, PeerTermAndCommitIndex>();
   #run = 0;
   #running: Running | undefined;
   #isPaused = false;

@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { MemoryLog } from '@lockstep/core/log/memory-log.fixture';
-import type { PeerHighWaterMark } from '@lockstep/core/members/member-reports';
+import type { PeerTermAndCommitIndex } from '@lockstep/core/members/member-reports';
 import type { BootstrapMember } from '@lockstep/core/members/bootstrap';
 import { startNode } from '@lockstep/core/node';
 import type { ConsensusNode } from '@lockstep/core/node-options';
@@ -41,7 +41,7 @@ export interface SimulatedRaftDriverOptions {
    * Highest log position that each peer has reported as durable. Preserved across restarts to detect a peer that lost
    * data.
    */
-  readonly highWaterMarks: Map<NodeId, PeerHighWaterMark>;
+  readonly highWaterMarks: Map<NodeId, PeerTermAndCommitIndex>;
   /** Runs a callback in the node's process, subject to pauses and crashes. */
   readonly dispatch: (kind: PausableEventKind, callback: () => void) => void;
   readonly turn: (turn: () => void) => void;

@@ -25,7 +25,7 @@ export interface SimulationTotals {
   readonly reads: number;
 }
 
-export const emptyTotals: SimulationTotals = {
+export const emptySimulationTotals: SimulationTotals = {
   passed: 0,
   failed: [],
   simulatedMs: 0,

@@ -75,7 +75,7 @@ export async function startHaproxy(options: HaproxyOptions): Promise<ListenerAdd
 }
 
 /** Returns the documented settings for a node's `http` and `grpc` listeners. They trust 127.0.0.1. */
-export function readProxySettings(mode: HaproxyMode): object {
+export function readDocumentedProxySettings(mode: HaproxyMode): object {
   return parse(readExample('yaml', mode).replace('192.0.2.10', '127.0.0.1'));
 }
 

@@ -2,7 +2,7 @@ import { open } from 'node:fs/promises';
 import { patchSources } from './patch-sources.ts';
 
 /** Intercepts an fsync. `realSync` performs the original call, and `unsynced` performs it without the fsync. */
-export type SyncInterceptor = <T>(realSync: () => Promise<T>, unsynced: () => Promise<T>) => Promise<T>;
+export type FsyncInterceptor = <T>(realSync: () => Promise<T>, unsynced: () => Promise<T>) => Promise<T>;
 
 type BatchWrite = (
   options: { readonly sync?: boolean },
@@ -13,7 +13,7 @@ type BatchWrite = (
  * Routes this process's synchronous LevelDB writes and file syncs through `sync`. Must be called before LevelDB is
  * loaded.
  */
-export async function interceptFsyncCalls(sync: SyncInterceptor): Promise<void> {
+export async function interceptFsyncCalls(sync: FsyncInterceptor): Promise<void> {
   const write: BatchWrite = (options, native) => {
     if (options.sync !== true) return native(options);
     return sync(
@@ -26,7 +26,7 @@ export async function interceptFsyncCalls(sync: SyncInterceptor): Promise<void> 
   patchLevelDb();
 }
 
-async function patchFileHandles(sync: SyncInterceptor): Promise<void> {
+async function patchFileHandles(sync: FsyncInterceptor): Promise<void> {
   const handle = await open('/dev/null');
   const prototype: { sync: () => Promise<void>; datasync: () => Promise<void> } = Object.getPrototypeOf(handle);
   await handle.close();

@@ -13,7 +13,7 @@ import {
   decodeActiveSealConfiguration,
 } from '@lockstep/server/apply/control-entry';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { openState, type StateDb } from '@lockstep/storage/state-db';
+import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
 
 /** The decrypted disk contents of a stopped node, for tests that check that a secret was not stored. */
 export interface PlaintextOnDisk {
@@ -29,7 +29,7 @@ export async function readPlaintextFromDisk(config: NodeConfig): Promise<Plainte
   const onFatal = (fault: unknown): never => {
     throw fault;
   };
-  const state = await openState({
+  const state = await openStateDb({
     directory: join(config.dataDirectory, 'state'),
     clusterId: config.clusterId,
     values: () => barrier.values(),

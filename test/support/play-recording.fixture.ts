@@ -3,7 +3,12 @@ import { join } from 'node:path';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import type { Entry, Membership, SnapshotMeta } from '@lockstep/core/raft/types';
-import { openRecordedNode, type RecordedNode, recordedNodeId, waitForCondition } from './recorded-node.fixture.ts';
+import {
+  openRecordReplayNode,
+  type RecordReplayNode,
+  recordReplayNodeId,
+  waitForCondition,
+} from './recorded-node.fixture.ts';
 import { readRecordedLogEntries, readRecording, listSavedSnapshots } from './recording.fixture.ts';
 
 export type LogReplayStartPoint = 'the first entry' | 'the snapshot';
@@ -21,7 +26,7 @@ export async function playRecording(
     readonly membership?: Membership;
     readonly freeBytes?: (directory: string) => Promise<number>;
   },
-): Promise<RecordedNode> {
+): Promise<RecordReplayNode> {
   const { clusterId, staticKey, endMs, snapshot } = readRecording(folder);
   const entries = readRecordedLogEntries(folder);
   const [first, last] = [entries.at(0), entries.at(-1)];
@@ -31,7 +36,7 @@ export async function playRecording(
   const restores = join(options.directory, 'restores');
   mkdirSync(restores, { recursive: true });
   for (const name of listSavedSnapshots(folder)) copyFileSync(join(folder, name), join(restores, name));
-  const node = await openRecordedNode({
+  const node = await openRecordReplayNode({
     image: buildLogImage(entries, options.from === 'the snapshot' ? { ...snapshot, membership } : start),
     directory: options.directory,
     clusterId,
@@ -48,7 +53,7 @@ function buildLogImage(entries: readonly Entry[], snapshot: SnapshotMeta): Memor
   const last = entries.at(-1);
   if (last === undefined) throw new Error('the recording is empty');
   return {
-    hardState: { term: last.term, vote: recordedNodeId, commit: last.index },
+    hardState: { term: last.term, vote: recordReplayNodeId, commit: last.index },
     snapshot,
     membership: snapshot.membership,
     appliedMembershipIndex: snapshot.index,

@@ -30,14 +30,14 @@ import { RestoreFileStore } from '@lockstep/server/features/snapshots/restore/re
 import { RestoreInstaller } from '@lockstep/server/features/snapshots/restore/restore-installer';
 import { SealController } from '@lockstep/server/apply/seal-controller';
 import { version } from '@lockstep/server/version';
-import { openState, type StateDb } from '@lockstep/storage/state-db';
+import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
 import { DeadlineTracker } from '@lockstep/server/apply/wait';
 import { registerFeatures } from '@lockstep/server/node/register-features';
 import { LoginFailureLog } from '@lockstep/server/request/login-failures';
 import { createLogger } from '@lockstep/server/telemetry/log';
 
 /** ID of the only voter in a recorded cluster. */
-export const recordedNodeId: NodeId = NodeId(1);
+export const recordReplayNodeId: NodeId = NodeId(1);
 /** Timeout for any operation while recording or replaying. */
 export const scenarioStepTimeoutMs = 90_000;
 const pollMs = 5;
@@ -50,7 +50,7 @@ export interface RecordedRequest {
   readonly idempotencyKey?: string;
 }
 
-export interface RecordedNode {
+export interface RecordReplayNode {
   readonly clusterId: string;
   readonly host: Host;
   readonly state: StateDb;
@@ -70,7 +70,7 @@ export interface RecordedNode {
   readonly close: () => Promise<void>;
 }
 
-export interface RecordedNodeOptions {
+export interface RecordReplayNodeOptions {
   readonly image: MemoryLogImage;
   /** Directory for the state and the audit log. */
   readonly directory: string;
@@ -84,7 +84,7 @@ export interface RecordedNodeOptions {
  * Starts a single-node cluster with the real driver, state machine, storage and request pipeline on an in-memory log,
  * for recording or replay. Resolves once the node is the leader.
  */
-export async function openRecordedNode(options: RecordedNodeOptions): Promise<RecordedNode> {
+export async function openRecordReplayNode(options: RecordReplayNodeOptions): Promise<RecordReplayNode> {
   const clock = new ManualWallClock(options.startMs);
   const { onUnsealed, ...components } = await openMachine(options, clock);
   const { state, sealController, pendingWrites, machine, restores } = components;
@@ -171,16 +171,19 @@ export class ManualWallClock implements Clock {
 
 /** Opens the state machine and its dependencies, which must exist before Raft starts. */
 async function openMachine(
-  options: RecordedNodeOptions,
+  options: RecordReplayNodeOptions,
   clock: Clock,
 ): Promise<
-  Pick<RecordedNode, 'state' | 'sealController' | 'pendingWrites' | 'machine' | 'restores' | 'folder' | 'failures'> & {
+  Pick<
+    RecordReplayNode,
+    'state' | 'sealController' | 'pendingWrites' | 'machine' | 'restores' | 'folder' | 'failures'
+  > & {
     readonly onUnsealed: (run: () => void) => void;
   }
 > {
   let resume = (): void => undefined;
   const barrier = new Barrier({ clusterId: options.clusterId, random: randomBytes });
-  const state = await openState({
+  const state = await openStateDb({
     directory: join(options.directory, 'state'),
     clusterId: options.clusterId,
     values: () => barrier.values(),
@@ -239,19 +242,19 @@ function startSingleVoter(options: {
   const { machine, log, clock } = options;
   const network = new MemoryNetwork(() => undefined);
   return startNode({
-    id: recordedNodeId,
+    id: recordReplayNodeId,
     clock,
     random: () => 0,
     store: log,
     stored: log.stored(),
     peers: (events) =>
-      network.join(recordedNodeId, events, { read: (_id, _offset, _max, done) => done(undefined) }).peers,
+      network.join(recordReplayNodeId, events, { read: (_id, _offset, _max, done) => done(undefined) }).peers,
     pullSnapshot: () => {
       throw new Error('a single node has no peer to pull a snapshot from');
     },
     machine,
     build: { supportedVersion: newestFactVersion, program: version },
-    members: [{ node: recordedNodeId, address: '127.0.0.1:1' }],
+    members: [{ node: recordReplayNodeId, address: '127.0.0.1:1' }],
     log: () => undefined,
     onFatal: rethrow,
   });

@@ -18,7 +18,7 @@ import {
 } from '@lockstep/server/apply/control-entry';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { SnapshotReader } from '@lockstep/storage/snapshot-file';
-import { openStateValue } from '@lockstep/storage/stored-value';
+import { decryptStateValue } from '@lockstep/storage/stored-value';
 import { decodeTransaction, type Transaction } from '@lockstep/server/apply/transaction';
 import type { RecordedRequest } from './recorded-node.fixture.ts';
 
@@ -101,7 +101,7 @@ export async function computeSnapshotDigest(path: string, id: string, staticKey:
     const hash = createHash('sha256');
     for await (const records of reader.records()) {
       for (const { key, value } of records) {
-        const cell = openStateValue(sealer, key.toString(), value);
+        const cell = decryptStateValue(sealer, key.toString(), value);
         hash.update(`${key.length}:`).update(key);
         hash.update(`${cell.version}:${cell.value.length}:`).update(cell.value);
       }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Reply } from '@lockstep/contract/engine';
 import type { Membership } from '@lockstep/core/raft/types';
 import { playRecording } from './play-recording.fixture.ts';
-import { type RecordedRequest, scenarioStepTimeoutMs, type RecordedNode } from './recorded-node.fixture.ts';
+import { type RecordedRequest, scenarioStepTimeoutMs, type RecordReplayNode } from './recorded-node.fixture.ts';
 import { readRecording, recordingsFolder } from './recording.fixture.ts';
 import { saveSnapshotToBuffer } from './save-to-memory.fixture.ts';
 import { type RestoreResult, SnapshotRestorer } from '@lockstep/server/features/snapshots/restore/restore-snapshot';
@@ -13,7 +13,7 @@ const recording = join(recordingsFolder, 'v1');
 export const recordedClusterId: string = readRecording(recording).clusterId;
 
 export interface RestoreTestNode {
-  readonly node: RecordedNode;
+  readonly node: RecordReplayNode;
   readonly directory: string;
   readonly restorer: SnapshotRestorer;
   readonly ask: (request: Omit<RecordedRequest, 'token'>) => Promise<Reply>;

@@ -1,8 +1,8 @@
-import type { RecordedNode } from './recorded-node.fixture.ts';
+import type { RecordReplayNode } from './recorded-node.fixture.ts';
 import { SnapshotSaver } from '@lockstep/server/features/snapshots/save-snapshot';
 
 /** Creates a snapshot saver for a test node. */
-export function createTestSnapshotSaver(node: RecordedNode): SnapshotSaver {
+export function createTestSnapshotSaver(node: RecordReplayNode): SnapshotSaver {
   return new SnapshotSaver({
     state: node.state,
     sealController: node.sealController,
@@ -16,7 +16,7 @@ export function createTestSnapshotSaver(node: RecordedNode): SnapshotSaver {
 }
 
 /** Saves a snapshot and returns the whole file. */
-export async function saveSnapshotToBuffer(node: RecordedNode): Promise<Buffer> {
+export async function saveSnapshotToBuffer(node: RecordReplayNode): Promise<Buffer> {
   const { chunks, close } = await createTestSnapshotSaver(node).save();
   const pieces: Uint8Array[] = [];
   for await (const piece of chunks) pieces.push(piece);

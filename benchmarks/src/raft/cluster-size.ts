@@ -7,7 +7,7 @@ import { computeMedianResult } from './median.ts';
 import { roundToTenths, type BenchPhaseResult, type BenchPhaseDurations, runBenchPhase } from './phase.ts';
 import { RaftCluster } from './raft-cluster.ts';
 import type { LoadPacing } from './protocol.ts';
-import { summarizeRatios, compareRatioToTarget, computePerRoundRatios } from '../ratios.ts';
+import { summarizeRatios, compareRatioToTarget, computeClusterRatioPerRound } from '../ratios.ts';
 
 export interface RaftClusterSizeOptions {
   readonly nodes: number;
@@ -105,7 +105,7 @@ function summarize(options: RaftClusterSizeOptions, results: ReadonlyMap<string,
     const name = `leader's CPU a commit, ${againstNodes} nodes over ${nodes}, ${load.name}`;
     return report(
       name,
-      computePerRoundRatios(wide, small, (round) => getLeaderCpu(round, load)),
+      computeClusterRatioPerRound(wide, small, (round) => getLeaderCpu(round, load)),
     );
   };
   return {

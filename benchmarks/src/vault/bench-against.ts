@@ -2,17 +2,17 @@ import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import type { LoadResult } from '../load.ts';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import { type ThroughputRatioSummary, summarizeRatios, computePerRoundRatios } from '../ratios.ts';
+import { type ThroughputRatioSummary, summarizeRatios, computeClusterRatioPerRound } from '../ratios.ts';
 import { type BenchmarkOutput, withBenchmarkScenarios } from './bench-scenario.ts';
 import { LoadClientPool, type LoadClientOptions } from './clients.ts';
-import { buildLoadSeries } from './page.ts';
+import { buildLoadTestPlotSeries } from './page.ts';
 import { basePorts, type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
 import type { Scenario } from './scenarios.ts';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { startOpenBao } from '@lockstep/test/support/targets/start-openbao';
 import { type LoadSummary, summarizeLoadResult } from './summary.ts';
 
-export interface ComparisonOptions extends LoadClientOptions {
+export interface ClusterComparisonOptions extends LoadClientOptions {
   readonly nodes: number;
   readonly scenarios: readonly Scenario[];
   /** Measurement time per cluster and round. */
@@ -27,7 +27,10 @@ type Report = (line: string) => void;
 /**
  * Alternates the same load between two clusters, so that both see the same conditions, and reports the median ratio.
  */
-export async function runComparison(options: ComparisonOptions, report: Report): Promise<BenchmarkOutput> {
+export async function runClusterComparison(
+  options: ClusterComparisonOptions,
+  report: Report,
+): Promise<BenchmarkOutput> {
   const folder = createTemporaryFolder('lockstep-bench-');
   const targets: RunningBenchmarkCluster[] = [];
   try {
@@ -57,7 +60,7 @@ export async function runComparison(options: ComparisonOptions, report: Report):
         scenarios: Object.fromEntries(compared.map(({ scenario, figures }) => [scenario, figures])),
       },
       curves: compared.flatMap(({ scenario, results }) =>
-        targets.map((target, at) => buildLoadSeries(`${scenario}, ${target.name}`, results[at] ?? [])),
+        targets.map((target, at) => buildLoadTestPlotSeries(`${scenario}, ${target.name}`, results[at] ?? [])),
       ),
     };
   } finally {
@@ -67,7 +70,7 @@ export async function runComparison(options: ComparisonOptions, report: Report):
 }
 
 async function startOther(
-  options: ComparisonOptions,
+  options: ClusterComparisonOptions,
   directory: string,
   report: Report,
 ): Promise<RunningBenchmarkCluster> {
@@ -98,7 +101,7 @@ async function compare(
     targets,
     clients,
   }: { readonly targets: readonly RunningBenchmarkCluster[]; readonly clients: readonly LoadClientPool[] },
-  { seconds, rounds, report }: ComparisonOptions & { readonly report: Report },
+  { seconds, rounds, report }: ClusterComparisonOptions & { readonly report: Report },
 ): Promise<Comparison> {
   const results: LoadResult[][] = targets.map(() => []);
   const names = targets.map((target) => target.name);
@@ -123,7 +126,7 @@ async function compare(
 function summarizeRounds(names: readonly string[], results: readonly (readonly LoadResult[])[]): object {
   const [ours = [], theirs = []] = results.map((rounds) => rounds.map(summarizeLoadResult));
   const ratio = (name: string, figure: (summary: LoadSummary) => number): ThroughputRatioSummary =>
-    summarizeRatios(name, computePerRoundRatios(ours, theirs, figure));
+    summarizeRatios(name, computeClusterRatioPerRound(ours, theirs, figure));
   return {
     ratios: [
       ratio(`requests a second, ${names.join(' over ')}`, (summary) => summary.rate_per_second),

@@ -1,7 +1,7 @@
 import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import { computePerRoundRatios, compareRatioToTarget } from '../ratios.ts';
+import { computeClusterRatioPerRound, compareRatioToTarget } from '../ratios.ts';
 import { type ScenarioOptions, scenarioWarmUpMs, withBenchmarkScenarios } from './bench-scenario.ts';
 import { LoadClientPool } from './clients.ts';
 import { basePorts } from '@lockstep/test/support/targets/running-target';
@@ -49,7 +49,7 @@ export async function benchClusterSize(options: ClusterSizeOptions, report: Repo
       targets: [
         compareRatioToTarget(
           `leader's CPU a request, ${againstNodes} nodes over ${nodes}, ${options.transport}`,
-          computePerRoundRatios(ofWide, ofSmall, ({ leaderMicros }) => leaderMicros),
+          computeClusterRatioPerRound(ofWide, ofSmall, ({ leaderMicros }) => leaderMicros),
         ),
       ],
     };

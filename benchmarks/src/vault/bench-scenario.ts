@@ -6,7 +6,7 @@ import { buildProfilerArguments } from '../profile/take-profiles.ts';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import { LoadClientPool, type LoadClientOptions } from './clients.ts';
-import { type LoadSeries, buildLoadSeries } from './page.ts';
+import { type LoadTestPlotSeries, buildLoadTestPlotSeries } from './page.ts';
 import { startTokenReviewServer } from './review-server.ts';
 import { basePorts, type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
 import { type RequestFactory, type Scenario, setUpScenarios, tearDownScenarios } from './scenarios.ts';
@@ -36,7 +36,7 @@ type Report = (line: string) => void;
 /** A benchmark's JSON result and the series for its HTML report. */
 export interface BenchmarkOutput {
   readonly result: object;
-  readonly curves: readonly LoadSeries[];
+  readonly curves: readonly LoadTestPlotSeries[];
 }
 
 /** Starts a local Lockstep cluster with TLS and auditing, and measures a scenario on it. */
@@ -154,6 +154,6 @@ async function cleanUpTarget(target: BenchmarkTarget): Promise<void> {
 function buildOutput({ scenario, ...options }: ScenarioOptions, result: LoadResult, more: object): BenchmarkOutput {
   return {
     result: { bench: scenario, ...options, machine: describeMachine(), ...summarizeLoadResult(result), ...more },
-    curves: [buildLoadSeries(scenario, [result])],
+    curves: [buildLoadTestPlotSeries(scenario, [result])],
   };
 }

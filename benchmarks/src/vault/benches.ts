@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Benchmark } from '../benches.ts';
 import { type BenchmarkArgs, UsageError } from '@lockstep/test/support/benchmark-args';
-import { type ComparisonOptions, runComparison } from './bench-against.ts';
+import { type ClusterComparisonOptions, runClusterComparison } from './bench-against.ts';
 import {
   benchExternalCluster,
   benchLocalCluster,
@@ -123,7 +123,7 @@ function parseTarget(args: BenchmarkArgs): BenchmarkTarget {
 }
 
 async function runAgainst(args: BenchmarkArgs, report: (line: string) => void): Promise<object> {
-  const options: ComparisonOptions = {
+  const options: ClusterComparisonOptions = {
     ...parseLoadShape(args),
     nodes: args.count('nodes', 3, nodesMax),
     seconds: args.count('seconds', 5, secondsMax),
@@ -133,10 +133,10 @@ async function runAgainst(args: BenchmarkArgs, report: (line: string) => void): 
   };
   requireSupportedTransport(options.transport, options.scenarios);
   if ('bao' in options.other && options.transport === 'grpc') throw new UsageError('OpenBao supports only HTTP');
-  return writeHtmlIfRequested(args, await runComparison(options, report));
+  return writeHtmlIfRequested(args, await runClusterComparison(options, report));
 }
 
-function parseComparisonTarget(args: BenchmarkArgs): ComparisonOptions['other'] {
+function parseComparisonTarget(args: BenchmarkArgs): ClusterComparisonOptions['other'] {
   const kind = args.oneOf('word', ['bao', 'options']);
   switch (kind) {
     case 'bao':

@@ -16,7 +16,7 @@ export interface LoadClientOptions {
 }
 
 /** Callback invoked with the outcome of each request. */
-export type RequestObserver = (worker: number, outcome: LoadOutcome, sentMs: number) => void;
+export type RequestOutcomeCallback = (worker: number, outcome: LoadOutcome, sentMs: number) => void;
 
 /** A pool of clients that send a scenario's requests to one target. */
 export class LoadClientPool {
@@ -40,7 +40,7 @@ export class LoadClientPool {
     );
   }
 
-  async run(ms: number, observe: RequestObserver = () => undefined): Promise<LoadResult> {
+  async run(ms: number, observe: RequestOutcomeCallback = () => undefined): Promise<LoadResult> {
     return await runLoad({
       workers: this.#senders.length,
       ms,

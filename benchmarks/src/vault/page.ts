@@ -3,7 +3,7 @@ import type { LoadResult } from '../load.ts';
 import { type PlotLine, renderSvgPlot, escapeXml } from './plot.ts';
 
 /** Plot data for one load test. */
-export interface LoadSeries {
+export interface LoadTestPlotSeries {
   readonly name: string;
   /** Time slices of all rounds, in chronological order. */
   readonly slices: readonly {
@@ -16,9 +16,9 @@ export interface LoadSeries {
   readonly latencies: Histogram;
 }
 
-export function buildLoadSeries(name: string, rounds: readonly LoadResult[]): LoadSeries {
+export function buildLoadTestPlotSeries(name: string, rounds: readonly LoadResult[]): LoadTestPlotSeries {
   const latencies = new Histogram();
-  const slices: LoadSeries['slices'][number][] = [];
+  const slices: LoadTestPlotSeries['slices'][number][] = [];
   let fromMs = 0;
   for (const round of rounds) {
     latencies.addAll(round.latencies.counts);
@@ -41,8 +41,8 @@ const quantiles = [0, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 0.995, 0.999, 0.9995, 0.
 const tableQuantiles = [0.5, 0.9, 0.99, 0.999] as const;
 
 /** Renders a self-contained HTML page with a benchmark's result and plots. */
-export function renderHtmlReport(title: string, result: object, curves: readonly LoadSeries[]): string {
-  const overTime = (select: (slice: LoadSeries['slices'][number]) => number): readonly PlotLine[] =>
+export function renderHtmlReport(title: string, result: object, curves: readonly LoadTestPlotSeries[]): string {
+  const overTime = (select: (slice: LoadTestPlotSeries['slices'][number]) => number): readonly PlotLine[] =>
     curves.map(({ name, slices }) => ({ name, points: slices.map((slice) => [slice.atSeconds, select(slice)]) }));
   // Use a logarithmic axis, so that p90, p99 and p99.9 are evenly spaced.
   const nines = curves.map(({ name, latencies }) => ({
@@ -82,7 +82,7 @@ ${plots.join('\n')}
 `;
 }
 
-function renderRow({ name, latencies }: LoadSeries): string {
+function renderRow({ name, latencies }: LoadTestPlotSeries): string {
   const cells = tableQuantiles
     .map((quantile) => `<td>${roundToHundredths(latencies.quantile(quantile))} ms</td>`)
     .join('');

@@ -1,5 +1,5 @@
 import { Histogram, roundToHundredths } from '@lockstep/test/support/histogram';
-import type { RequestObserver } from './clients.ts';
+import type { RequestOutcomeCallback } from './clients.ts';
 
 /** Measures the time from killing the leader to each client's next successful request. */
 export class FailoverRecoveryTracker {
@@ -16,7 +16,7 @@ export class FailoverRecoveryTracker {
   }
 
   /** Records each client's first success. Ignores requests sent before the kill, since they do not prove recovery. */
-  readonly observe: RequestObserver = (client, outcome, sentMs) => {
+  readonly observe: RequestOutcomeCallback = (client, outcome, sentMs) => {
     if (outcome !== 'applied' || this.#killed === undefined || sentMs < this.#killed.atMs) return;
     if (!this.#waitsMs.has(client)) this.#waitsMs.set(client, performance.now() - this.#killed.atMs);
   };

@@ -8,7 +8,7 @@ import { AuditHasher } from './fingerprint.ts';
 import {
   auditDataDepthMax,
   auditHmacCacheSize,
-  auditHmacCacheValueLengthMax,
+  cacheableAuditValueLengthMax,
   unauthenticatedAuditFieldLengthMax,
   hashedValuesPerLineMax,
 } from './limits.ts';
@@ -240,7 +240,7 @@ describe('fingerprints', () => {
   it('stay correct after cache eviction and for values too long to cache', () => {
     const subject = new AuditHasher(key);
     const values = Array.from({ length: auditHmacCacheSize * 2 }, (_, i) => `value ${i}`);
-    const long = 'x'.repeat(auditHmacCacheValueLengthMax + 1);
+    const long = 'x'.repeat(cacheableAuditValueLengthMax + 1);
     for (let round = 0; round < 3; round++)
       for (const value of [...values, long]) expect(subject.hashText(value)).toBe(hmac(value));
   });

@@ -1,5 +1,5 @@
 import { createHmac, type KeyObject } from 'node:crypto';
-import { auditHmacCacheSize, recentAuditHmacsCacheSize, auditHmacCacheValueLengthMax } from './limits.ts';
+import { auditHmacCacheSize, auditHmacRepeatDetectionSetSize, cacheableAuditValueLengthMax } from './limits.ts';
 import { GenerationalCache } from './generational-cache.ts';
 
 /**
@@ -10,7 +10,7 @@ import { GenerationalCache } from './generational-cache.ts';
 export class AuditHasher {
   readonly #key: KeyObject;
   readonly #cache = new GenerationalCache<string>(auditHmacCacheSize);
-  readonly #seenOnce = new GenerationalCache<true>(recentAuditHmacsCacheSize);
+  readonly #seenOnce = new GenerationalCache<true>(auditHmacRepeatDetectionSetSize);
 
   constructor(key: KeyObject) {
     this.#key = key;
@@ -24,7 +24,7 @@ export class AuditHasher {
     const cached = this.#cache.get(value);
     if (cached !== undefined) return cached;
     const fingerprint = this.hashTextUncached(value);
-    if (value.length <= auditHmacCacheValueLengthMax) this.#cacheIfRepeated(value, fingerprint);
+    if (value.length <= cacheableAuditValueLengthMax) this.#cacheIfRepeated(value, fingerprint);
     return fingerprint;
   }
 

@@ -26,13 +26,13 @@ export const auditHmacCacheSize = 512;
 export const cachedHmacsPerAuditLineMax = 64;
 
 /** Maximum length of a value whose HMAC is cached. Large enough for a chain of two certificates. */
-export const auditHmacCacheValueLengthMax: number = 8 * KiB;
+export const cacheableAuditValueLengthMax: number = 8 * KiB;
 
 /**
  * Size of the set of recently computed HMACs, which is used to detect repeated values. The set can grow to twice this
  * size.
  */
-export const recentAuditHmacsCacheSize = 4096;
+export const auditHmacRepeatDetectionSetSize = 4096;
 
 /**
  * Maximum audit lines waiting to be written to one device. Requests are rejected beyond this limit. Each request
@@ -50,27 +50,27 @@ export const sinkWriteDeadlineMs = 5_000;
 export const fileWriteBatchCharsMax: number = 4 * MiB;
 
 /** Maximum problems listed in a verification report. The rest are only counted. */
-export const auditVerifyProblemsMax = 100;
+export const problemsPerAuditTrailReportMax = 100;
 
 /** Interval between checks for a deleted audit file. Lines written between deletion and detection are lost. */
-export const deletedFileCheckIntervalMs = 1_000;
+export const auditFileExistsCheckIntervalMs = 1_000;
 
 /** Burst size of the rate limit on audit lines for rejected unauthenticated requests. */
-export const unauthenticatedLineBurstMax = 500;
+export const unauthenticatedAuditLineBurstMax = 500;
 /** Rate limit on audit lines for rejected unauthenticated requests. It caps their volume at 1 GiB per day. */
-export const unauthenticatedLinesPerSecond = 10;
+export const unauthenticatedAuditLinesPerSecond = 10;
 /** Interval between summary lines for unauthenticated requests that were not logged individually. */
 export const droppedAuditLineSummaryIntervalMs = 1_000;
 /**
  * Maximum client addresses listed in one summary of unauthenticated requests. Further addresses are counted together.
  */
-export const addressesPerAuditSummaryMax = 20;
+export const clientAddressesPerAuditSummaryMax = 20;
 
 /**
  * Maximum request lines that an audit log query keeps in memory while looking for their response lines. Equals a node's
  * limit on concurrent requests.
  */
-export const auditQueryUnpairedRequestsMax = 20_000;
+export const requestLinesAwaitingResponseMax = 20_000;
 
 /** Size of the blocks in which an audit file is searched, newest first. One block holds about 10,000 lines. */
 export const auditSearchBlockBytes: number = 8 * MiB;
@@ -80,7 +80,7 @@ export const searchBytesPerPageMax: number = 64 * MiB;
  * Maximum extra lines that an audit search reads to find the response to a request. Covers a few seconds of logging at
  * peak load.
  */
-export const auditResponseSearchLinesMax = 20_000;
+export const linesScannedForAuditResponseMax = 20_000;
 
 /** Delay before a failed rotation is retried. */
 export const fileRotationRetryDelayMs = 10_000;

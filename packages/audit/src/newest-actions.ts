@@ -1,12 +1,12 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { listFilesNewestFirst } from './file/rotated-files.ts';
 import {
-  auditResponseSearchLinesMax,
+  linesScannedForAuditResponseMax,
   auditSearchBlockBytes,
   searchBytesPerPageMax,
-  auditQueryUnpairedRequestsMax,
+  requestLinesAwaitingResponseMax,
 } from './limits.ts';
-import { resolveAuditFile, readLinesFrom } from './read-lines-from.ts';
+import { resolveAuditFile, readAuditLinesFromOffset } from './read-lines-from.ts';
 import { parseAuditedAction, type AuditedAction, createAuditedActionFilter, type AuditQuery } from './query-trail.ts';
 import { readFirstHashChainLink, stripLinePrefix } from './read-trail.ts';
 
@@ -127,10 +127,10 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
   let beganMs = Infinity;
   let readBytes = 0;
   let linesAfter = 0;
-  for await (const { file, offset, text } of readLinesFrom(files, block.file, block.from)) {
+  for await (const { file, offset, text } of readAuditLinesFromOffset(files, block.file, block.from)) {
     const isWithin = file === block.file && offset < block.end;
     // Read past the end of the block while requests are unanswered, because their responses may be in the next block.
-    if (!isWithin && (unanswered.size === 0 || ++linesAfter > auditResponseSearchLinesMax)) break;
+    if (!isWithin && (unanswered.size === 0 || ++linesAfter > linesScannedForAuditResponseMax)) break;
     signal.throwIfAborted();
     readBytes += text.length;
     const read = parseAuditedAction(stripLinePrefix(text));
@@ -144,7 +144,7 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
     else answered.push({ offset, action });
     // Discard older matches that cannot fit on the page.
     if (answered.length > 2 * limit) answered = answered.slice(-limit);
-    if (unanswered.size > limit + auditQueryUnpairedRequestsMax)
+    if (unanswered.size > limit + requestLinesAwaitingResponseMax)
       unanswered.delete(unanswered.keys().next().value ?? '');
   }
   const found = [...answered, ...unanswered.values()].toSorted((a, b) => b.offset - a.offset);

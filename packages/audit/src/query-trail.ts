@@ -1,5 +1,5 @@
 import { isObject } from '@lockstep/contract/fields';
-import { auditQueryUnpairedRequestsMax } from './limits.ts';
+import { requestLinesAwaitingResponseMax } from './limits.ts';
 import { parseAuditLine, readAuditLines } from './read-trail.ts';
 
 /** Audit log filters. An omitted filter matches everything. */
@@ -80,7 +80,7 @@ export async function* queryAuditTrail(
         if (!isRequest) yield action;
         else pending.set(action.requestId, action);
       }
-      const [oldest] = pending.size > auditQueryUnpairedRequestsMax ? pending.values() : [];
+      const [oldest] = pending.size > requestLinesAwaitingResponseMax ? pending.values() : [];
       if (oldest === undefined) continue;
       pending.delete(oldest.requestId);
       yield oldest;

@@ -37,7 +37,7 @@ export async function resolveAuditFile(name: string): Promise<AuditFile> {
  *
  * @param files - Audit files, newest first.
  */
-export async function* readLinesFrom(
+export async function* readAuditLinesFromOffset(
   files: readonly string[],
   file: number,
   from: number,

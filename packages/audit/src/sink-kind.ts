@@ -13,7 +13,7 @@ export type AuditDeviceDestination =
   /** A built-in local destination: standard output or the local syslog. */
   | { readonly kind: 'local'; readonly name: string };
 
-export interface SinkContext {
+export interface AuditSinkDependencies {
   readonly wallMs: () => number;
   /** Rotation rules for file devices. If undefined, the file grows until an external tool rotates it. */
   readonly rotation: AuditRotationRules | undefined;
@@ -33,7 +33,7 @@ export interface AuditDeviceType {
 export interface ValidatedSinkConfig {
   readonly target: AuditDeviceDestination;
   /** Opens the sink. Rejects if the destination cannot be opened. */
-  readonly open: (context: SinkContext) => Promise<AuditSink>;
+  readonly open: (context: AuditSinkDependencies) => Promise<AuditSink>;
 }
 
 /** Defines an audit device type. Options are declared like route fields. */
@@ -41,7 +41,7 @@ export function defineAuditDeviceType<S extends Fields>(spec: {
   readonly kind: string;
   readonly options: S;
   readonly target: (options: FieldValues<S>) => AuditDeviceDestination;
-  readonly open: (options: FieldValues<S>, context: SinkContext) => Promise<AuditSink>;
+  readonly open: (options: FieldValues<S>, context: AuditSinkDependencies) => Promise<AuditSink>;
 }): AuditDeviceType {
   return {
     kind: spec.kind,

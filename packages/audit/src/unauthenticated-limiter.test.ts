@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import {
-  addressesPerAuditSummaryMax,
-  unauthenticatedLineBurstMax,
-  unauthenticatedLinesPerSecond,
+  clientAddressesPerAuditSummaryMax,
+  unauthenticatedAuditLineBurstMax,
+  unauthenticatedAuditLinesPerSecond,
   droppedAuditLineSummaryIntervalMs,
 } from './limits.ts';
 import { UnauthenticatedAuditLimiter } from './unauthenticated-limiter.ts';
@@ -36,7 +36,7 @@ const countAllowed = (times: number, address = '10.0.0.1'): number =>
 
 describe('auditing of rejected unauthenticated requests', () => {
   it('logs requests individually up to the burst limit and summarizes the rest by address', async () => {
-    expect(countAllowed(unauthenticatedLineBurstMax)).toBe(unauthenticatedLineBurstMax);
+    expect(countAllowed(unauthenticatedAuditLineBurstMax)).toBe(unauthenticatedAuditLineBurstMax);
     expect([countAllowed(3), countAllowed(2, '10.0.0.2')]).toEqual([0, 0]);
     expect(timers.map(({ atMs }) => atMs)).toEqual([droppedAuditLineSummaryIntervalMs]);
     await limiter.flush();
@@ -47,25 +47,25 @@ describe('auditing of rejected unauthenticated requests', () => {
   });
 
   it('refills over time, up to the burst limit', () => {
-    countAllowed(unauthenticatedLineBurstMax);
+    countAllowed(unauthenticatedAuditLineBurstMax);
     nowMs += 1000;
-    expect(countAllowed(100)).toBe(unauthenticatedLinesPerSecond);
+    expect(countAllowed(100)).toBe(unauthenticatedAuditLinesPerSecond);
     nowMs += 86_400_000;
-    expect(countAllowed(2 * unauthenticatedLineBurstMax)).toBe(unauthenticatedLineBurstMax);
+    expect(countAllowed(2 * unauthenticatedAuditLineBurstMax)).toBe(unauthenticatedAuditLineBurstMax);
     nowMs -= 5000;
     expect(countAllowed(1)).toBe(0);
   });
 
   it('groups addresses beyond the limit under "others"', async () => {
-    countAllowed(unauthenticatedLineBurstMax);
-    for (let i = 0; i < addressesPerAuditSummaryMax + 5; i++) countAllowed(1, `10.0.1.${i}`);
+    countAllowed(unauthenticatedAuditLineBurstMax);
+    for (let i = 0; i < clientAddressesPerAuditSummaryMax + 5; i++) countAllowed(1, `10.0.1.${i}`);
     await limiter.flush();
     expect(summaries[0]?.by_remote_address).toMatchObject({ '10.0.1.0': 1, others: 5 });
-    expect(Object.keys(summaries[0]?.by_remote_address ?? {})).toHaveLength(addressesPerAuditSummaryMax + 1);
+    expect(Object.keys(summaries[0]?.by_remote_address ?? {})).toHaveLength(clientAddressesPerAuditSummaryMax + 1);
   });
 
   it('flushes the summary on close', async () => {
-    countAllowed(unauthenticatedLineBurstMax + 1);
+    countAllowed(unauthenticatedAuditLineBurstMax + 1);
     isBroken = true;
     await limiter.close();
     expect(timers).toEqual([]);
@@ -75,7 +75,7 @@ describe('auditing of rejected unauthenticated requests', () => {
   });
 
   it('carries counts over if the summary cannot be written', async () => {
-    countAllowed(unauthenticatedLineBurstMax + 2);
+    countAllowed(unauthenticatedAuditLineBurstMax + 2);
     isBroken = true;
     await limiter.flush();
     isBroken = false;

@@ -1,7 +1,7 @@
 import {
-  addressesPerAuditSummaryMax,
-  unauthenticatedLineBurstMax,
-  unauthenticatedLinesPerSecond,
+  clientAddressesPerAuditSummaryMax,
+  unauthenticatedAuditLineBurstMax,
+  unauthenticatedAuditLinesPerSecond,
   droppedAuditLineSummaryIntervalMs,
 } from './limits.ts';
 
@@ -20,7 +20,7 @@ export interface UnauthenticatedAuditLimiterOptions {
  */
 export class UnauthenticatedAuditLimiter {
   readonly #options: UnauthenticatedAuditLimiterOptions;
-  #linesLeft = unauthenticatedLineBurstMax;
+  #linesLeft = unauthenticatedAuditLineBurstMax;
   #refilledMs: number;
   #counts = new Map<string, number>();
   #cancelTimer: (() => void) | undefined;
@@ -34,8 +34,8 @@ export class UnauthenticatedAuditLimiter {
   /** Returns true if the request may be logged individually. Otherwise counts it toward the next summary. */
   tryAcquire(address: string): boolean {
     const nowMs = this.#options.nowMs();
-    const gained = ((nowMs - this.#refilledMs) / 1000) * unauthenticatedLinesPerSecond;
-    this.#linesLeft = Math.min(unauthenticatedLineBurstMax, this.#linesLeft + Math.max(0, gained));
+    const gained = ((nowMs - this.#refilledMs) / 1000) * unauthenticatedAuditLinesPerSecond;
+    this.#linesLeft = Math.min(unauthenticatedAuditLineBurstMax, this.#linesLeft + Math.max(0, gained));
     this.#refilledMs = nowMs;
     if (this.#linesLeft >= 1) {
       this.#linesLeft -= 1;
@@ -72,7 +72,7 @@ export class UnauthenticatedAuditLimiter {
 
   #count(address: string, increment: number): void {
     const isNew = !this.#counts.has(address);
-    const key = isNew && this.#counts.size >= addressesPerAuditSummaryMax ? 'others' : address;
+    const key = isNew && this.#counts.size >= clientAddressesPerAuditSummaryMax ? 'others' : address;
     this.#counts.set(key, (this.#counts.get(key) ?? 0) + increment);
     if (!this.#isClosed)
       this.#cancelTimer ??= this.#options.after(droppedAuditLineSummaryIntervalMs, () => void this.flush());

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { auditVerifyProblemsMax } from './limits.ts';
+import { problemsPerAuditTrailReportMax } from './limits.ts';
 import { type RawAuditLine, readAuditLines, parseHashChainLink } from './read-trail.ts';
 import { initialChainHash } from './trail.ts';
 
@@ -44,7 +44,7 @@ export interface AuditTrailReport {
    * absence is not reported as a problem, because log retention or a lost disk can explain it.
    */
   readonly startsAt?: string | undefined;
-  /** The problems found, limited to the first `auditVerifyProblemsMax`. */
+  /** The problems found, limited to the first `problemsPerAuditTrailReportMax`. */
   readonly problems: readonly AuditTrailProblem[];
   readonly problemCount: number;
 }
@@ -218,7 +218,7 @@ class Verifier {
 
   #addProblem(at: LineLocation, problem: string): void {
     this.#problemCount++;
-    if (this.#problems.length < auditVerifyProblemsMax) this.#problems.push({ ...at, problem });
+    if (this.#problems.length < problemsPerAuditTrailReportMax) this.#problems.push({ ...at, problem });
   }
 }
 

@@ -2,7 +2,12 @@ import { readFileSync } from 'node:fs';
 import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
 import type { JsonObject, Operation } from '@lockstep/client/client';
 import { buildListQuery, buildRequestTarget } from '@lockstep/client/http-client';
-import { sendHttpRequest, type HttpExchange, type HttpNode, openHttpNode } from '@lockstep/client/http-exchange';
+import {
+  sendHttpRequest,
+  type HttpRequestResult,
+  type HttpNodeConnectionPool,
+  openHttpNodeConnectionPool,
+} from '@lockstep/client/http-exchange';
 import { subscribeToEvents, type SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
 import { isRawNumber, parseExactJson } from '@lockstep/contract/json';
@@ -76,10 +81,10 @@ export function createApiClient(settings: ClientSettings): ApiClient {
   return apiFor(settings);
 }
 
-function openNode(settings: ClientSettings): HttpNode {
+function openNode(settings: ClientSettings): HttpNodeConnectionPool {
   const certificate = readClientCertificate(settings);
   try {
-    return openHttpNode(parseAddress(settings.address, defaultPort), {
+    return openHttpNodeConnectionPool(parseAddress(settings.address, defaultPort), {
       ca: settings.caFile === undefined ? undefined : loadCaPem({ caFile: settings.caFile }),
       skipVerify: settings.skipVerify,
       ...certificate,
@@ -118,7 +123,7 @@ const methods: { readonly [O in Operation]: string } = {
 };
 
 async function call(
-  { node, settings }: { readonly node: HttpNode; readonly settings: ClientSettings },
+  { node, settings }: { readonly node: HttpNodeConnectionPool; readonly settings: ClientSettings },
   operation: Operation,
   path: string,
   data: JsonObject,
@@ -148,7 +153,7 @@ async function call(
 const streamIdleMs = 20 * 60_000;
 
 interface NodeConnection {
-  readonly node: HttpNode;
+  readonly node: HttpNodeConnectionPool;
   readonly settings: ClientSettings;
 }
 
@@ -198,11 +203,11 @@ function formatUrl(settings: ClientSettings, target: string): string {
   return `${settings.address.replace(/\/$/, '')}${target}`;
 }
 
-type CompletedExchange = Extract<HttpExchange, { kind: 'response' }>;
+type CompletedExchange = Extract<HttpRequestResult, { kind: 'response' }>;
 
 /** Returns the response, or throws a `CliError` with a hint if none was received. */
 function requireResponse(
-  result: HttpExchange,
+  result: HttpRequestResult,
   { settings, takesBody }: { settings: ClientSettings; takesBody: boolean },
 ): CompletedExchange {
   if (result.kind === 'response') return result;

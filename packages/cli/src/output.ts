@@ -23,7 +23,7 @@ export function formatColumn(heading: string, values: readonly string[]): string
 }
 
 /** Formats a table with one column per heading. */
-export function formatGrid(headings: readonly string[], rows: readonly (readonly string[])[]): string {
+export function formatMultiColumnTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
   const lines = [headings, headings.map(dashes), ...rows];
   const widths = headings.map((_, column) => Math.max(...lines.map((line) => (line[column] ?? '').length)) + 4);
   return lines

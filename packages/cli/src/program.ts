@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { Command, CommanderError, Option } from 'commander';
 import { command, type SessionFactory, createSessionFactory } from './command.ts';
-import { buildGenericCommands } from './commands/generic.ts';
+import { buildReadWriteCommands } from './commands/generic.ts';
 import { buildAuditCommand } from './commands/audit.ts';
 import { buildClusterFileCommands } from './commands/declared.ts';
 import { buildClusterCommand } from './commands/cluster.ts';
@@ -125,7 +125,7 @@ function buildCommands(
     buildMonitorCommand(connect),
     buildDebugCommand(connect),
     buildSnapshotCommand(connect, terminal),
-    ...buildGenericCommands(connect),
+    ...buildReadWriteCommands(connect),
     operatorCommand([
       ...buildSealCommands(connect),
       ...buildKeyShareCommands(connect),

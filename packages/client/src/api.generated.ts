@@ -287,11 +287,11 @@ export interface SshService {
 export interface ClusterService {
   /** Returns the members, their status and the quorum. */
   readonly members: (request?: ClusterMembersRequest, options?: CallOptions) => Promise<Outcome<ClusterMembersResponse>>;
-  /** Promotes a learner that has caught up to a voter. */
+  /** Promotes a learner to a voter. The learner must have caught up with the leader. */
   readonly promote: (request: ClusterChangeMemberRequest, options?: CallOptions) => Promise<Outcome<ClusterChangeMemberResponse>>;
   /** Demotes a voter to a learner. */
   readonly demote: (request: ClusterChangeMemberRequest, options?: CallOptions) => Promise<Outcome<ClusterChangeMemberResponse>>;
-  /** Removes a member. Its id is never used again: it may only join as a new node. */
+  /** Removes a member. Its ID is never reused, so it can rejoin only as a new node. */
   readonly remove: (request: ClusterChangeMemberRequest, options?: CallOptions) => Promise<Outcome<ClusterChangeMemberResponse>>;
   /** Transfers leadership to the given voter, or by default to the most up-to-date one. */
   readonly transfer: (request?: ClusterTransferRequest, options?: CallOptions) => Promise<Outcome<ClusterTransferResponse>>;
@@ -378,7 +378,7 @@ export interface PolicyService {
   readonly getPolicy: (request: GetPolicyRequest, options?: CallOptions) => Promise<Outcome<GetPolicyResponse>>;
   /** Lists the names of all policies. */
   readonly listPolicies: (request?: PolicyListPoliciesRequest, options?: CallOptions) => Promise<Outcome<PolicyListPoliciesResponse>>;
-  /** Deletes a policy. Tokens that have it lose its access immediately. */
+  /** Deletes a policy. Tokens immediately lose the access that it granted. */
   readonly deletePolicy: (request: DeletePolicyRequest, options?: CallOptions) => Promise<Outcome<DeletePolicyResponse>>;
 }
 
@@ -1613,7 +1613,10 @@ export interface PkiIssueCertificateRequest {
   readonly not_after?: string | undefined;
   /** "pem" (default), "der" (base64) or "pem_bundle". */
   readonly format?: string | undefined;
-  /** Private key format: "pkcs8", or "der" (default), which as in Vault means SEC 1 or PKCS #1 within PEM. */
+  /**
+   * Private key format: "pkcs8" or "der" (default). As in Vault, "der" selects SEC 1 or PKCS #1, even if the output is
+   * PEM.
+   */
   readonly private_key_format?: string | undefined;
   readonly exclude_cn_from_sans?: boolean | undefined;
   readonly remove_roots_from_chain?: boolean | undefined;
@@ -1741,7 +1744,7 @@ export interface PkiListCertificatesRequest {
 
 export interface PkiListCertificatesResponse {
   readonly keys: readonly string[];
-  /** Has a warning if the list is truncated. To continue, pass the last key as `after`. */
+  /** Contains a warning if the list is truncated. To get the next page, pass the last key as `after`. */
   readonly warnings: readonly string[];
 }
 
@@ -2105,9 +2108,9 @@ export interface SshPutRoleRequest {
   readonly allowed_domains_template?: boolean | undefined;
   /** Values of default_extensions may contain identity templates. */
   readonly default_extensions_template?: boolean | undefined;
-  /** An identity value may be a list of principals. */
+  /** Allow a value substituted by an identity template to be a comma-separated list of principals. */
   readonly allow_commas_in_identity_templates?: boolean | undefined;
-  /** An identity value may contain wildcards. */
+  /** Allow a value substituted by an identity template to contain wildcards. */
   readonly allow_wildcards_in_identity_templates?: boolean | undefined;
 }
 
@@ -2394,7 +2397,7 @@ export interface ClusterAutopilotStateResponse {
   readonly healthy: boolean;
   /** Number of healthy voters that can fail without losing the quorum. */
   readonly failure_tolerance: number;
-  /** Node ID of the leader. The voter lists also contain node IDs. */
+  /** Node ID of the leader. `voters` and `non_voters` also contain node IDs. */
   readonly leader: string;
   readonly voters: readonly string[];
   readonly non_voters: readonly string[];
@@ -2611,8 +2614,8 @@ export interface MountSettings {
   /** "unauth" lists the mount for unauthenticated clients; "hidden" does not. */
   readonly listing_visibility?: string | undefined;
   /**
-   * For auth methods only. "default-service" or "default-batch" for roles that specify no type; "service" or "batch"
-   * for every role.
+   * Token type, for auth methods only. "default-service" and "default-batch" apply to roles that specify no type.
+   * "service" and "batch" apply to every role.
    */
   readonly token_type?: string | undefined;
 }
@@ -2697,7 +2700,10 @@ export interface MountTuneAuthMethodRequest {
   readonly max_lease_ttl?: string | undefined;
   /** "unauth" lists the mount for unauthenticated clients; "hidden" does not. */
   readonly listing_visibility?: string | undefined;
-  /** "default-service" or "default-batch" for roles that specify no type; "service" or "batch" for every role. */
+  /**
+   * Token type. "default-service" and "default-batch" apply to roles that specify no type. "service" and "batch" apply
+   * to every role.
+   */
   readonly token_type?: string | undefined;
 }
 
@@ -3175,7 +3181,7 @@ export interface TransitCreateKeyResponse {
    */
   readonly keys: JsonObject;
   readonly warnings: readonly string[];
-  /** Set for a derived key. */
+  /** Whether the same plaintext and context produce the same ciphertext. Present only for derived keys. */
   readonly convergent_encryption?: boolean;
   /** Size of an HMAC key in bytes. */
   readonly key_size?: number;
@@ -3212,7 +3218,7 @@ export interface TransitGetKeyResponse {
    */
   readonly keys: JsonObject;
   readonly warnings: readonly string[];
-  /** Set for a derived key. */
+  /** Whether the same plaintext and context produce the same ciphertext. Present only for derived keys. */
   readonly convergent_encryption?: boolean;
   /** Size of an HMAC key in bytes. */
   readonly key_size?: number;
@@ -3271,7 +3277,7 @@ export interface TransitConfigureKeyResponse {
    */
   readonly keys: JsonObject;
   readonly warnings: readonly string[];
-  /** Set for a derived key. */
+  /** Whether the same plaintext and context produce the same ciphertext. Present only for derived keys. */
   readonly convergent_encryption?: boolean;
   /** Size of an HMAC key in bytes. */
   readonly key_size?: number;
@@ -3306,7 +3312,7 @@ export interface TransitRotateKeyResponse {
    */
   readonly keys: JsonObject;
   readonly warnings: readonly string[];
-  /** Set for a derived key. */
+  /** Whether the same plaintext and context produce the same ciphertext. Present only for derived keys. */
   readonly convergent_encryption?: boolean;
   /** Size of an HMAC key in bytes. */
   readonly key_size?: number;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type RequestAttemptResult, RequestRetrier, type RequestAttemptContext } from './attempts.ts';
+import { type RequestAttemptResult, RequestRetrier, type RequestAttemptParams } from './attempts.ts';
 import type { ClientOptions, ErrorCode, Operation } from './client.ts';
 
 const refused = (code: ErrorCode): RequestAttemptResult<string> => ({ kind: 'refused', code, message: code });
@@ -14,7 +14,7 @@ async function run(
   script: readonly RequestAttemptResult<string>[],
   options: Partial<ClientOptions> = {},
 ) {
-  const sent: RequestAttemptContext[] = [];
+  const sent: RequestAttemptParams[] = [];
   const attempts = new RequestRetrier({ addresses: ['a', 'b', 'c'], attemptsMax: 7, ...options });
   const outcome = await attempts.run(operation, {}, async (attemptContext) => {
     sent.push(attemptContext);

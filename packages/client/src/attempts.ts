@@ -30,7 +30,7 @@ export type RequestAttemptResult<Data> =
   | { readonly kind: 'not-sent'; readonly message: string };
 
 /** Per-attempt parameters passed to the transport. */
-export interface RequestAttemptContext {
+export interface RequestAttemptParams {
   readonly address: number;
   /** Timeout for this attempt. */
   readonly timeoutMs: number;
@@ -40,7 +40,7 @@ export interface RequestAttemptContext {
   readonly signal: AbortSignal | undefined;
 }
 
-export type SendAttempt<Data> = (attemptContext: RequestAttemptContext) => Promise<RequestAttemptResult<Data>>;
+export type RequestAttemptSender<Data> = (attemptContext: RequestAttemptParams) => Promise<RequestAttemptResult<Data>>;
 
 /** Error codes for requests that had no effect and may succeed later or on another node. */
 export const transientErrorCodes: ReadonlySet<ErrorCode> = new Set(['no-leader', 'sealed', 'unavailable', 'contended']);
@@ -73,7 +73,7 @@ export class RequestRetrier {
   async run<Data>(
     operation: Operation,
     requestOptions: RequestOptions,
-    send: SendAttempt<Data>,
+    send: RequestAttemptSender<Data>,
   ): Promise<Outcome<Data>> {
     // A read with an idempotency key may create a lease, so it is retried and reported like a write.
     const isRead =

@@ -2,13 +2,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { ServiceError } from '@grpc/grpc-js';
 import type { EventSubscribeResponse } from './api.generated.ts';
 import {
-  type RequestAttemptContext,
+  type RequestAttemptParams,
   type RequestAttemptResult,
   type RequestRetrier,
   transientErrorCodes,
 } from './attempts.ts';
 import type { RefusedOutcome, SubscribeOptions } from './client.ts';
-import { buildMetadata, classifyError, type GrpcMethod, type GrpcNode } from './grpc-call.ts';
+import { buildMetadata, classifyError, type GrpcMethod, type GrpcNodeConnection } from './grpc-call.ts';
 import { waitForConnection } from './grpc-channel.ts';
 import { resubscribeDelayMs } from './limits.ts';
 import type { Message } from './message-codec.ts';
@@ -17,7 +17,7 @@ import { fromResponseMessage, toRequestMessage } from './typed-message.ts';
 
 export interface EventSource {
   readonly retrier: RequestRetrier;
-  readonly getNode: (attempt: RequestAttemptContext) => GrpcNode;
+  readonly getNode: (attempt: RequestAttemptParams) => GrpcNodeConnection;
   readonly method: GrpcMethod;
   /** Aborts when the client is closed. */
   readonly closed: AbortSignal;
@@ -74,10 +74,10 @@ function isTransient({ code }: RefusedOutcome): boolean {
 
 /** Subscribes on one node, and waits for the first message within the attempt's timeout. */
 async function openStream(
-  { address, channel }: GrpcNode,
+  { address, channel }: GrpcNodeConnection,
   { path, request, response }: GrpcMethod,
   message: Message,
-  attempt: RequestAttemptContext,
+  attempt: RequestAttemptParams,
 ): Promise<RequestAttemptResult<OpenStream>> {
   const { timeoutMs, signal } = attempt;
   const failure = await waitForConnection(channel, timeoutMs, signal);

@@ -1,12 +1,12 @@
 // One attempt of a gRPC call on one node.
 import { type Client as Channel, Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import type { RequestAttemptContext, RequestAttemptResult } from './attempts.ts';
+import type { RequestAttemptParams, RequestAttemptResult } from './attempts.ts';
 import { decodeErrorCode, decodeInvalidField, decodeRetryDelayMs } from './error-code.ts';
 import { toGrpcDeadline, waitForConnection } from './grpc-channel.ts';
 import { responseBytesMax } from './limits.ts';
 import type { Message, MessageCodec } from './message-codec.ts';
 
-export interface GrpcNode {
+export interface GrpcNodeConnection {
   /** The address as listed in `ClientOptions.addresses`. */
   readonly address: string;
   readonly channel: Channel;
@@ -20,10 +20,10 @@ export interface GrpcMethod {
 
 /** Sends a unary request. The data of an applied result is the response message. */
 export async function callUnary(
-  { address, channel }: GrpcNode,
+  { address, channel }: GrpcNodeConnection,
   method: GrpcMethod,
   message: Message,
-  attempt: RequestAttemptContext,
+  attempt: RequestAttemptParams,
 ): Promise<RequestAttemptResult<Message>> {
   const { timeoutMs, signal } = attempt;
   const deadline = toGrpcDeadline(timeoutMs);
@@ -47,7 +47,7 @@ export async function callUnary(
   });
 }
 
-export function buildMetadata(attemptContext: RequestAttemptContext): Metadata {
+export function buildMetadata(attemptContext: RequestAttemptParams): Metadata {
   const metadata = new Metadata();
   if (attemptContext.token !== undefined) metadata.set('authorization', `Bearer ${attemptContext.token.trim()}`);
   if (attemptContext.idempotencyKey !== undefined) metadata.set('idempotency-key', attemptContext.idempotencyKey);

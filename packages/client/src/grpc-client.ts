@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { loadTlsMaterial, parseAddress } from './addresses.ts';
 import type { TypedMethods } from './api.generated.ts';
-import { type RequestAttemptContext, RequestRetrier } from './attempts.ts';
+import { type RequestAttemptParams, RequestRetrier } from './attempts.ts';
 import type {
   AppliedOutcome,
   Client,
@@ -12,7 +12,7 @@ import type {
   RequestOptions,
 } from './client.ts';
 import { type EventSource, streamEvents } from './event-stream.ts';
-import { callUnary, type GrpcMethod, type GrpcNode } from './grpc-call.ts';
+import { callUnary, type GrpcMethod, type GrpcNodeConnection } from './grpc-call.ts';
 import { openChannel } from './grpc-channel.ts';
 import { compileCodec, type Message } from './message-codec.ts';
 import { parseResponseJson } from './parse-json.ts';
@@ -87,7 +87,7 @@ export function openClient(options: ClientOptions): GrpcClient {
 
 class GrpcTransport {
   readonly #retrier: RequestRetrier;
-  readonly #nodes: readonly GrpcNode[];
+  readonly #nodes: readonly GrpcNodeConnection[];
   /** The codecs by gRPC path. They are compiled on first use, because a service calls few of the RPCs. */
   readonly #methods = new Map<string, GrpcMethod>();
   readonly #closing = new AbortController();
@@ -146,7 +146,7 @@ class GrpcTransport {
     for (const { channel } of this.#nodes) channel.close();
   }
 
-  #getNode({ address }: RequestAttemptContext): GrpcNode {
+  #getNode({ address }: RequestAttemptParams): GrpcNodeConnection {
     const node = this.#nodes[address];
     if (node === undefined) throw new Error(`no address ${address}`);
     return node;

@@ -1,6 +1,6 @@
 import { parseResponseJson } from './parse-json.ts';
 import { loadTlsMaterial, parseAddress } from './addresses.ts';
-import { type RequestAttemptResult, RequestRetrier, type RequestAttemptContext } from './attempts.ts';
+import { type RequestAttemptResult, RequestRetrier, type RequestAttemptParams } from './attempts.ts';
 import type {
   AppliedOutcome,
   Client,
@@ -11,7 +11,13 @@ import type {
   Operation,
   RefusedOutcome,
 } from './client.ts';
-import { sendHttpRequest, type HttpExchange, type HttpNode, type HttpRequest, openHttpNode } from './http-exchange.ts';
+import {
+  sendHttpRequest,
+  type HttpRequestResult,
+  type HttpNodeConnectionPool,
+  type HttpRequest,
+  openHttpNodeConnectionPool,
+} from './http-exchange.ts';
 import { type WrapInfo, parseWrapInfo } from './wrap-info.ts';
 
 const defaultPort = 8200;
@@ -28,10 +34,10 @@ const defaultPort = 8200;
 export function openHttpClient(options: ClientOptions): Client {
   const attempts = new RequestRetrier(options);
   const tls = loadTlsMaterial(options);
-  const nodes = options.addresses.map((text) => openHttpNode(parseAddress(text, defaultPort), tls));
+  const nodes = options.addresses.map((text) => openHttpNodeConnectionPool(parseAddress(text, defaultPort), tls));
   const send = async <Data>(
     request: RequestParams,
-    attemptContext: RequestAttemptContext,
+    attemptContext: RequestAttemptParams,
   ): Promise<RequestAttemptResult<Data>> => {
     const node = nodes[attemptContext.address];
     if (node === undefined) throw new Error(`no address ${attemptContext.address}`);
@@ -67,10 +73,7 @@ const methods: { readonly [O in Operation]: string } = {
   scan: 'GET',
 };
 
-function buildHttpRequest(
-  { operation, path, data }: RequestParams,
-  attemptContext: RequestAttemptContext,
-): HttpRequest {
+function buildHttpRequest({ operation, path, data }: RequestParams, attemptContext: RequestAttemptParams): HttpRequest {
   const takesBody = operation === 'write' || operation === 'patch';
   const headers: { [name: string]: string } = {
     'X-Vault-Request': 'true',
@@ -115,8 +118,8 @@ function formatTimeout(ms: number): string {
 
 /** Parses a response in Vault's format. */
 function parseResponse<Data>(
-  result: HttpExchange,
-  { address }: HttpNode,
+  result: HttpRequestResult,
+  { address }: HttpNodeConnectionPool,
   { path }: RequestParams,
 ): RequestAttemptResult<Data> {
   if (result.kind === 'not-sent') return result;

@@ -1,10 +1,15 @@
 import { WebSocket } from 'ws';
-import { readResponseBody, type HttpExchange, type HttpNode, describeNetworkError } from './http-exchange.ts';
+import {
+  readResponseBody,
+  type HttpRequestResult,
+  type HttpNodeConnectionPool,
+  describeNetworkError,
+} from './http-exchange.ts';
 import { eventBytesMax, eventStreamIdleMsMax } from './limits.ts';
 
 /** Result of an event subscription: rejected by the server, never connected, or closed after connecting. */
 export type SubscriptionResult =
-  | HttpExchange
+  | HttpRequestResult
   /** `position` is the event ID from which to resume. */
   | { readonly kind: 'ended'; readonly code: number; readonly reason: string; readonly position: string };
 
@@ -13,7 +18,7 @@ export type SubscriptionResult =
  * line of JSON. Rejects if `onEvent` throws or an event is not valid JSON.
  */
 export function subscribeToEvents(
-  { address, agent }: HttpNode,
+  { address, agent }: HttpNodeConnectionPool,
   request: { readonly target: string; readonly headers: { readonly [name: string]: string } },
   { onEvent, signal }: { readonly onEvent: (event: string) => void; readonly signal: AbortSignal },
 ): Promise<SubscriptionResult> {

@@ -5,7 +5,7 @@ import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 import type { Address } from './addresses.ts';
 import { responseBytesMax, socketsPerNodeMax } from './limits.ts';
 
-export interface HttpNode {
+export interface HttpNodeConnectionPool {
   readonly address: Address;
   readonly agent: PlainAgent;
 }
@@ -21,7 +21,7 @@ export interface TlsSettings {
 }
 
 /** Creates a keep-alive connection pool for one node. */
-export function openHttpNode(address: Address, tls: TlsSettings): HttpNode {
+export function openHttpNodeConnectionPool(address: Address, tls: TlsSettings): HttpNodeConnectionPool {
   const common = { keepAlive: true, maxSockets: socketsPerNodeMax, noDelay: true };
   if (address.isPlain) return { address, agent: new PlainAgent(common) };
   const agent = new TlsAgent({
@@ -50,7 +50,7 @@ export interface HttpRequest {
   readonly signal?: AbortSignal | undefined;
 }
 
-export type HttpExchange =
+export type HttpRequestResult =
   | {
       readonly kind: 'response';
       readonly status: number;
@@ -62,7 +62,10 @@ export type HttpExchange =
   | { readonly kind: 'lost'; readonly message: string };
 
 /** Sends one request and buffers the response. Never rejects. Does not follow redirects, which could leak the token. */
-export function sendHttpRequest({ address, agent }: HttpNode, request: HttpRequest): Promise<HttpExchange> {
+export function sendHttpRequest(
+  { address, agent }: HttpNodeConnectionPool,
+  request: HttpRequest,
+): Promise<HttpRequestResult> {
   return new Promise((resolve) => {
     const { method, target: path, body } = request;
     const headers =
@@ -74,7 +77,7 @@ export function sendHttpRequest({ address, agent }: HttpNode, request: HttpReque
       () => outgoing.destroy(new Error(`no response within ${Math.round(request.timeoutMs)} ms`)),
       request.timeoutMs,
     );
-    const end = (result: HttpExchange): void => {
+    const end = (result: HttpRequestResult): void => {
       clearTimeout(timer);
       resolve(result);
     };
@@ -95,7 +98,7 @@ export function sendHttpRequest({ address, agent }: HttpNode, request: HttpReque
 }
 
 /** Buffers a response body of up to `responseBytesMax` bytes and passes the result to `end`. */
-export function readResponseBody(response: IncomingMessage, end: (result: HttpExchange) => void): void {
+export function readResponseBody(response: IncomingMessage, end: (result: HttpRequestResult) => void): void {
   const chunks: Buffer[] = [];
   let size = 0;
   response.on('data', (chunk: Buffer) => {

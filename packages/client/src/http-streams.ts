@@ -1,7 +1,12 @@
 import { type ClientRequest, type IncomingMessage, request as plainRequest } from 'node:http';
 import { request as tlsRequest } from 'node:https';
 import { once } from 'node:events';
-import { readResponseBody, type HttpExchange, type HttpNode, describeNetworkError } from './http-exchange.ts';
+import {
+  readResponseBody,
+  type HttpRequestResult,
+  type HttpNodeConnectionPool,
+  describeNetworkError,
+} from './http-exchange.ts';
 
 export interface StreamRequest {
   readonly method: string;
@@ -24,10 +29,10 @@ export interface StreamedResponse {
  * if `onChunk` throws.
  */
 export async function download(
-  node: HttpNode,
+  node: HttpNodeConnectionPool,
   request: StreamRequest,
   onChunk: (data: Uint8Array) => Promise<void>,
-): Promise<HttpExchange | StreamedResponse> {
+): Promise<HttpRequestResult | StreamedResponse> {
   const outgoing = startRequest(node, request, {});
   outgoing.end();
   const response = await waitForResponse(node, outgoing);
@@ -54,10 +59,10 @@ export async function download(
 
 /** Streams a large request body after the server sends `100 Continue`. Rejects only if reading `body` throws. */
 export async function upload(
-  node: HttpNode,
+  node: HttpNodeConnectionPool,
   request: StreamRequest,
   body: { readonly bytes: number; readonly data: AsyncIterable<Uint8Array> },
-): Promise<HttpExchange> {
+): Promise<HttpRequestResult> {
   const outgoing = startRequest(node, request, { 'Content-Length': String(body.bytes), Expect: '100-continue' });
   outgoing.flushHeaders();
   const responsePromise = waitForResponse(node, outgoing);
@@ -71,7 +76,7 @@ export async function upload(
   if (shouldContinue) await send(outgoing, body.data);
   const response = await responsePromise;
   if ('kind' in response) return response;
-  const exchange = await new Promise<HttpExchange>((resolve) => readResponseBody(response, resolve));
+  const exchange = await new Promise<HttpRequestResult>((resolve) => readResponseBody(response, resolve));
   // The server rejected the upload, so do not send the rest of the body.
   if (!outgoing.writableEnded) outgoing.destroy();
   return exchange;
@@ -105,7 +110,7 @@ function waitForDrain(outgoing: ClientRequest): Promise<void> {
 }
 
 function startRequest(
-  { address, agent }: HttpNode,
+  { address, agent }: HttpNodeConnectionPool,
   request: StreamRequest,
   extraHeaders: { [name: string]: string },
 ): ClientRequest {
@@ -118,7 +123,10 @@ function startRequest(
 }
 
 /** Waits for the response headers. Returns failures instead of rejecting. */
-function waitForResponse({ address }: HttpNode, outgoing: ClientRequest): Promise<IncomingMessage | HttpExchange> {
+function waitForResponse(
+  { address }: HttpNodeConnectionPool,
+  outgoing: ClientRequest,
+): Promise<IncomingMessage | HttpRequestResult> {
   let isConnected = false;
   outgoing.once('socket', (socket) => {
     if (!socket.connecting) isConnected = true;

@@ -25,9 +25,9 @@ export interface EngineEvent {
  *
  * @param event - Builds the event from the request.
  * @example
- * const handle = withEvent(({ name }: NoteRequest) => ({ type: 'notes/write', path: `notes/${name}` }), writeNote);
+ * const handle = withEventOnSuccess(({ name }: NoteRequest) => ({ type: 'notes/write', path: `notes/${name}` }), writeNote);
  */
-export function withEvent<Fact, Input>(
+export function withEventOnSuccess<Fact, Input>(
   event: (fields: Input, call: Call) => EngineEvent,
   handle: (call: Call, fields: Input) => Decision<Fact> | Promise<Decision<Fact>>,
 ): (call: Call, fields: Input) => Promise<Decision<Fact>> {

@@ -15,7 +15,7 @@ import type { Secret } from './secret.ts';
 import type { ReadableState, WritableState } from './state.ts';
 import type { TokenKind, TokenSettings } from './token-terms.ts';
 import type { Codec } from './wire.ts';
-import type { LoginSubject } from './login-failure.ts';
+import type { LoginRoleAndUser } from './login-failure.ts';
 
 /**
  * Whether an engine is a secrets engine or an auth method. A secrets engine and an auth method may share a type name.
@@ -112,7 +112,7 @@ export interface AuthReply {
 export interface Decision<Fact> {
   readonly facts?: readonly Fact[];
   readonly expects?: readonly Expectation[];
-  /** Events sent to subscribers once the facts are applied; see `withEvent`. */
+  /** Events sent to subscribers once the facts are applied; see `withEventOnSuccess`. */
   readonly events?: readonly EngineEvent[];
   /**
    * The reply, or a function that builds the reply from the `apply` result of each fact. The function must return
@@ -176,7 +176,7 @@ export interface LoginGrant {
 }
 
 /** A lease or login token, as passed to the engine that issued it. */
-export interface IssuedCredential {
+export interface IssuedLeaseOrToken {
   readonly payload: Uint8Array;
   readonly issuedMs: TimeMs;
   /** Expiry time in milliseconds since the Unix epoch; 0 means no expiry. */
@@ -210,7 +210,7 @@ export interface Caller {
 }
 
 /** The network origin of a request. */
-export interface CallOrigin {
+export interface RequestNetworkOrigin {
   readonly address: string;
   /** The TLS client certificate (DER). The client has proven it holds the key; the engine must verify the issuer. */
   readonly certificate: Uint8Array | undefined;
@@ -252,12 +252,12 @@ export interface Call {
    */
   readonly supersedes: readonly (JsonObject | undefined)[] | undefined;
   /** The request's origin. Undefined for internal calls, such as lease expiry or scheduled work. */
-  readonly from: CallOrigin | undefined;
+  readonly from: RequestNetworkOrigin | undefined;
   /**
    * Records the role or user that is logging in, so that operators can see it if the login fails. Later calls add to
    * earlier ones.
    */
-  readonly noteLogin: (subject: LoginSubject) => void;
+  readonly noteLogin: (subject: LoginRoleAndUser) => void;
   /** The raw request body, for routes that accept non-JSON bodies. */
   readonly body: Uint8Array | undefined;
   /** The lease created for this request. Set only inside the `Decision.effect` callback. */
@@ -448,7 +448,7 @@ export interface EngineSpec<Fact> {
    */
   readonly renew?: (
     call: Call,
-    credential: IssuedCredential & { readonly incrementSeconds: number },
+    credential: IssuedLeaseOrToken & { readonly incrementSeconds: number },
   ) => Promise<Decision<Fact>>;
   /**
    * Revokes a leased credential. Must succeed if the credential is already gone, because any node may retry the call.
@@ -456,7 +456,7 @@ export interface EngineSpec<Fact> {
    * An engine that implements `revoke` is assumed to change external systems. After a snapshot restore, those changes
    * are paused until an operator runs `lockstep lease resume`.
    */
-  readonly revoke?: (call: Call, credential: IssuedCredential) => Promise<Decision<Fact>>;
+  readonly revoke?: (call: Call, credential: IssuedLeaseOrToken) => Promise<Decision<Fact>>;
   readonly gauges?: readonly EngineGauge[];
   /**
    * True if the engine implements `revoke` but never changes an external system. After a snapshot restore, Lockstep

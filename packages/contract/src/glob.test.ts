@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { globMatchCharactersMax, matchesGlob, checkGlobCost } from './glob.ts';
+import { globCharactersComparedMax, matchesGlob, requireGlobCostWithinLimit } from './glob.ts';
 
 test('accepts input at the matching cost limit and rejects input above it', () => {
-  const texts = ['a'.repeat(globMatchCharactersMax / 2 - 1)];
-  expect(() => checkGlobCost('names', { patterns: ['a', 'b'], texts })).not.toThrow();
-  expect(() => checkGlobCost('names', { patterns: ['a', 'bc'], texts })).toThrow(/^names are too many/);
+  const texts = ['a'.repeat(globCharactersComparedMax / 2 - 1)];
+  expect(() => requireGlobCostWithinLimit('names', { patterns: ['a', 'b'], texts })).not.toThrow();
+  expect(() => requireGlobCostWithinLimit('names', { patterns: ['a', 'bc'], texts })).toThrow(/^names are too many/);
 });
 
 describe('matchesGlob', () => {

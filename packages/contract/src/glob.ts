@@ -5,7 +5,7 @@ import { chargeWorkBudget } from './work-budget.ts';
  * Maximum total number of characters examined when matching a list of strings against a list of glob patterns. Keeps
  * the matching under 100 ms.
  */
-export const globMatchCharactersMax: number = 16 * 1024 * 1024;
+export const globCharactersComparedMax: number = 16 * 1024 * 1024;
 
 const activity = 'matching glob patterns';
 
@@ -66,12 +66,12 @@ function buildPrefixTable(text: string): Uint32Array {
  * Throws `invalid-input` if matching all the given strings against all the glob patterns would block the event loop for
  * too long. Call before matching.
  */
-export function checkGlobCost(
+export function requireGlobCostWithinLimit(
   field: string,
   { patterns, texts }: { readonly patterns: readonly string[]; readonly texts: readonly string[] },
 ): void {
   const characters = countCharacters(patterns) * texts.length + countCharacters(texts) * patterns.length;
-  if (characters > globMatchCharactersMax)
+  if (characters > globCharactersComparedMax)
     throw fieldError(field, 'are too many or too long to match against the allowed patterns');
 }
 

@@ -42,12 +42,12 @@ export interface TemplateGroup {
 }
 
 /** A parsed template: a sequence of literal strings and `{{…}}` identity lookups. */
-export type IdentityTemplate = readonly (string | IdentityLookup)[];
+export type IdentityTemplate = readonly (string | IdentityPlaceholderResolver)[];
 /** The identity of a caller without an entity. */
 export const emptyIdentity: TemplateIdentity = { entity: undefined, groups: [] };
 
 /** Resolves one placeholder. Returns undefined if the identity lacks the value. */
-export type IdentityLookup = (identity: TemplateIdentity) => string | undefined;
+export type IdentityPlaceholderResolver = (identity: TemplateIdentity) => string | undefined;
 
 /**
  * Parses a string with placeholders such as `{{identity.entity.name}}`.
@@ -57,7 +57,7 @@ export type IdentityLookup = (identity: TemplateIdentity) => string | undefined;
  */
 export function parseIdentityTemplate(text: string, fail: (rule: string) => never): IdentityTemplate | undefined {
   if (!text.includes('{{') && !text.includes('}}')) return undefined;
-  const parts: (string | IdentityLookup)[] = [];
+  const parts: (string | IdentityPlaceholderResolver)[] = [];
   for (const [at, piece] of text.split('{{').entries()) {
     const [inside = '', after, more] = piece.split('}}');
     if (more !== undefined || (after === undefined) !== (at === 0)) fail('has unbalanced "{{" and "}}"');
@@ -77,7 +77,7 @@ export function parseIdentityTemplate(text: string, fail: (rule: string) => neve
  * Counts each placeholder lookup against the request's CPU budget, because a short placeholder can expand to a long
  * value.
  */
-function withWorkCharge(lookup: IdentityLookup): IdentityLookup {
+function withWorkCharge(lookup: IdentityPlaceholderResolver): IdentityPlaceholderResolver {
   return (identity) => {
     const value = lookup(identity);
     chargeWorkBudget('expanding identity templates', 2_000 + 20 * (value?.length ?? 0));
@@ -88,7 +88,7 @@ function withWorkCharge(lookup: IdentityLookup): IdentityLookup {
 const aliasFields = /^identity\.entity\.aliases\.([^.]+)\.(?:(id|name)|(metadata|custom_metadata)\.(.+))$/;
 const groupFields = /^identity\.groups\.(ids|names)\.(.+?)\.(?:(id|name)|metadata\.(.+))$/;
 
-function parseLookup(name: string): IdentityLookup | undefined {
+function parseLookup(name: string): IdentityPlaceholderResolver | undefined {
   if (name === 'identity.entity.id') return ({ entity }) => entity?.id;
   if (name === 'identity.entity.name') return ({ entity }) => entity?.name;
   const [, key] = /^identity\.entity\.metadata\.(.+)$/.exec(name) ?? [];
@@ -99,7 +99,7 @@ function parseLookup(name: string): IdentityLookup | undefined {
   return group === null ? undefined : createGroupLookup(group);
 }
 
-function createAliasLookup([, accessor, attribute, kind, key = '']: RegExpExecArray): IdentityLookup {
+function createAliasLookup([, accessor, attribute, kind, key = '']: RegExpExecArray): IdentityPlaceholderResolver {
   return ({ entity }) => {
     const alias = entity?.aliases.find(({ mountAccessor }) => mountAccessor === accessor);
     if (attribute !== undefined) return attribute === 'id' ? alias?.id : alias?.name;
@@ -107,7 +107,7 @@ function createAliasLookup([, accessor, attribute, kind, key = '']: RegExpExecAr
   };
 }
 
-function createGroupLookup([, by, value, attribute, key = '']: RegExpExecArray): IdentityLookup {
+function createGroupLookup([, by, value, attribute, key = '']: RegExpExecArray): IdentityPlaceholderResolver {
   return ({ groups }) => {
     const group = groups.find(({ id, name }) => (by === 'ids' ? id : name) === value);
     if (attribute !== undefined) return attribute === 'id' ? group?.id : group?.name;

@@ -44,8 +44,8 @@ export const factRecordCodec: wire.MessageCodec<FactRecord> = wire.message({
 export interface IdempotencyRequest {
   readonly key: string;
   /**
-   * JSON response to replay on a retry. Absent if the response contains a secret. Also absent if the first fact's
-   * result serves as the response.
+   * JSON response to replay on a retry. Absent if the response contains a secret, or if the response is the result of
+   * applying the first fact.
    */
   readonly reply: string | undefined;
   /** Version of the idempotency record that this request replaces, or 0 for the first request. */
@@ -67,8 +67,8 @@ export interface Transaction {
   /** Idempotency record. Absent if the request had no idempotency key. */
   readonly idempotency: IdempotencyRequest | undefined;
   /**
-   * Log index of the most recent snapshot restore, or 0 for none. The transaction is rejected if another restore is
-   * applied first, because the request read data that has since been replaced.
+   * Log index of the last snapshot restore before the request, or 0 for none. If another restore is applied before this
+   * transaction, the transaction is rejected, because the data that the request read has been replaced.
    */
   readonly restoredIndex: number;
 }
@@ -86,8 +86,8 @@ export interface Restore {
   /** Time of the restore request, in Unix milliseconds. Later log entries never have an earlier timestamp. */
   readonly timeMs: number;
   /**
-   * After the restore, a written value's version is its log index plus this offset. The offset keeps new versions
-   * distinct from those in the snapshot.
+   * Offset added to a write's log index to form the value's version after the restore. It keeps new versions distinct
+   * from those in the snapshot.
    */
   readonly versionOffset: number;
 }
@@ -197,7 +197,10 @@ export const keyRotationCodec: wire.MessageCodec<KeyRotation> = wire.message({
   operationsMax: wire.uint(3),
 });
 
-/** The cluster's seal configuration. Contains no plaintext keys. Fields 3 to 7 and 10 describe the first seal. */
+/**
+ * The cluster's seal configuration. Contains no plaintext keys. A cluster can have several seals: fields 3 to 7 and 10
+ * describe the first, and `other_seals` holds the rest.
+ */
 export interface SealConfiguration {
   readonly clusterId: string;
   /** Configuration version, incremented on every change. */
@@ -220,7 +223,7 @@ export interface SealConfiguration {
   readonly otherSeals: readonly WrappedRootKey[];
   /** Automatic keyring rotation settings. The defaults apply if unset. */
   readonly rotation: KeyRotation | undefined;
-  /** Raft log index at the time of the newest encryption key's creation. */
+  /** Raft log index at which the newest encryption key was created. */
   readonly keyFromIndex: number;
   /**
    * New root key, encrypted with the previous keyring so that unsealed nodes can adopt it. Set only if this change
@@ -270,8 +273,8 @@ export interface SavedSnapshot {
   readonly index: number;
   readonly term: number;
   /**
-   * Timestamp of the last log entry in the snapshot, in Unix milliseconds. The next field is the wall-clock time on the
-   * node that saved it.
+   * Timestamp of the last log entry in the snapshot, in Unix milliseconds. In contrast, `saved_ms` is the wall-clock
+   * time at which the snapshot was saved.
    */
   readonly logTimeMs: number;
   readonly savedMs: number;

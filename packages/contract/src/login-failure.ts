@@ -5,7 +5,7 @@ import { type ErrorCode, LockstepError } from './errors.ts';
  * mount's state, an LDAP directory or a verified credential. An unknown name could be a password typed into the wrong
  * field.
  */
-export interface LoginSubject {
+export interface LoginRoleAndUser {
   readonly role?: string | undefined;
   readonly user?: string | undefined;
 }

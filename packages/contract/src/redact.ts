@@ -45,7 +45,7 @@ export function redactError(error: unknown, secrets: readonly unknown[]): unknow
 
 function listEncodings(secret: string): readonly string[] {
   return [
-    ...listEscapedForms(secret),
+    ...listEscapedFormsOfSecret(secret),
     Buffer.from(secret).toString('base64').replaceAll('=', ''),
     Buffer.from(secret).toString('base64url'),
     toHex(secret),
@@ -56,7 +56,7 @@ function listEncodings(secret: string): readonly string[] {
  * Returns the forms in which a secret may appear: unescaped, and escaped for SQL, JSON and URLs. Includes the escaping
  * styles of Go, in which many plugins are written.
  */
-export function listEscapedForms(secret: string): readonly string[] {
+export function listEscapedFormsOfSecret(secret: string): readonly string[] {
   const escaped = [secret, secret.replaceAll('\\', '\\\\')];
   const sql = escaped.flatMap((text) => ["'", '"', '`'].map((quote) => text.replaceAll(quote, quote + quote)));
   const json = JSON.stringify(secret).slice(1, -1);

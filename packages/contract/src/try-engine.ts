@@ -7,7 +7,7 @@ import {
   type Decision,
   type Engine,
   type Expectation,
-  type IssuedCredential,
+  type IssuedLeaseOrToken,
   type LeaseGrant,
   type LoginGrant,
   type MountView,
@@ -52,7 +52,7 @@ export interface TryEngineOptions {
 }
 
 /** A lease that the engine has granted. */
-export interface HarnessLease extends IssuedCredential {
+export interface HarnessLease extends IssuedLeaseOrToken {
   readonly id: string;
   readonly isRenewable: boolean;
 }

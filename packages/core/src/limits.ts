@@ -60,13 +60,13 @@ export const logEntriesRetainedAfterCompaction = 5_000;
 export const logBytesRetainedAfterCompaction: number = 32 * MiB;
 
 /** The log's total size is sampled once per this many entries. The samples are used for size-based compaction. */
-export const entriesBetweenLogSizeSamples = 64;
+export const logSizeSampleIntervalEntries = 64;
 
 /**
  * Number of election timeouts that a node waits before campaigning if it is sealed or its disk is unhealthy. The delay
  * lets a healthier node win the election.
  */
-export const electionTimeoutsBeforeDelayedCampaign = 3;
+export const unhealthyNodeCampaignDelayFactor = 3;
 
 /**
  * Maximum number of redundant heartbeats that the leader skips in a row. With default timings, a follower still
@@ -95,7 +95,7 @@ export const clockPollIntervalMs = 1_000;
 export const clockPollRoundTripMsMax = 2_000;
 
 /** Age after which a voter's clock reading is excluded from the median. */
-export const clockReadingTtlMs = 60_000;
+export const voterClockReadingTtlMs = 60_000;
 
 /** Maximum offset of the leader's clock from the voters' median before it transfers leadership. */
 export const leaderClockSkewMsMax = 60_000;
@@ -143,7 +143,7 @@ export const snapshotRequestIntervalMs = 3_000;
  * Number of recent state hashes kept for each peer. Keeping several lets two nodes find a common log index at which to
  * compare their states.
  */
-export const stateDigestsPerPeerMax = 16;
+export const stateDigestsKeptPerPeerMax = 16;
 
 /**
  * How long a node waits for a peer to confirm that the node was removed from the cluster. Used when the leader's
@@ -160,7 +160,7 @@ export const autopilotIntervalMs = 1_000;
  * Maximum time between two autopilot health checks. After a longer gap, autopilot assumes that the process was paused
  * and discards its health history. Must be shorter than the timeout for declaring a member dead.
  */
-export const autopilotEvaluationGapMsMax = 10_000;
+export const gapBetweenAutopilotChecksMsMax = 10_000;
 
 /** How long autopilot waits for a promotion or removal to be approved and written to the audit log. */
 export const autopilotApprovalTimeoutMs = 30_000;

@@ -5,7 +5,7 @@ import type { CompactionPolicy } from './state/compaction.ts';
 import type { DiskSpace } from './disk/free-space.ts';
 import type { RaftNodeLoad } from './driver/node-load.ts';
 import type { LogStore, StoredLog } from './log/log-store.ts';
-import type { PeerHighWaterMarkStore } from './members/member-reports.ts';
+import type { PeerTermAndCommitIndexStore } from './members/member-reports.ts';
 import type { BootstrapMember } from './members/bootstrap.ts';
 import type { BuildInfo } from './peers/node-report.ts';
 import type { PeerEvents, PeerTransport } from './peers/peers.ts';
@@ -58,7 +58,7 @@ export interface NodeOptions {
    * Persists the highest term and commit index reported by each peer, to detect disk rollbacks. If omitted, these are
    * lost on restart.
    */
-  readonly memory?: PeerHighWaterMarkStore;
+  readonly memory?: PeerTermAndCommitIndexStore;
   /**
    * Reason why the node was taken out of service before this restart (see `onQuarantine`). If set, the node stays out
    * of service.

@@ -2,7 +2,7 @@ import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { AutopilotReport } from './autopilot/autopilot-state.ts';
 import type { LogStoreStats } from './log/log-store.ts';
 import type { MemberStatusReport } from './members/member-reports.ts';
-import type { MembersView } from './members/members-view.ts';
+import type { LeaderClusterView } from './members/members-view.ts';
 import type { RequestedMembershipChange } from './members/plan-change.ts';
 import type { MembershipStatus } from './members/membership-status.ts';
 import type { LeaderRefusalReason } from './peers/leader-messages.ts';
@@ -71,12 +71,12 @@ export interface Consensus {
    * Sends an opaque request, encrypted in transit, to the application layer on the leader, which may be this node.
    * Calls `done` once with the response, `refused` (not delivered) or `unknown` (the response was lost).
    */
-  readonly callLeaderHost: (request: Uint8Array, done: (outcome: ApplicationRequestOutcome) => void) => void;
+  readonly callLeaderHost: (request: Uint8Array, done: (outcome: AppLayerRequestOutcome) => void) => void;
   /**
    * Like `callLeaderHost`, but sends the request to any other member. A sealed member refuses it. A member whose
    * software predates fact version 4 rejects it as forged.
    */
-  readonly callMember: (request: MemberApplicationRequest, done: (outcome: ApplicationRequestOutcome) => void) => void;
+  readonly callMember: (request: AppLayerRequestToMember, done: (outcome: AppLayerRequestOutcome) => void) => void;
   /**
    * Removes every log entry that the state machine has synced to disk. Lagging followers will then need a snapshot.
    * Intended for operators and tests.
@@ -88,7 +88,7 @@ export interface Consensus {
 }
 
 /** An opaque request to the application layer on another member. */
-export interface MemberApplicationRequest {
+export interface AppLayerRequestToMember {
   readonly to: NodeId;
   readonly data: Uint8Array;
   /** Time after which the outcome is `unknown`. */
@@ -126,16 +126,16 @@ export type LeaderTransferOutcome =
   | { readonly kind: 'unknown' };
 
 export type MembersQueryOutcome =
-  | { readonly kind: 'members'; readonly view: MembersView }
+  | { readonly kind: 'members'; readonly view: LeaderClusterView }
   | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string };
 
-export type ApplicationRequestOutcome =
+export type AppLayerRequestOutcome =
   | { readonly kind: 'host'; readonly data: Uint8Array }
   | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string }
   | { readonly kind: 'unknown' };
 
 export type AutopilotQueryOutcome =
-  | { readonly kind: 'autopilot'; readonly view: MembersView; readonly condition: AutopilotReport }
+  | { readonly kind: 'autopilot'; readonly view: LeaderClusterView; readonly condition: AutopilotReport }
   | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string };
 
 export interface CommittedEntry {

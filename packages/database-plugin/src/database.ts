@@ -40,7 +40,7 @@ export interface ChangeUserParams {
  * Parameters of {@link Database.extendUser}. `expiresMs` is the new expiry in milliseconds since the Unix epoch, and
  * `statements` are the role's `renew_statements`.
  */
-export interface ExtendUserParams {
+export interface ExtendUserExpiryParams {
   readonly username: string;
   readonly expiresMs: number;
   readonly statements: readonly string[];
@@ -90,7 +90,7 @@ export interface Database {
   readonly createUser: (user: CreateUserParams, signal: AbortSignal) => Promise<string | void>;
   /** Sets an account's password or public key. Must be idempotent. */
   readonly changeUser: (user: ChangeUserParams, signal: AbortSignal) => Promise<void>;
-  readonly extendUser: (user: ExtendUserParams, signal: AbortSignal) => Promise<void>;
+  readonly extendUser: (user: ExtendUserExpiryParams, signal: AbortSignal) => Promise<void>;
   /**
    * Drops an account. Succeeds if it does not exist. Should disable the account and end its sessions first, so that a
    * failure leaves no access.

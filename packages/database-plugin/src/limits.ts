@@ -23,7 +23,7 @@ export const handshakeLineLengthMax: number = 16 * 1024;
 /** Upper bound of the restart delay, which doubles after each consecutive crash. */
 export const pluginRestartDelayMsMax = 60_000;
 /** Uptime after which a plugin is considered stable and its restart backoff is reset. */
-export const restartBackoffResetAfterMs = 60_000;
+export const pluginStableUptimeMs = 60_000;
 /** Maximum processes for a plugin that needs one per connection. */
 export const processesPerPluginMax = 16;
 /** Maximum size of a gRPC response from a Vault plugin. */
@@ -40,4 +40,4 @@ export const stderrLinesMax = 20;
 /** Maximum characters retained per stderr line. */
 export const stderrLineLengthMax = 500;
 /** Time to wait for a plugin's exit status after its connection breaks, which usually means that it exited. */
-export const pluginExitWaitMs = 1_000;
+export const pluginExitStatusTimeoutMs = 1_000;

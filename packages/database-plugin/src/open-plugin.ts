@@ -2,7 +2,7 @@ import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DatabaseKind } from './database.ts';
 import { openScriptPlugin } from './process/script-kind.ts';
-import type { PluginOutput } from './process/plugin-process.ts';
+import type { PluginOutputDestination } from './process/plugin-process.ts';
 import { openVaultPlugin } from './vault/program-kind.ts';
 
 /** A database type implemented by a plugin. The owner must call `close` to stop the plugin's processes. */
@@ -27,7 +27,7 @@ export interface PluginDatabaseKind extends DatabaseKind {
  * }
  * ```
  */
-export function openPlugin(file: PluginFile, output: PluginOutput = 'ignore'): PluginDatabaseKind {
+export function openPlugin(file: PluginFile, output: PluginOutputDestination = 'ignore'): PluginDatabaseKind {
   if (file.path === '')
     throw new LockstepError(
       'failed-precondition',

@@ -9,25 +9,25 @@ import {
   type StaticRole,
   staticRoleCodec,
 } from './facts.generated.ts';
-import { resolveUsername } from './credentials/resolve-username.ts';
+import { resolveDatabaseUsername } from './credentials/resolve-username.ts';
 import {
   connectionStorageKey,
-  userInLeaseCountStorageKey,
+  countedUserMarkerStorageKey,
   deletedConnectionStoragePrefix,
   leaseCountStorageKey,
-  oneTimeOrphanScanJobKey,
-  hmacSecretStorageKey,
+  orphanedAccountScanJobKey,
+  usernameHmacSecretStorageKey,
   roleStorageKey,
   staticRoleStorageKey,
-  orphanScanJobPrefix,
+  orphanedAccountScanJobPrefix,
   leasedUserStorageKey,
 } from './keys.ts';
-import { orphanSweepIntervalMs, rotationRetryDelayMs } from './limits.ts';
+import { orphanedAccountScanIntervalMs, rotationRetryDelayMs } from './limits.ts';
 
 export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyContext): undefined {
   switch (fact.type) {
     case 'connectionWritten':
-      state.wake(orphanScanJobPrefix + fact.name, at.timeMs + orphanSweepIntervalMs);
+      state.wake(orphanedAccountScanJobPrefix + fact.name, at.timeMs + orphanedAccountScanIntervalMs);
       discardDeletedConnection(state, fact.name);
       return putConnection(state, fact, at);
     case 'connectionDeleted':
@@ -58,7 +58,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
     case 'markerKeyGenerated':
       // Never replace the HMAC key that tags generated usernames, or existing accounts would no longer be recognized as
       // this mount's.
-      if (state.get(hmacSecretStorageKey) === undefined) state.put(hmacSecretStorageKey, fact.key);
+      if (state.get(usernameHmacSecretStorageKey) === undefined) state.put(usernameHmacSecretStorageKey, fact.key);
       return undefined;
     case 'userLeased':
       return addLeasedUser(state, fact);
@@ -72,7 +72,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
       return removeLeasedUser(state, fact);
     case 'sweepStarted':
       if (state.get(connectionStorageKey(fact.connection)) !== undefined)
-        state.wake(orphanScanJobPrefix + fact.connection, at.timeMs + orphanSweepIntervalMs);
+        state.wake(orphanedAccountScanJobPrefix + fact.connection, at.timeMs + orphanedAccountScanIntervalMs);
       return undefined;
     case 'orphansFound':
       // This fact changes no state. The orphaned accounts are dropped after it commits.
@@ -85,18 +85,18 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
 function addLeasedUser(state: WritableState, fact: DatabaseFact & { readonly type: 'userLeased' }): undefined {
   state.put(leasedUserStorageKey(fact.username), emptyValue);
   if (fact.connection === '') return;
-  state.put(userInLeaseCountStorageKey(fact.username), emptyValue);
+  state.put(countedUserMarkerStorageKey(fact.username), emptyValue);
   const countKey = leaseCountStorageKey(fact.connection);
   state.put(countKey, encodeCounter(readCounter(state.get(countKey)) + 1));
 }
 
 function removeLeasedUser(state: WritableState, fact: DatabaseFact & { readonly type: 'userDropped' }): undefined {
-  state.delete(leasedUserStorageKey(resolveUsername(state, fact.username)));
+  state.delete(leasedUserStorageKey(resolveDatabaseUsername(state, fact.username)));
   state.delete(leasedUserStorageKey(fact.username));
-  if (fact.sweepAtMs > 0) state.wake(oneTimeOrphanScanJobKey(fact.connection, fact.sweepAtMs), fact.sweepAtMs);
+  if (fact.sweepAtMs > 0) state.wake(orphanedAccountScanJobKey(fact.connection, fact.sweepAtMs), fact.sweepAtMs);
   // Update the lease count only once per user, because two nodes may record the same revocation.
-  if (state.get(userInLeaseCountStorageKey(fact.username)) === undefined) return;
-  state.delete(userInLeaseCountStorageKey(fact.username));
+  if (state.get(countedUserMarkerStorageKey(fact.username)) === undefined) return;
+  state.delete(countedUserMarkerStorageKey(fact.username));
   const countKey = leaseCountStorageKey(fact.connection);
   const remaining = readCounter(state.get(countKey)) - 1;
   if (remaining > 0) state.put(countKey, encodeCounter(remaining));
@@ -117,7 +117,7 @@ function deleteConnection(
     state.put(deletedConnectionStoragePrefix + name, stored);
     state.wake(deletedConnectionStoragePrefix + name, retainUntilMs);
   }
-  state.wake(orphanScanJobPrefix + name, undefined);
+  state.wake(orphanedAccountScanJobPrefix + name, undefined);
   deleteRecord(state, connectionStorageKey(name));
 }
 

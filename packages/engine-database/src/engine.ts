@@ -24,7 +24,7 @@ import {
   connectionStoragePrefix,
   deletedConnectionStoragePrefix,
   staticRoleStoragePrefix,
-  orphanScanJobPrefix,
+  orphanedAccountScanJobPrefix,
 } from './keys.ts';
 import { nameField } from './names.ts';
 import { roleRoutes } from './roles/role-routes.ts';
@@ -55,7 +55,8 @@ const tryRoute: Route<DatabaseFact> = route({
 async function runScheduledJob(call: Call, key: string): Promise<Decision<DatabaseFact>> {
   if (key.startsWith(staticRoleStoragePrefix))
     return rotateStaticRoleIfDue(call, key.slice(staticRoleStoragePrefix.length));
-  if (key.startsWith(orphanScanJobPrefix)) return sweepOrphanedAccounts(call, getConnectionNameFromJobKey(key));
+  if (key.startsWith(orphanedAccountScanJobPrefix))
+    return sweepOrphanedAccounts(call, getConnectionNameFromJobKey(key));
   if (key.startsWith(deletedConnectionStoragePrefix))
     return expireDeletedConnection(call, getConnectionNameFromJobKey(key));
   return rotateRootPasswordIfDue(call, key.slice(connectionStoragePrefix.length));

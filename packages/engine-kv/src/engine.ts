@@ -9,17 +9,17 @@ import {
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, objectField, withExactNumbers } from '@lockstep/contract/fields';
-import { withEvent } from '@lockstep/contract/engine-event';
+import { withEventOnSuccess } from '@lockstep/contract/engine-event';
 import { applyKvFact } from './apply.ts';
 import { createSecretEventBuilder, createVersionChangeEventBuilder, createWriteEventBuilder } from './events.ts';
 import { changeVersionDeletionState, deleteLatestVersion, versionsField } from './change-versions.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
 import { importFields, importVersions } from './import-versions.ts';
 import { secretDepthMax } from './limits.ts';
-import { listWithMetadata, listSecretsFields, listSecrets, scanSecrets } from './list-secrets.ts';
+import { listWithMetadata, listSecretsFields, listSecrets, listSecretsRecursively } from './list-secrets.ts';
 import { readSecret, readSubkeys } from './read-secret.ts';
 import { readMetadata } from './records.ts';
-import { buildScanReply } from './replies.ts';
+import { buildRecursiveListReply } from './replies.ts';
 import { patchSecretMetadata, readSecretMetadata, removeSecret, writeSecretMetadata } from './secret-metadata.ts';
 import { pathField } from './secret-path.ts';
 import { readMountSettings, settingFields, writeMountSettings } from './settings.ts';
@@ -61,21 +61,21 @@ const secretRoutes: readonly Route<KvFact>[] = [
     summary: 'Write a new version of a secret',
     fields: writeFields,
     exists,
-    handle: withEvent(createWriteEventBuilder('data-write'), writeSecret),
+    handle: withEventOnSuccess(createWriteEventBuilder('data-write'), writeSecret),
   }),
   route({
     operation: 'patch',
     path: 'data/:path*',
     summary: 'Update a secret with a JSON merge patch (RFC 7396)',
     fields: writeFields,
-    handle: withEvent(createWriteEventBuilder('data-patch'), patchSecret),
+    handle: withEventOnSuccess(createWriteEventBuilder('data-patch'), patchSecret),
   }),
   route({
     operation: 'delete',
     path: 'data/:path*',
     summary: 'Soft-delete the latest version of a secret',
     fields: { path: pathField },
-    handle: withEvent(createSecretEventBuilder('data-delete', 'data'), deleteLatestVersion),
+    handle: withEventOnSuccess(createSecretEventBuilder('data-delete', 'data'), deleteLatestVersion),
   }),
   route({
     operation: 'read',
@@ -107,7 +107,7 @@ const versionRoutes: readonly Route<KvFact>[] = (
     summary,
     fields: { path: pathField, versions: versionsField },
     exists,
-    handle: withEvent(createVersionChangeEventBuilder(name), (call, fields) =>
+    handle: withEventOnSuccess(createVersionChangeEventBuilder(name), (call, fields) =>
       changeVersionDeletionState(call, fields, type),
     ),
   }),
@@ -120,7 +120,7 @@ const importRoute: Route<KvFact> = route({
   needsSudo: true,
   fields: importFields,
   exists,
-  handle: withEvent(createSecretEventBuilder('import', 'import'), importVersions),
+  handle: withEventOnSuccess(createSecretEventBuilder('import', 'import'), importVersions),
 });
 
 const metadataRoutes: readonly Route<KvFact>[] = [
@@ -143,14 +143,14 @@ const metadataRoutes: readonly Route<KvFact>[] = [
     path: 'metadata/:path*',
     summary: 'List secrets recursively',
     fields: listSecretsFields,
-    handle: async (call, fields) => ({ reply: buildScanReply(await scanSecrets(call, fields)) }),
+    handle: async (call, fields) => ({ reply: buildRecursiveListReply(await listSecretsRecursively(call, fields)) }),
   }),
   route({
     operation: 'scan',
     path: 'detailed-metadata/:path*',
     summary: 'List secrets recursively, including their metadata',
     fields: listSecretsFields,
-    handle: async (call, fields) => ({ reply: { data: await listWithMetadata(call, fields, scanSecrets) } }),
+    handle: async (call, fields) => ({ reply: { data: await listWithMetadata(call, fields, listSecretsRecursively) } }),
   }),
   route({
     operation: 'read',
@@ -165,21 +165,21 @@ const metadataRoutes: readonly Route<KvFact>[] = [
     summary: "Change a secret's settings",
     fields: metadataFields,
     exists,
-    handle: withEvent(createSecretEventBuilder('metadata-write', 'metadata', 'metadata'), writeSecretMetadata),
+    handle: withEventOnSuccess(createSecretEventBuilder('metadata-write', 'metadata', 'metadata'), writeSecretMetadata),
   }),
   route({
     operation: 'patch',
     path: 'metadata/:path*',
     summary: "Update a secret's settings with a JSON merge patch (RFC 7396)",
     fields: metadataFields,
-    handle: withEvent(createSecretEventBuilder('metadata-patch', 'metadata', 'metadata'), patchSecretMetadata),
+    handle: withEventOnSuccess(createSecretEventBuilder('metadata-patch', 'metadata', 'metadata'), patchSecretMetadata),
   }),
   route({
     operation: 'delete',
     path: 'metadata/:path*',
     summary: 'Permanently delete a secret and all its versions',
     fields: { path: pathField },
-    handle: withEvent(createSecretEventBuilder('metadata-delete', 'metadata'), removeSecret),
+    handle: withEventOnSuccess(createSecretEventBuilder('metadata-delete', 'metadata'), removeSecret),
   }),
 ];
 
@@ -196,7 +196,7 @@ const configRoutes: readonly Route<KvFact>[] = [
     path: 'config',
     summary: "Change the mount's settings",
     fields: { ...settingFields, metadata_cas_required: metadataFields.metadata_cas_required },
-    handle: withEvent(() => ({ type: 'kv-v2/config-write', path: 'config' }), writeMountSettings),
+    handle: withEventOnSuccess(() => ({ type: 'kv-v2/config-write', path: 'config' }), writeMountSettings),
   }),
 ];
 

@@ -122,7 +122,10 @@ export const importedVersionCodec: wire.MessageCodec<ImportedVersion> = wire.mes
   data: wire.bytes(5),
 });
 
-/** Imports secret versions from another server. They are newer than all local versions. */
+/**
+ * Imports secret versions from another server. The imported versions are newer than all existing versions of the
+ * secret.
+ */
 export interface VersionsImported {
   readonly path: string;
   /** Creation time of the secret on the source server. */

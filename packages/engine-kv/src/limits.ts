@@ -14,7 +14,7 @@ export const secretKeysMax = 10_000;
  * Maximum number of JSON values in a secret, the same as in a request body. Patches can grow a secret, so this limit
  * bounds the cost of reading it.
  */
-export const secretValuesMax = 32_768;
+export const jsonValuesPerSecretMax = 32_768;
 /** Maximum size of one key in secret data. */
 export const secretKeyBytesMax = 512;
 /** Number of versions retained if neither the mount nor the secret sets `max_versions`, as in Vault. */
@@ -32,7 +32,7 @@ export const customMetadataValueBytesMax = 512;
 /** Maximum keys in a list response. Longer lists must be paginated, because a truncated list would look complete. */
 export const listKeysMax = 20_000;
 /** Maximum total size of the names in a scan response, so that it fits in one gRPC message. */
-export const scanResponseBytesMax: number = 3 * MiB;
+export const recursiveListResponseBytesMax: number = 3 * MiB;
 /** Number of storage keys fetched per range read while listing secrets. */
 export const listReadBatchSize = 256;
 

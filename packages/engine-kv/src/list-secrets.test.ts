@@ -12,7 +12,7 @@ import {
   listKeysMax,
   listReadBatchSize,
   secretPathLengthMax,
-  scanResponseBytesMax,
+  recursiveListResponseBytesMax,
 } from './limits.ts';
 import { unversionedKv } from './unversioned-engine.ts';
 
@@ -77,7 +77,7 @@ it('limits a scan by key count and total size', async () => {
   await expect(countScanned(names(listKeysMax + 1, 8))).rejects.toThrow(
     /more than 20000 keys below this path; scan them in/,
   );
-  const long = names(Math.floor(scanResponseBytesMax / secretPathLengthMax) + 1, secretPathLengthMax);
+  const long = names(Math.floor(recursiveListResponseBytesMax / secretPathLengthMax) + 1, secretPathLengthMax);
   expect(await countScanned(long.slice(1))).toBe(long.length - 1);
   await expect(countScanned(long)).rejects.toThrow(/bytes of names below this path/);
   expect(await countScanned(long, 100)).toBe(100);

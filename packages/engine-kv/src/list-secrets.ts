@@ -10,7 +10,7 @@ import {
   listKeysMax,
   listReadBatchSize,
   secretPathLengthMax,
-  scanResponseBytesMax,
+  recursiveListResponseBytesMax,
 } from './limits.ts';
 import { readMetadata, readSecretSettings } from './records.ts';
 import { formatSecretMetadata, createNotFoundError } from './replies.ts';
@@ -71,7 +71,7 @@ export async function listSecrets(
  * Recursively lists the secrets under a path, as relative paths in byte order. An empty result is not an error, as in
  * OpenBao. Names can be as long as full paths, so their total size is limited as well as their number.
  */
-export async function scanSecrets(
+export async function listSecretsRecursively(
   call: Call,
   request: ListRequest,
   max: number = listKeysMax,
@@ -88,7 +88,8 @@ export async function scanSecrets(
       bytes += Buffer.byteLength(name);
       names.push(name);
     }
-    if (bytes > scanResponseBytesMax) throw createScanLimitError(`${scanResponseBytesMax} bytes of names`);
+    if (bytes > recursiveListResponseBytesMax)
+      throw createScanLimitError(`${recursiveListResponseBytesMax} bytes of names`);
     const last = page.at(-1);
     if (last === undefined) break;
     from = `${last}\0`;

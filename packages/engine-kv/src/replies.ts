@@ -24,7 +24,7 @@ export function formatSecretMetadata(metadata: SecretMetadata, settings: SecretS
 }
 
 /** Builds a scan response. As in OpenBao, an empty scan succeeds, whereas an empty list returns 404. */
-export function buildScanReply(names: readonly string[]): Reply {
+export function buildRecursiveListReply(names: readonly string[]): Reply {
   return { data: names.length === 0 ? {} : { keys: names } };
 }
 

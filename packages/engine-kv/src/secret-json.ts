@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { isJsonObject, type Json, type JsonObject, isRawNumber, parseExactJson } from '@lockstep/contract/json';
-import { secretBytesMax, secretDepthMax, secretKeyBytesMax, secretKeysMax, secretValuesMax } from './limits.ts';
+import { secretBytesMax, secretDepthMax, secretKeyBytesMax, secretKeysMax, jsonValuesPerSecretMax } from './limits.ts';
 
 /**
  * Encodes a secret as UTF-8 JSON with sorted keys, so that equal secrets have equal bytes. All keys are preserved,
@@ -17,8 +17,8 @@ export function encodeSecret(data: JsonObject): Buffer {
 
 function stringifySorted(value: Json | undefined, depth: number, count: { keys: number; values: number }): string {
   count.values += 1;
-  if (count.values > secretValuesMax)
-    throw new LockstepError('invalid-input', `data must have at most ${secretValuesMax} values`);
+  if (count.values > jsonValuesPerSecretMax)
+    throw new LockstepError('invalid-input', `data must have at most ${jsonValuesPerSecretMax} values`);
   if (value === undefined) return 'null';
   if (typeof value !== 'object' || value === null || isRawNumber(value)) return JSON.stringify(value);
   if (depth > secretDepthMax)

@@ -5,13 +5,13 @@ import { type Call, type Decision, defineEngine, type Engine, createRouteFactory
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyField, withExactNumbers } from '@lockstep/contract/fields';
 import { type JsonObject, isRawNumber } from '@lockstep/contract/json';
-import { withEvent } from '@lockstep/contract/engine-event';
+import { withEventOnSuccess } from '@lockstep/contract/engine-event';
 import { applyKvFact } from './apply.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
-import { listSecretsFields, listSecrets, scanSecrets } from './list-secrets.ts';
+import { listSecretsFields, listSecrets, listSecretsRecursively } from './list-secrets.ts';
 import { requireSecretVersion } from './read-secret.ts';
 import { expectNoConcurrentCreate, readMetadata } from './records.ts';
-import { buildScanReply } from './replies.ts';
+import { buildRecursiveListReply } from './replies.ts';
 import { encodeSecret } from './secret-json.ts';
 import { removeSecret } from './secret-metadata.ts';
 import { pathField, requireSecretPath } from './secret-path.ts';
@@ -63,14 +63,14 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
       summary: 'Create or replace a secret',
       fields: { ...fields, secret: withExactNumbers(bodyField({ description: 'Secret data' })) },
       exists: (call, { path }) => readMetadata(call.state, path) !== undefined,
-      handle: withEvent(({ path }) => ({ type: 'kv-v1/write', path }), writeSecret),
+      handle: withEventOnSuccess(({ path }) => ({ type: 'kv-v1/write', path }), writeSecret),
     }),
     route({
       operation: 'delete',
       path: ':path*',
       summary: 'Delete a secret',
       fields,
-      handle: withEvent(({ path }) => ({ type: 'kv-v1/delete', path }), removeSecret),
+      handle: withEventOnSuccess(({ path }) => ({ type: 'kv-v1/delete', path }), removeSecret),
     }),
     route({
       operation: 'list',
@@ -84,7 +84,9 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
       path: ':path*',
       summary: 'List secrets recursively',
       fields: listSecretsFields,
-      handle: async (call, request) => ({ reply: buildScanReply(await scanSecrets(call, request)) }),
+      handle: async (call, request) => ({
+        reply: buildRecursiveListReply(await listSecretsRecursively(call, request)),
+      }),
     }),
   ],
   apply: applyKvFact,

@@ -27,7 +27,7 @@ import { issuerUpdateFields, patchIssuer, updateIssuer } from './issuers/update-
 import { certificateGauges } from './certificates/expiring.ts';
 import { issueCertificate, revokeLeasedCertificate } from './certificates/issue-certificate.ts';
 import { issueFields, issuerPathFields, rolePathFields, signFields } from './certificates/issue-fields.ts';
-import { issueMany, batchIssuanceFields, signMany } from './certificates/issue-many.ts';
+import { issueCertificateBatch, batchIssuanceFields, signCsrBatch } from './certificates/issue-many.ts';
 import { detailedListFields, listCertificateDetails } from './certificates/list-detailed.ts';
 import { pageFields } from './certificates/list-page.ts';
 import * as certificates from './certificates/read-certificates.ts';
@@ -61,7 +61,7 @@ import { tidyFields } from './tidy/tidy-fields.ts';
 import { withRevocationEvents } from './events/certificate-events.ts';
 import { expiryEventConfigFields, readExpiryEventConfig, writeExpiryEventConfig } from './events/expiry-config.ts';
 import { scanExpiringCertificates } from './events/scan-expiry.ts';
-import { issuerPreconditionFields, withIssuerPrecondition } from './issuers/expected-issuer.ts';
+import { expectedIssuerRefFields, withIssuerRefMismatchCheck } from './issuers/expected-issuer.ts';
 
 const route = createRouteFactory<PkiFact>();
 
@@ -78,18 +78,18 @@ const serial: FieldSpec<string> = textField({
 
 // biome-ignore format: a table, one row for each route
 const issuanceRoutes: readonly Route<PkiFact>[] = [
-  route({ operation: 'write', path: 'issue/:role', summary: 'Generate a key and certificate', fields: { ...issueFields, ...issuerPreconditionFields }, onRepeat: 'supersede', handle: withIssuerPrecondition(issueCertificate) }),
+  route({ operation: 'write', path: 'issue/:role', summary: 'Generate a key and certificate', fields: { ...issueFields, ...expectedIssuerRefFields }, onRepeat: 'supersede', handle: withIssuerRefMismatchCheck(issueCertificate) }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/issue/:role', summary: 'Generate a key and certificate with a specific issuer', fields: { ...issueFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueCertificate }),
-  route({ operation: 'write', path: 'sign/:role', summary: 'Sign a CSR', fields: { ...signFields, ...issuerPreconditionFields }, handle: withIssuerPrecondition(signCsr) }),
+  route({ operation: 'write', path: 'sign/:role', summary: 'Sign a CSR', fields: { ...signFields, ...expectedIssuerRefFields }, handle: withIssuerRefMismatchCheck(signCsr) }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign/:role', summary: 'Sign a CSR with a specific issuer', fields: { ...signFields, ...issuerPathFields }, handle: signCsr }),
-  route({ operation: 'write', path: 'sign-verbatim', summary: 'Sign a CSR verbatim', fields: { ...signVerbatimFields, ...issuerPreconditionFields }, handle: withIssuerPrecondition(signVerbatim) }),
-  route({ operation: 'write', path: 'sign-verbatim/:role', summary: 'Sign a CSR verbatim with a role\'s validity and issuer', fields: { ...signVerbatimFields, ...rolePathFields, ...issuerPreconditionFields }, handle: withIssuerPrecondition(signVerbatim) }),
+  route({ operation: 'write', path: 'sign-verbatim', summary: 'Sign a CSR verbatim', fields: { ...signVerbatimFields, ...expectedIssuerRefFields }, handle: withIssuerRefMismatchCheck(signVerbatim) }),
+  route({ operation: 'write', path: 'sign-verbatim/:role', summary: 'Sign a CSR verbatim with a role\'s validity and issuer', fields: { ...signVerbatimFields, ...rolePathFields, ...expectedIssuerRefFields }, handle: withIssuerRefMismatchCheck(signVerbatim) }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim', summary: 'Sign a CSR verbatim with a specific issuer', fields: { ...signVerbatimFields, ...issuerPathFields }, handle: signVerbatim }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim/:role', summary: 'Sign a CSR verbatim with a specific issuer and role', fields: { ...signVerbatimFields, ...rolePathFields, ...issuerPathFields }, handle: signVerbatim }),
-  route({ operation: 'write', path: 'issue-many/:role', summary: 'Generate a batch of keys and certificates', fields: batchIssuanceFields, onRepeat: 'supersede', handle: issueMany }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/issue-many/:role', summary: 'Generate a batch of keys and certificates with a specific issuer', fields: { ...batchIssuanceFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueMany }),
-  route({ operation: 'write', path: 'sign-many/:role', summary: 'Sign a batch of CSRs', fields: batchIssuanceFields, handle: signMany }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-many/:role', summary: 'Sign a batch of CSRs with a specific issuer', fields: { ...batchIssuanceFields, ...issuerPathFields }, handle: signMany }),
+  route({ operation: 'write', path: 'issue-many/:role', summary: 'Generate a batch of keys and certificates', fields: batchIssuanceFields, onRepeat: 'supersede', handle: issueCertificateBatch }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/issue-many/:role', summary: 'Generate a batch of keys and certificates with a specific issuer', fields: { ...batchIssuanceFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueCertificateBatch }),
+  route({ operation: 'write', path: 'sign-many/:role', summary: 'Sign a batch of CSRs', fields: batchIssuanceFields, handle: signCsrBatch }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-many/:role', summary: 'Sign a batch of CSRs with a specific issuer', fields: { ...batchIssuanceFields, ...issuerPathFields }, handle: signCsrBatch }),
   route({ operation: 'write', path: 'revoke', summary: 'Revoke a certificate', fields: revokeFields, allowedWhenDiskFull: true, handle: revokeCertificate }),
   route({ operation: 'write', path: 'revoke-with-key', summary: 'Revoke a certificate by presenting its private key', fields: revokeWithKeyFields, allowedWhenDiskFull: true, handle: revokeWithKey }),
 ];
@@ -123,9 +123,9 @@ const caRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'write', path: 'issuers/import/cert', summary: 'Import CA certificates', fields: pemBundleFields, handle: importCertificates }),
   route({ operation: 'write', path: 'issuers/import/bundle', summary: 'Import CA certificates and keys', fields: pemBundleFields, handle: importBundle }),
   route({ operation: 'write', path: 'config/ca', summary: 'Import CA certificates and keys', fields: pemBundleFields, handle: importBundle }),
-  route({ operation: 'write', path: 'root/sign-intermediate', summary: 'Sign an intermediate CA\'s CSR', fields: { ...signIntermediateFields, ...issuerPreconditionFields }, handle: withIssuerPrecondition(signIntermediate) }),
+  route({ operation: 'write', path: 'root/sign-intermediate', summary: 'Sign an intermediate CA\'s CSR', fields: { ...signIntermediateFields, ...expectedIssuerRefFields }, handle: withIssuerRefMismatchCheck(signIntermediate) }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign-intermediate', summary: 'Sign an intermediate CA\'s CSR with a specific issuer', fields: withIssuerRef(signIntermediateFields), handle: signIntermediate }),
-  route({ operation: 'write', path: 'root/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate', fields: { ...signSelfIssuedFields, ...issuerPreconditionFields }, needsSudo: true, handle: withIssuerPrecondition(signSelfIssued) }),
+  route({ operation: 'write', path: 'root/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate', fields: { ...signSelfIssuedFields, ...expectedIssuerRefFields }, needsSudo: true, handle: withIssuerRefMismatchCheck(signSelfIssued) }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate with a specific issuer', fields: withIssuerRef(signSelfIssuedFields), needsSudo: true, handle: signSelfIssued }),
   route({ operation: 'read', path: 'ca', summary: 'Read the default issuer\'s certificate in DER', fields: {}, isPublic: true, handle: issuers.readCaDer }),
   route({ operation: 'read', path: 'ca/pem', summary: 'Read the default issuer\'s certificate in PEM', fields: {}, isPublic: true, handle: issuers.readCaPem }),

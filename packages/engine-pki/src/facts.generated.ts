@@ -478,7 +478,10 @@ export interface AcmeConfig {
   readonly dnsResolver: string;
   /** External account binding policy: `not-required`, `new-account-required` or `always-required`. */
   readonly eabPolicy: string;
-  /** Networks that challenge validation may connect to. Empty allows all but this host and link-local addresses. */
+  /**
+   * Networks that challenge validation may connect to. If empty, any address is allowed except this host's own and
+   * link-local addresses.
+   */
   readonly challengeNetworks: readonly string[];
   /** Secret key that authenticates ACME nonces, so that any node can verify a nonce issued by another. */
   readonly nonceKey: Uint8Array;
@@ -838,7 +841,10 @@ export const certificateCodec: wire.MessageCodec<Certificate> = wire.message({
 /** CRL configuration, stored at `config/crl`. */
 export interface CrlConfig {
   readonly expirySeconds: number;
-  /** Number of CRL changes other than revocations. It makes the CRL number increase for those changes too. */
+  /**
+   * Number of CRL changes other than revocations, such as forced rotations. It is included in the CRL number, so that
+   * the number increases with every change.
+   */
   readonly generation: number;
   readonly changedAtMs: number;
   readonly settings: CrlSettings | undefined;

@@ -46,10 +46,10 @@ export const legacyExpiryPrefix = 'due/';
 
 /** Storage prefix of the index of certificates by issuer, role and expiry time. */
 export const certificateIndexPrefix = 'by/';
-export const issuerRoleIndexPrefix = (issuerId: string, role: string): string =>
+export const certificatesByIssuerAndRolePrefix = (issuerId: string, role: string): string =>
   `${certificateIndexPrefix}${issuerId}/${role}/`;
 export const certificateIndexKey = (issuerId: string, role: string, tail: CertificateIndexKeySuffix): string =>
-  `${issuerRoleIndexPrefix(issuerId, role)}${encodeSortableExpiry(tail.notAfterSeconds)}/${tail.serial}`;
+  `${certificatesByIssuerAndRolePrefix(issuerId, role)}${encodeSortableExpiry(tail.notAfterSeconds)}/${tail.serial}`;
 export const encodeSortableExpiry = (seconds: number): string => padNumber(seconds);
 
 export interface CertificateIndexKeySuffix {
@@ -64,9 +64,9 @@ export function parseCertificateIndexKey(key: string): CertificateIndexKeySuffix
 }
 
 /** Prefix of the index of certificates by common name and SAN. */
-export const nameIndexPrefix = 'name/';
+export const certificatesByNameIndexPrefix = 'name/';
 export const nameIndexKey = (name: string, serial: string): string =>
-  `${nameIndexPrefix}${encodeNameForIndex(name)}/${serial}`;
+  `${certificatesByNameIndexPrefix}${encodeNameForIndex(name)}/${serial}`;
 
 /**
  * Encodes a name for the name index. Hostname labels are reversed, so that subdomains sort together. Long names are
@@ -83,8 +83,8 @@ const indexNameLengthMax = 256;
 
 /** Returns the storage key that counts the certificates expiring in a given hour, for the expiry metric. */
 export const expiringCountStorageKey = (notAfterSeconds: number): string =>
-  `${expiryCounterPrefix}${padNumber(Math.floor(notAfterSeconds / 3600))}`;
-export const expiryCounterPrefix = 'expiring/';
+  `${expiringCertificateCountPrefix}${padNumber(Math.floor(notAfterSeconds / 3600))}`;
+export const expiringCertificateCountPrefix = 'expiring/';
 
 /** Returns the storage key that counts the certificates revoked under an issuer. */
 export const revocationCountKey = (issuerId: string): string => `revocations/${issuerId}`;

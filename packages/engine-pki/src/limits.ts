@@ -36,7 +36,7 @@ export const certificatesScannedPerSearchMax = 5_000;
 /** Number of index keys that a search reads at once. */
 export const certificateIndexPageSize = 256;
 /** Minimum number of cached CRL entries before the entries of expired certificates are removed from the cache. */
-export const crlCachePruneEntriesMin = 10_000;
+export const crlCacheEntriesBeforePruning = 10_000;
 
 /** Maximum entries per CRL, about 40 MB of DER. Beyond it, reads fail rather than omit a revoked certificate. */
 export const crlEntriesMax = 1_000_000;
@@ -62,9 +62,9 @@ export const crlTimeGranularitySeconds = 60;
 export const crlExpirySecondsMin: number = 5 * crlTimeGranularitySeconds;
 
 /** Maximum URLs of each kind in a certificate. */
-export const certificateUrlsPerKindMax = 8;
+export const urlsPerCertificateFieldMax = 8;
 /** Latest time that a certificate can encode: 9999-12-31T23:59:59Z (RFC 5280 §4.1.2.5). */
-export const certificateTimeMsMax = 253_402_300_799_000;
+export const latestX509TimestampMs = 253_402_300_799_000;
 
 /** Default CRL lifetime: three days, as in Vault. */
 export const crlExpirySecondsDefault: number = 72 * 3600;
@@ -93,7 +93,7 @@ export const tidyRangeReadsPerStepMax = 500;
 export const tidyIntervalSecondsMin = 60;
 
 /** Maximum number of CRLs that one `resign-crls` request can merge. */
-export const mergedCrlsMax = 32;
+export const crlsPerResignRequestMax = 32;
 export const mergedCrlBytesMax: number = 512 * 1024;
 export const signedCrlEntriesMax = 10_000;
 
@@ -107,7 +107,7 @@ export const celProgramTimeoutMs = 1_000;
 export const expiryScanIntervalMs = 60_000;
 /** Maximum certificate index entries that the expiry scan reads per batch. This bounds the rate of expiry events. */
 export const expiryScanBatchSizeMax = 256;
-export const expiryScanBatchIntervalMs = 500;
+export const pauseBetweenExpiryScanBatchesMs = 500;
 /**
  * Maximum number of roles in the filter for certificate expiry events. Each scan step writes the filter to the Raft
  * log.

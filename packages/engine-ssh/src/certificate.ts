@@ -1,7 +1,7 @@
 // Encodes and signs OpenSSH certificates (PROTOCOL.certkeys).
 import { type KeyObject, sign } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
-import { mainThreadRsaBitsMax } from './limits.ts';
+import { rsaBitsForMainThreadSigningMax } from './limits.ts';
 import { toSshPublicKey, type SshPublicKey } from './public-key.ts';
 import { encodeMpint, encodeSshString, encodeUint32, encodeUint64 } from './ssh-wire.ts';
 
@@ -68,7 +68,8 @@ interface SigningJob extends CaSigner {
 }
 
 async function signBody(call: Pick<Call, 'offload'>, work: SigningJob): Promise<Uint8Array> {
-  if ((work.key.asymmetricKeyDetails?.modulusLength ?? 0) <= mainThreadRsaBitsMax) return createSshSignature(work);
+  if ((work.key.asymmetricKeyDetails?.modulusLength ?? 0) <= rsaBitsForMainThreadSigningMax)
+    return createSshSignature(work);
   return await call.offload({ module: new URL(import.meta.url), exportName: 'createSshSignature', argument: work });
 }
 

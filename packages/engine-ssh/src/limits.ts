@@ -18,7 +18,7 @@ export const certificateOptionsMax = 64;
 export const rsaBitsMin = 2_048;
 export const rsaBitsMax = 16_384;
 /** Largest RSA key that signs on the event loop. Larger keys take several milliseconds and use a worker thread. */
-export const mainThreadRsaBitsMax = 2_048;
+export const rsaBitsForMainThreadSigningMax = 2_048;
 /** Maximum CIDR blocks in one list of a role. */
 export const roleCidrBlocksMax = 1_000;
 /**

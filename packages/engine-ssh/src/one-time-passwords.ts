@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { isIP, SocketAddress } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
-import type { Call, Decision, IssuedCredential } from '@lockstep/contract/engine';
+import type { Call, Decision, IssuedLeaseOrToken } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
@@ -78,7 +78,7 @@ export function verifyOtp(call: Call, request: { readonly otp: string }): Decisi
   };
 }
 
-export function revokeOtp(lease: IssuedCredential): Decision<SshFact> {
+export function revokeOtp(lease: IssuedLeaseOrToken): Decision<SshFact> {
   return { facts: [{ type: 'otpConsumed', hash: Buffer.from(lease.payload).toString() }], reply: {} };
 }
 

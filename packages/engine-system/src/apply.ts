@@ -5,11 +5,11 @@ import { encodeFactVersion, readFactVersion } from './fact-version.ts';
 import {
   clusterCaStorageKey,
   autopilotConfigStorageKey,
-  disabledMountKey,
+  mountPendingDeletionStorageKey,
   factVersionStorageKey,
   desiredMemberRoleStorageKey,
   inviteStorageKey,
-  detachedMountKey,
+  recentlyDisabledMountStorageKey,
   mountsKey,
   pluginsKey,
   quotaSettingsKey,
@@ -141,8 +141,8 @@ function tune(state: WritableState, update: MountTuned): undefined {
 function disable(state: WritableState, id: string): undefined {
   // Flag the mount's data for background deletion, because `apply` cannot scan key ranges. The data is unreachable in
   // the meantime, since mount IDs are never reused.
-  state.put(disabledMountKey(id), emptyValue);
-  state.delete(detachedMountKey(id));
+  state.put(mountPendingDeletionStorageKey(id), emptyValue);
+  state.delete(recentlyDisabledMountStorageKey(id));
   return writeMounts(
     state,
     readMountTable(state).all.filter((mount) => mount.id !== id),
@@ -153,7 +153,7 @@ function detachMount(state: WritableState, id: string, { timeMs }: ApplyTime): u
   const { all, byId } = readMountTable(state);
   const mount = byId.get(id);
   if (mount === undefined) return undefined;
-  state.put(detachedMountKey(id), storedDetachedMountCodec.encode({ mount, detachedMs: timeMs }));
+  state.put(recentlyDisabledMountStorageKey(id), storedDetachedMountCodec.encode({ mount, detachedMs: timeMs }));
   return writeMounts(
     state,
     all.filter((other) => other !== mount),

@@ -28,7 +28,7 @@ export interface EnableMountOptions {
 }
 
 /** An engine that this build can mount. */
-export type AvailableEngine = Pick<Engine, 'class' | 'kind' | 'since'>;
+export type MountableEngine = Pick<Engine, 'class' | 'kind' | 'since'>;
 
 /** Maps version-specific type names to their engine kind. */
 const aliases: { readonly [type: string]: string } = { 'kv-v1': 'kv', 'kv-v2': 'kv' };
@@ -37,7 +37,7 @@ const aliases: { readonly [type: string]: string } = { 'kv-v1': 'kv', 'kv-v2': '
 export function enableMount(
   call: Call,
   values: EnableMountOptions,
-  available: readonly AvailableEngine[],
+  available: readonly MountableEngine[],
 ): Decision<SystemFact> {
   const kind = requireKind(values, available);
   requireEngineFactVersion(call, { kind, class: values.class }, available);
@@ -76,7 +76,7 @@ export function enableMount(
   return { facts: [{ type: 'mountEnabled', ...mount }], expects: [expectUnchanged(call.state, mountsKey)], reply: {} };
 }
 
-function requireKind(values: EnableMountOptions, available: readonly AvailableEngine[]): string {
+function requireKind(values: EnableMountOptions, available: readonly MountableEngine[]): string {
   const kinds = available.filter((engine) => engine.class === values.class).map((engine) => engine.kind);
   const kind = Object.hasOwn(aliases, values.type) ? aliases[values.type] : values.type;
   if (kind !== undefined && kinds.includes(kind)) return kind;
@@ -91,8 +91,8 @@ function requireKind(values: EnableMountOptions, available: readonly AvailableEn
 
 function requireEngineFactVersion(
   { factVersion }: Pick<Call, 'factVersion'>,
-  wanted: Pick<AvailableEngine, 'class' | 'kind'>,
-  available: readonly AvailableEngine[],
+  wanted: Pick<MountableEngine, 'class' | 'kind'>,
+  available: readonly MountableEngine[],
 ): void {
   const engine = available.find((one) => one.class === wanted.class && one.kind === wanted.kind);
   requireFactVersion({ factVersion }, engine?.since ?? 1, `type "${wanted.kind}"`);

@@ -13,7 +13,7 @@ import { filterYielding } from '@lockstep/contract/work-budget';
 import { applySystemFact } from './apply.ts';
 import { autopilotRoutes } from './autopilot-routes.ts';
 import { listBuiltInMounts } from './built-in-mounts.ts';
-import type { UnmountWaiter, AvailableEngine } from './change-mounts.ts';
+import type { UnmountWaiter, MountableEngine } from './change-mounts.ts';
 import { type MountRecord, type SystemFact, systemFacts } from './facts.generated.ts';
 import { formatMount, formatMounts } from './mount-replies.ts';
 import { createMountRoutes } from './mount-routes.ts';
@@ -79,7 +79,7 @@ function listVisibleMounts(call: Call, engineClass: EngineClass): Promise<readon
  * then.
  */
 export function createSystemEngine(
-  available: readonly AvailableEngine[],
+  available: readonly MountableEngine[],
   waitForUnmount: UnmountWaiter = async () => undefined,
 ): Engine {
   return defineEngine<SystemFact>({

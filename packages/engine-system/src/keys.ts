@@ -15,12 +15,12 @@ export const pluginsKey = 'plugins';
 export const quotaSettingsKey = 'quota-settings';
 /** Storage key of the encrypted key shares. Present only if a rekey requested a backup. */
 export const keyShareBackupStorageKey = 'share-backup';
-export const disabledMountPrefix = 'disabled/';
+export const mountPendingDeletionPrefix = 'disabled/';
 /**
  * Storage key prefix of recently disabled mounts. Their records are kept so that credentials whose creation overlapped
  * the unmount can still be revoked.
  */
-export const detachedMountPrefix = 'left/';
+export const recentlyDisabledMountPrefix = 'left/';
 
 /** Storage key of the cluster's CA. */
 export const clusterCaStorageKey = 'cluster/authority';
@@ -39,11 +39,11 @@ export function desiredMemberRoleStorageKey(node: number): string {
   return `${desiredMemberRolePrefix}${node}`;
 }
 
-export function detachedMountKey(id: string): string {
-  return `${detachedMountPrefix}${id}`;
+export function recentlyDisabledMountStorageKey(id: string): string {
+  return `${recentlyDisabledMountPrefix}${id}`;
 }
 
 /** Returns the storage key that flags a disabled mount's data for background deletion. */
-export function disabledMountKey(id: string): string {
-  return `${disabledMountPrefix}${id}`;
+export function mountPendingDeletionStorageKey(id: string): string {
+  return `${mountPendingDeletionPrefix}${id}`;
 }

@@ -6,7 +6,7 @@ import {
   disableMount,
   enableMount,
   type UnmountWaiter,
-  type AvailableEngine,
+  type MountableEngine,
   requireMount,
   tuneMount,
 } from './change-mounts.ts';
@@ -61,7 +61,7 @@ const writeFields = {
 
 /** Creates the routes under `sys/mounts`, `sys/auth` and `sys/remount`. */
 export function createMountRoutes(
-  available: readonly AvailableEngine[],
+  available: readonly MountableEngine[],
   waitForUnmount: UnmountWaiter,
 ): readonly Route<SystemFact>[] {
   return [
@@ -73,7 +73,7 @@ export function createMountRoutes(
 
 function createClassRoutes(
   engineClass: EngineClass,
-  available: readonly AvailableEngine[],
+  available: readonly MountableEngine[],
   waitForUnmount: UnmountWaiter,
 ): readonly Route<SystemFact>[] {
   const routePath = engineClass === 'auth' ? 'auth' : 'mounts';
@@ -165,7 +165,7 @@ function writeMount(
   {
     fields,
     offered: available,
-  }: { readonly fields: FieldValues<typeof writeFields>; readonly offered: readonly AvailableEngine[] },
+  }: { readonly fields: FieldValues<typeof writeFields>; readonly offered: readonly MountableEngine[] },
 ): Decision<SystemFact> {
   const {
     path: _path,

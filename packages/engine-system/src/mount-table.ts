@@ -2,7 +2,7 @@ import type { EngineClass, MountView } from '@lockstep/contract/engine';
 import { parseTokenKind } from '@lockstep/contract/token-terms';
 import { MountId, NamespaceId } from '@lockstep/contract/ids';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
-import { detachedMountKey, mountsKey } from './keys.ts';
+import { recentlyDisabledMountStorageKey, mountsKey } from './keys.ts';
 import { getKvVersion } from './kv-version.ts';
 import { systemLeaseTtlSeconds } from './limits.ts';
 import { resolveLockoutSettings } from './mount-lockout.ts';
@@ -77,11 +77,11 @@ export function findMountById(state: TableState, id: string): MountEntry | undef
  * Returns a recently disabled mount, which clients can no longer see. Its record is kept so that credentials whose
  * creation overlapped the unmount can still be revoked.
  */
-export function findDetachedMount(
+export function findRecentlyDisabledMount(
   state: TableState,
   id: string,
 ): (MountEntry & { readonly leftMs: number }) | undefined {
-  const stored = state.get(detachedMountKey(id));
+  const stored = state.get(recentlyDisabledMountStorageKey(id));
   if (stored === undefined) return undefined;
   const { mount, detachedMs: leftMs } = parseDetachedMount(stored);
   return mount === undefined ? undefined : { ...resolveMount(mount), leftMs };

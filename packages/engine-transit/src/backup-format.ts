@@ -12,7 +12,7 @@ import { type KeyMaterial, parsePrivateKeyMaterial, requireMatchingKeyType } fro
 import { mapWithDeadline } from './map-with-deadline.ts';
 import { validateAutoRotatePeriod } from './key-rules.ts';
 import { findKeyType, isKeyTypeUnknownToVault, type KeyType, findKeyTypeByNumber } from './key-types.ts';
-import { keyVersionsMax, restoredKeyVersionNumberMax } from './limits.ts';
+import { keyVersionsMax, keyVersionNumberInBackupMax } from './limits.ts';
 import { buildMlDsaMaterial, mlDsaSeedBytes } from './ml-dsa.ts';
 import { formatPublicKey } from './read-key.ts';
 import { getOldestVersion } from './records.ts';
@@ -131,7 +131,7 @@ export async function decodeBackup(signal: AbortSignal, text: string): Promise<K
   if (settings.latestVersion < first || settings.latestVersion - first >= keyVersionsMax)
     refuse(`must have 1 to ${keyVersionsMax} versions`);
   const { latestVersion, minDecryptionVersion, minEncryptionVersion } = settings;
-  if (latestVersion > restoredKeyVersionNumberMax) refuse(`has a version above ${restoredKeyVersionNumberMax}`);
+  if (latestVersion > keyVersionNumberInBackupMax) refuse(`has a version above ${keyVersionNumberInBackupMax}`);
   if (Math.max(minDecryptionVersion, minEncryptionVersion) > latestVersion)
     refuse('has a minimum version above its latest');
   const archived = isObject(archive) && Array.isArray(archive['keys']) ? archive['keys'] : [];

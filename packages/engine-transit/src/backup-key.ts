@@ -6,7 +6,7 @@ import { requireKey } from './configure-key.ts';
 import { requireKeyName } from './create-key.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { requireConsistentKeyPair } from './import-key.ts';
-import { createInputField } from './input-fields.ts';
+import { createBase64InputField } from './input-fields.ts';
 import { requireKeyTypeEnabled } from './key-rules.ts';
 import { keySettingsStorageKey } from './keys.ts';
 import { keyNameLengthMax } from './limits.ts';
@@ -41,7 +41,7 @@ export const restoreFields: FieldSpecs<RestoreRequest> = {
     default: '',
     max: keyNameLengthMax,
   }),
-  backup: createInputField('Key backup from Lockstep, Vault or OpenBao'),
+  backup: createBase64InputField('Key backup from Lockstep, Vault or OpenBao'),
   force: booleanField({ description: 'Overwrite an existing key with the same name', default: false }),
 };
 

@@ -8,7 +8,7 @@ import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireOaepHash } from './import-key.ts';
 import type { KeyType } from './key-types.ts';
 import { encodeMlDsaPkcs8 } from './ml-dsa.ts';
-import { formatKeysByVersion } from './read-key.ts';
+import { formatKeyVersionMap } from './read-key.ts';
 import { loadPrivateKey, loadPublicKey, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 import { exportVersionField } from './input-fields.ts';
 
@@ -49,7 +49,7 @@ export async function exportWrappedKey(call: Call, request: ByokExportRequest): 
     ]).toString('base64');
   };
   const versions = selectExportVersions(call, { name: request.source, version: request.version }, source.settings);
-  const keys = await formatKeysByVersion(call, versions, wrapVersion);
+  const keys = await formatKeyVersionMap(call, versions, wrapVersion);
   return { reply: { data: { keys, name: request.source, type: source.type.name } } };
 }
 

@@ -29,7 +29,7 @@ export async function createKey(call: Call, request: CreateKeyRequest): Promise<
   const existing = await readKeyMetadata(call, request);
   if (existing !== undefined) return { reply: { data: existing } };
   requireKeyTypeEnabled(call, type);
-  const { decision, versions, settings } = await prepareNewKey(call, request.name, {
+  const { decision, versions, settings } = await generateKeyWithCreationFacts(call, request.name, {
     ...createDefaultKeySettings({ type, isDerived: request.derived, isConvergent: request.convergent_encryption }),
     isExportable: request.exportable,
     allowsBackup: request.allow_plaintext_backup,
@@ -108,7 +108,11 @@ interface CreatedKey {
 }
 
 /** Generates a key's first version and the facts that store it. The current request can use the key immediately. */
-export async function prepareNewKey(call: Call, name: string, settings: KeySettings): Promise<CreatedKey> {
+export async function generateKeyWithCreationFacts(
+  call: Call,
+  name: string,
+  settings: KeySettings,
+): Promise<CreatedKey> {
   requireKeyName(name);
   const type = requireKeyType(settings.keyType);
   const version = await generateKeyVersion(call, type, settings);

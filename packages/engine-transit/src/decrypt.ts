@@ -7,7 +7,12 @@ import { batchFields, buildBatchReply, type BatchRequest, batchItemReferenceFiel
 import { aeadDecrypt } from './ciphers.ts';
 import { requireNoAssociatedData, requireEncryptionSupport, encryptPlaintext } from './encrypt.ts';
 import type { TransitFact } from './facts.generated.ts';
-import { associatedDataField, derivationContextField, createInputField, keyVersionField } from './input-fields.ts';
+import {
+  associatedDataField,
+  derivationContextField,
+  createBase64InputField,
+  keyVersionField,
+} from './input-fields.ts';
 import { runCryptoOperation } from './run-work.ts';
 import {
   type SelectedKeyVersion,
@@ -27,7 +32,7 @@ interface CiphertextItem {
   readonly associated_data: string;
 }
 const ciphertextFields: FieldSpecs<CiphertextItem> = {
-  ciphertext: createInputField('Ciphertext returned by the encrypt endpoint'),
+  ciphertext: createBase64InputField('Ciphertext returned by the encrypt endpoint'),
   context: derivationContextField,
   associated_data: associatedDataField,
 };

@@ -7,9 +7,14 @@ import { requireBase64 } from './base64.ts';
 import { batchFields, buildBatchReply, type BatchRequest, batchItemReferenceField, runBatch } from './batches.ts';
 import { getNonceLength, aeadEncrypt } from './ciphers.ts';
 import { deriveConvergentNonce } from './convergent.ts';
-import { prepareNewKey, createDefaultKeySettings } from './create-key.ts';
+import { generateKeyWithCreationFacts, createDefaultKeySettings } from './create-key.ts';
 import type { TransitFact } from './facts.generated.ts';
-import { associatedDataField, derivationContextField, createInputField, keyVersionField } from './input-fields.ts';
+import {
+  associatedDataField,
+  derivationContextField,
+  createBase64InputField,
+  keyVersionField,
+} from './input-fields.ts';
 import { findKeyType } from './key-types.ts';
 import { readMountSettings } from './records.ts';
 import {
@@ -31,7 +36,7 @@ interface PlaintextItem {
   readonly key_version: number;
 }
 const plaintextFields: FieldSpecs<PlaintextItem> = {
-  plaintext: createInputField('Base64-encoded plaintext'),
+  plaintext: createBase64InputField('Base64-encoded plaintext'),
   context: derivationContextField,
   associated_data: associatedDataField,
   key_version: keyVersionField,
@@ -82,7 +87,7 @@ async function upsertKey(call: Call, request: EncryptRequest) {
   const context = request.batch_input === undefined ? request.context : request.batch_input[0]?.['context'];
   const isDerived = typeof context === 'string' && context !== '';
   const settings = createDefaultKeySettings({ type, isDerived, isConvergent: request.convergent_encryption });
-  return await prepareNewKey(call, request.name, settings);
+  return await generateKeyWithCreationFacts(call, request.name, settings);
 }
 
 function encryptItem(call: Call, key: UsableKey, item: PlaintextItem): JsonObject {

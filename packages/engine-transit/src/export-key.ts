@@ -6,7 +6,7 @@ import type { KeySettings, KeyVersion, NumberedVersion, TransitFact } from './fa
 import { exportVersionField, keyNameField } from './input-fields.ts';
 import { supportsKeyAgreement, type KeyType } from './key-types.ts';
 import { encodeMlDsaPkcs8 } from './ml-dsa.ts';
-import { formatKeysByVersion, formatCertificateChain, readKeyVersions, formatPublicKey } from './read-key.ts';
+import { formatKeyVersionMap, formatCertificateChain, readKeyVersions, formatPublicKey } from './read-key.ts';
 import { getOldestVersion, readKeySettings, readKeyVersion } from './records.ts';
 import { loadPrivateKey, requireKeyNotSoftDeleted, getKeyType } from './usable-key.ts';
 
@@ -46,7 +46,7 @@ export async function exportKey(call: Call, request: ExportRequest): Promise<Dec
   if (request.type === 'encryption-key' && !hasEncryptionKey(type)) refuse('encryption not supported for the key');
   if (request.type === 'signing-key' && !type.canSign) refuse('signing not supported for the key');
   const versions = selectExportVersions(call, request, settings);
-  const keys = await formatKeysByVersion(call, versions, (version) => exportVersion(type, version, request));
+  const keys = await formatKeyVersionMap(call, versions, (version) => exportVersion(type, version, request));
   return { reply: { data: { keys, name: request.name, type: type.name } } };
 }
 

@@ -7,14 +7,14 @@ import { requireBase64 } from './base64.ts';
 import { type Batch, batchInputField, batchItemReferenceField, runBatch } from './batches.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { requireHashAlgorithm } from './hashes.ts';
-import { createInputField, keyVersionField, keyNameField } from './input-fields.ts';
+import { createBase64InputField, keyVersionField, keyNameField } from './input-fields.ts';
 import { computeHmac, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 import { formatVersionPrefixedValue } from './versioned-text.ts';
 
 interface MacItem {
   readonly input: string | undefined;
 }
-const itemFields: FieldSpecs<MacItem> = { input: createInputField('Base64-encoded input') };
+const itemFields: FieldSpecs<MacItem> = { input: createBase64InputField('Base64-encoded input') };
 
 export interface HmacRequest extends MacItem {
   readonly algorithm: string;

@@ -13,7 +13,7 @@ import { requireKey, checkKeyVersionLimit } from './configure-key.ts';
 import { convergentSchemeVersion } from './convergent.ts';
 import { createDefaultKeySettings, requireKeyName, requireKeyType } from './create-key.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
-import { derivationContextField, createInputField, keyNameField } from './input-fields.ts';
+import { derivationContextField, createBase64InputField, keyNameField } from './input-fields.ts';
 import { isSlhDsa, type KeyType } from './key-types.ts';
 import { validateAutoRotatePeriod, requireKeyTypeEnabled } from './key-rules.ts';
 import { keySettingsStorageKey, wrappingKeyStorageKey } from './keys.ts';
@@ -32,7 +32,7 @@ interface MaterialRequest {
 }
 const materialFields: FieldSpecs<MaterialRequest> = {
   name: keyNameField,
-  ciphertext: createInputField(
+  ciphertext: createBase64InputField(
     'Base64 of an ephemeral AES-256 key encrypted with the wrapping key, followed by the key wrapped with that AES key',
   ),
   public_key: textField({ description: 'Public key in PEM, to import without a private key', default: '' }),

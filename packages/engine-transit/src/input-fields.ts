@@ -25,7 +25,7 @@ export const associatedDataField: FieldSpec<string> = textField({
 });
 
 /** Defines an input field with no default, so that a missing value can be distinguished from an empty one. */
-export function createInputField(description: string): FieldSpec<string | undefined> {
+export function createBase64InputField(description: string): FieldSpec<string | undefined> {
   return textField({ description, max: base64InputLengthMax });
 }
 

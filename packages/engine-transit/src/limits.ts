@@ -12,14 +12,14 @@ export const batchTimeoutMs = 60_000;
  * Maximum estimated signing time for one SLH-DSA batch. It is a third of the request timeout, so that a busy node still
  * finishes in time.
  */
-export const batchSigningMicrosecondsMax = 10_000_000;
+export const signingTimePerBatchMicrosecondsMax = 10_000_000;
 /** Maximum total size of post-quantum signatures in a batch. In base64 they fit gRPC's default 4 MiB message limit. */
 export const batchSignatureBytesMax: number = 2048 * KiB;
 /**
  * Highest key version number accepted from a backup. A ciphertext's version prefix allows nine digits, so this leaves
  * room for further rotations.
  */
-export const restoredKeyVersionNumberMax = 100_000_000;
+export const keyVersionNumberInBackupMax = 100_000_000;
 /** Maximum length of a PEM certificate chain. Reading a key returns the chain of every version. */
 export const certificateChainPemLengthMax: number = 32 * KiB;
 /**

@@ -76,7 +76,7 @@ export async function formatKeyMetadata(
     type: type.name,
     ...(type.family === 'hmac'
       ? { key_size: settings.hmacKeyBytes }
-      : { keys: await formatKeysByVersion(call, versions, formatVersion) }),
+      : { keys: await formatKeyVersionMap(call, versions, formatVersion) }),
     ...(settings.isDerived ? { kdf: 'hkdf_sha256', convergent_encryption: settings.isConvergent } : {}),
     // As in Vault, a version of -1 means that each key version records its own convergent encryption scheme.
     ...(settings.isConvergent ? { convergent_encryption_version: -1 } : {}),
@@ -87,7 +87,7 @@ export async function formatKeyMetadata(
 }
 
 /** Builds a response's `keys` object, which maps each version number to a formatted value. */
-export async function formatKeysByVersion(
+export async function formatKeyVersionMap(
   call: Call,
   versions: readonly NumberedVersion[],
   format: (version: KeyVersion) => Json,

@@ -8,9 +8,9 @@ import { requireBase64 } from './base64.ts';
 import { type Batch, batchInputField, batchItemReferenceField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireHashAlgorithm } from './hashes.ts';
-import { derivationContextField, createInputField, keyVersionField, keyNameField } from './input-fields.ts';
+import { derivationContextField, createBase64InputField, keyVersionField, keyNameField } from './input-fields.ts';
 import { isSlhDsa, type KeyType } from './key-types.ts';
-import { batchSignatureBytesMax, batchSigningMicrosecondsMax } from './limits.ts';
+import { batchSignatureBytesMax, signingTimePerBatchMicrosecondsMax } from './limits.ts';
 import { derivePublicKey } from './read-key.ts';
 import { runCryptoOperation } from './run-work.ts';
 import type { SignatureJob } from './signature-job.ts';
@@ -50,7 +50,7 @@ interface SignItem {
   readonly context: string;
 }
 const itemFields: FieldSpecs<SignItem> = {
-  input: createInputField('Base64-encoded input to sign'),
+  input: createBase64InputField('Base64-encoded input to sign'),
   context: derivationContextField,
 };
 
@@ -148,7 +148,7 @@ export async function sign(call: Call, request: SignRequest): Promise<Decision<T
 function requireBatchFits(type: KeyType, { length }: Batch): void {
   if (!('signatureBytes' in type)) return;
   const itemsMax = Math.floor(
-    Math.min(batchSignatureBytesMax / type.signatureBytes, batchSigningMicrosecondsMax / type.microseconds),
+    Math.min(batchSignatureBytesMax / type.signatureBytes, signingTimePerBatchMicrosecondsMax / type.microseconds),
   );
   if (length > itemsMax)
     throw new LockstepError(

@@ -6,7 +6,7 @@ import { type FieldSpecs, integerField, textField } from '@lockstep/contract/fie
 import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
 import { requireHashAlgorithm } from './hashes.ts';
-import { createInputField } from './input-fields.ts';
+import { createBase64InputField } from './input-fields.ts';
 import { randomBytesMax } from './limits.ts';
 
 export interface HashRequest {
@@ -16,7 +16,7 @@ export interface HashRequest {
   readonly format: string;
 }
 export const hashFields: FieldSpecs<HashRequest> = {
-  input: createInputField('Base64-encoded input to hash'),
+  input: createBase64InputField('Base64-encoded input to hash'),
   algorithm: textField({ description: 'Hash algorithm: sha2-… or sha3-…', default: 'sha2-256' }),
   urlalgorithm: aliasField('algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),
   format: textField({ description: 'Output encoding: hex or base64', default: 'hex' }),

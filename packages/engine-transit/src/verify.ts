@@ -8,7 +8,7 @@ import { decodeBase64Url, requireBase64 } from './base64.ts';
 import { type Batch, batchInputField, batchItemReferenceField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireHashAlgorithm } from './hashes.ts';
-import { derivationContextField, createInputField, keyNameField } from './input-fields.ts';
+import { derivationContextField, createBase64InputField, keyNameField } from './input-fields.ts';
 import { runCryptoOperation } from './run-work.ts';
 import {
   resolveHashName,
@@ -37,10 +37,10 @@ interface VerifyItem {
   readonly hmac: string | undefined;
 }
 const itemFields: FieldSpecs<VerifyItem> = {
-  input: createInputField('Base64-encoded input to verify'),
+  input: createBase64InputField('Base64-encoded input to verify'),
   context: derivationContextField,
-  signature: createInputField('Signature returned by the sign endpoint'),
-  hmac: createInputField('HMAC returned by the hmac endpoint'),
+  signature: createBase64InputField('Signature returned by the sign endpoint'),
+  hmac: createBase64InputField('HMAC returned by the hmac endpoint'),
 };
 
 export interface VerifyRequest extends SignatureSchemeRequest, VerifyItem {

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import { expect, test } from 'vitest';
-import { BoundedConnections, getNetworkPrefix, formatRemoteAddress } from './bounded-connections.ts';
+import { BoundedConnectionSet, getNetworkPrefix, formatRemoteAddress } from './bounded-connections.ts';
 
 const from = (remoteAddress: string, remotePort: number): Socket =>
   Object.defineProperties(new Socket(), { remoteAddress: { value: remoteAddress }, remotePort: { value: remotePort } });
@@ -8,7 +8,7 @@ const sockets = (count: number): readonly Socket[] => Array.from({ length: count
 const open = (all: readonly Socket[]): readonly boolean[] => all.map(({ destroyed }) => !destroyed);
 
 test('evicts the least recently active connection of the largest group', () => {
-  const connections = new BoundedConnections<string>(4);
+  const connections = new BoundedConnectionSet<string>(4);
   const [a1, a2, a3, b1, c1, c2] = sockets(6);
   if (!a1 || !a2 || !a3 || !b1 || !c1 || !c2) return expect.unreachable();
   connections.add(b1, 'b');
@@ -23,7 +23,7 @@ test('evicts the least recently active connection of the largest group', () => {
 });
 
 test('does not count removed or closed connections', async () => {
-  const connections = new BoundedConnections<string>(2);
+  const connections = new BoundedConnectionSet<string>(2);
   const [first, second, third, fourth] = sockets(4);
   if (!first || !second || !third || !fourth) return expect.unreachable();
   connections.add(first, 'a');

@@ -5,7 +5,7 @@ import { parseAsIpv6 } from './ip-address.ts';
  * A size-limited set of connections, grouped by source. When the set is full, it closes the least recently active
  * connection of the largest group, so that one source cannot lock out the others.
  */
-export class BoundedConnections<Group> {
+export class BoundedConnectionSet<Group> {
   readonly #max: number;
   /** Sockets by group and remote address, least recently active first. */
   readonly #groups = new Map<Group, Map<string, Socket>>();

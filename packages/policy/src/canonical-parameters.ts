@@ -25,7 +25,7 @@ const possibleTypes = [undefined, booleanField({ description: '' }), durationFie
  * Checks the normalized request values against a rule's parameter constraints. Returns a description of the first
  * violation, or undefined.
  */
-export function findNormalizedParameterViolation(
+export function findViolationInNormalizedParameters(
   constraints: RuleConstraints,
   given: AclRequestInput,
   fields: Fields,

@@ -2,7 +2,7 @@ import type { Capability } from '@lockstep/contract/engine';
 import { isListOperation } from '@lockstep/contract/operation';
 import type { Json } from '@lockstep/contract/json';
 import type { Fields } from '@lockstep/contract/fields';
-import { findNormalizedParameterViolation } from './canonical-parameters.ts';
+import { findViolationInNormalizedParameters } from './canonical-parameters.ts';
 import { matchesParameterValue } from './match-value.ts';
 
 /** Maps lower-case parameter names to values. An empty list matches any value, and the name `*` any parameter. */
@@ -54,7 +54,7 @@ export function findConstraintViolation(
     if (allowedValues !== undefined && !matchesAny(value, allowedValues))
       return `the value of the parameter "${name}" is not allowed`;
   }
-  return given.fields === undefined ? undefined : findNormalizedParameterViolation(constraints, given, given.fields);
+  return given.fields === undefined ? undefined : findViolationInNormalizedParameters(constraints, given, given.fields);
 }
 
 function findWrappingViolation(

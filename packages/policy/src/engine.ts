@@ -11,7 +11,7 @@ import { defaultPolicyName, defaultPolicyText, rootPolicyName } from './built-in
 import { deletePolicy } from './delete-policy.ts';
 import { type PolicyFact, policyFacts } from './facts.generated.ts';
 import { policyStorageKey } from './keys.ts';
-import { detailedPolicyListTextLengthMax, policyBytesMax } from './limits.ts';
+import { policyTextPerListResponseLengthMax, policyBytesMax } from './limits.ts';
 import { listPolicies } from './list-policies.ts';
 import { passwordRoutes } from './passwords/routes.ts';
 import { writePolicy } from './write-policy.ts';
@@ -94,7 +94,7 @@ function buildDetailedList(call: Call, keys: readonly string[]): JsonObject {
     const policy = readPolicyText(call, one);
     if (policy === undefined) return [];
     length += policy.length;
-    if (length > detailedPolicyListTextLengthMax)
+    if (length > policyTextPerListResponseLengthMax)
       throw new LockstepError(
         'too-large',
         'these policies do not fit in one reply; list a folder, or read them one by one',

@@ -6,7 +6,7 @@ import type { TemplateIdentity } from '@lockstep/contract/identity-template';
 import { matchesPath, parsePathPattern, type Rule } from './rule.ts';
 import { capabilityNames } from './rule-body.ts';
 import { formatRuleAsHcl } from './rule-text.ts';
-import { getEffectiveCapabilities, listRequiredAclChecks, type PolicyPath } from './policy-path.ts';
+import { getEffectiveCapabilities, listRequiredAclChecks, type AclRequestPath } from './policy-path.ts';
 
 export interface NamedPolicy {
   readonly name: string;
@@ -14,7 +14,7 @@ export interface NamedPolicy {
 }
 
 /** The access that a request requires. */
-export interface RequiredAccess extends PolicyPath {
+export interface RequiredAccess extends AclRequestPath {
   /** Capabilities of which at least one is required. */
   readonly anyOf: readonly Capability[];
   readonly needsSudo: boolean;
@@ -145,7 +145,7 @@ function listMatchedRules(
 /**
  * Reports whether a rule matches a path. A `deny` ignores case, and a list matches with or without its trailing slash.
  */
-function appliesTo(rule: Rule, { path, canonicalPath }: PolicyPath): boolean {
+function appliesTo(rule: Rule, { path, canonicalPath }: AclRequestPath): boolean {
   const spellings = path.endsWith('/') ? [path, path.slice(0, -1)] : [path];
   const lowerCase = rule.isDeny ? spellings.map((spelling) => spelling.toLowerCase()) : [];
   if (canonicalPath !== undefined) lowerCase.push(canonicalPath);
@@ -153,7 +153,7 @@ function appliesTo(rule: Rule, { path, canonicalPath }: PolicyPath): boolean {
   return lowerCase.some((one) => matchesPath(parsePathPattern(rule.pattern.text.toLowerCase()), one));
 }
 
-function isSamePattern(rule: Rule, deciding: Rule | undefined, { canonicalPath }: PolicyPath): boolean {
+function isSamePattern(rule: Rule, deciding: Rule | undefined, { canonicalPath }: AclRequestPath): boolean {
   const ignoresCase = deciding?.isDeny === true || canonicalPath !== undefined;
   const text = deciding?.pattern.text;
   return rule.pattern.text === text || (ignoresCase && rule.pattern.text.toLowerCase() === text);

@@ -16,7 +16,7 @@ export const policyListBatchSize = 1000;
 /** Maximum length of user input quoted in an error: enough to locate the problem without flooding logs. */
 export const errorExcerptLengthMax = 40;
 /** Maximum total length of the policy texts in a detailed list, which is built in memory. */
-export const detailedPolicyListTextLengthMax: number = 8 * 1024 * 1024;
+export const policyTextPerListResponseLengthMax: number = 8 * 1024 * 1024;
 /**
  * Maximum combined size of a token's policies, in bytes. They are compiled without yielding, which takes up to about
  * 100 ms.
@@ -32,4 +32,4 @@ export const constraintValueOverheadBytes = 8;
  * Bytes counted toward `aclSizeMax` for each nonexistent policy attached to a token. Such a policy still costs a lookup
  * on every request.
  */
-export const missingPolicyOverheadBytes = 128;
+export const aclBytesPerMissingPolicy = 128;

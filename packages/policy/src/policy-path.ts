@@ -1,7 +1,7 @@
 import type { Acl } from './acl.ts';
 
 /** A request's path as policies see it. The path of a list ends in a slash. */
-export interface PolicyPath {
+export interface AclRequestPath {
   /** The request path, with each path parameter in the form that the handler receives. */
   readonly path: string;
   /**
@@ -23,7 +23,7 @@ export interface AclPathCheck {
  */
 export function listRequiredAclChecks(
   acl: Acl,
-  { path, canonicalPath }: PolicyPath,
+  { path, canonicalPath }: AclRequestPath,
 ): readonly [AclPathCheck, ...AclPathCheck[]] {
   if (canonicalPath === undefined) return [{ acl, path }];
   const canonical = { acl: acl.inLowerCase(), path: canonicalPath };
@@ -33,7 +33,7 @@ export function listRequiredAclChecks(
 /**
  * Returns the capabilities granted on both the request path and its canonical form, or `['deny']` if there are none.
  */
-export function getEffectiveCapabilities(acl: Acl, target: PolicyPath): ReturnType<Acl['capabilities']> {
+export function getEffectiveCapabilities(acl: Acl, target: AclRequestPath): ReturnType<Acl['capabilities']> {
   const granted = listRequiredAclChecks(acl, target)
     .map((check) => check.acl.capabilities(check.path))
     .reduce((some, others) => some.filter((name) => others.includes(name)));

@@ -9,7 +9,7 @@ import {
 import { type CompiledPolicy, compilePolicy, rootPolicy } from './compile.ts';
 import type { NamedPolicy } from './explain.ts';
 import { policyStorageKey } from './keys.ts';
-import { missingPolicyOverheadBytes } from './limits.ts';
+import { aclBytesPerMissingPolicy } from './limits.ts';
 import { requireAclSizeWithinLimit } from './acl-size.ts';
 
 const compileBytes = memoizeParser((bytes) => compilePolicy(Buffer.from(bytes).toString('utf8')));
@@ -39,7 +39,7 @@ export function readPolicies(state: Pick<ReadableState, 'get'>, names: readonly 
   let size = 0;
   for (const name of names) {
     const policy = readPolicy(state, name);
-    size += policy?.size ?? missingPolicyOverheadBytes + name.length;
+    size += policy?.size ?? aclBytesPerMissingPolicy + name.length;
     requireAclSizeWithinLimit(size);
     if (policy !== undefined) policies.push({ name, policy });
   }

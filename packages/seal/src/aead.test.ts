@@ -5,7 +5,7 @@ import { RecordBatchEncryptor, type RecordEncryptionContext, RecordDecryptor, re
 import {
   encryptionContextFieldBytesMax,
   derivedKeyCacheSize,
-  recordLocationBytesMax,
+  recordStorageLocationBytesMax,
   recordBytesMax,
 } from './limits.ts';
 import { createPooledRandom } from './random.ts';
@@ -142,8 +142,8 @@ describe('bounds', () => {
     );
   });
 
-  it('authenticates a location of recordLocationBytesMax in full and rejects one byte more', () => {
-    const longest = 'é'.repeat(recordLocationBytesMax / 2);
+  it('authenticates a location of recordStorageLocationBytesMax in full and rejects one byte more', () => {
+    const longest = 'é'.repeat(recordStorageLocationBytesMax / 2);
     const sealed = createSealer().seal(longest, Buffer.from('x'));
     expect(createOpener().open(longest, sealed).toString()).toBe('x');
     expect(() => createOpener().open(`${longest.slice(0, -1)}e`, sealed)).toThrow(decryptionError);

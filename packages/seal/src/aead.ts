@@ -10,7 +10,7 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import {
   encryptionContextFieldBytesMax,
   derivedKeyCacheSize,
-  recordLocationBytesMax,
+  recordStorageLocationBytesMax,
   recordBytesMax,
   recordsPerDerivedKeyMax,
 } from './limits.ts';
@@ -90,7 +90,7 @@ export class RecordBatchEncryptor {
 
   /**
    * Encrypts a record. Throws `too-large` if the plaintext exceeds `recordBytesMax` or the location exceeds
-   * `recordLocationBytesMax`.
+   * `recordStorageLocationBytesMax`.
    */
   seal(location: RecordLocation, plaintext: Uint8Array): Buffer {
     if (plaintext.length > recordBytesMax)
@@ -211,16 +211,16 @@ export class AeadAdditionalDataBuilder {
     const purpose = encodeName(context.purpose, 'purpose');
     const head = Buffer.concat([Buffer.from([formatVersion, 0, 0, 0, 0]), clusterId, purpose]);
     this.#locationOffset = head.length;
-    this.#buffer = Buffer.alloc(head.length + recordLocationBytesMax);
+    this.#buffer = Buffer.alloc(head.length + recordStorageLocationBytesMax);
     this.#buffer.set(head);
   }
 
   build(keyVersion: number, location: RecordLocation): Buffer {
     const length = typeof location === 'string' ? Buffer.byteLength(location) : location.length;
-    if (length > recordLocationBytesMax)
+    if (length > recordStorageLocationBytesMax)
       throw new LockstepError(
         'too-large',
-        `a sealed record's location must be at most ${recordLocationBytesMax} bytes, got ${length}`,
+        `a sealed record's location must be at most ${recordStorageLocationBytesMax} bytes, got ${length}`,
       );
     this.#buffer.writeUInt32BE(keyVersion, 1);
     if (typeof location === 'string') this.#buffer.write(location, this.#locationOffset, 'utf8');

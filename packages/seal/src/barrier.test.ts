@@ -2,7 +2,7 @@ import { LogIndex, Term } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { describe, expect, it } from 'vitest';
 import { Barrier } from './barrier.ts';
-import { initialiseSeals, type InitialSealState } from './initialise.ts';
+import { initialiseSeals, type SealInitializationResult } from './initialise.ts';
 import { transactionsPerEntryMax } from './limits.ts';
 import { createPooledRandom } from './random.ts';
 import { unwrapRootKeyWithAutoSeals } from './open-root-key.ts';
@@ -14,7 +14,7 @@ import {
   findShamirSeal,
 } from './seal-configuration.ts';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
-import { ShareCollection } from './shamir/share-collection.ts';
+import { UnsealShareCollector } from './shamir/share-collection.ts';
 import { formatShare } from './shamir/share.ts';
 import { createStaticSeal } from './static/static-seal.ts';
 
@@ -22,7 +22,7 @@ const random = createPooledRandom();
 const clusterId = 'c1';
 const createTestSeal = (byte: number) => createStaticSeal({ key: new Secret(Buffer.alloc(32, byte)), random });
 const { signal } = new AbortController();
-const init = (...seals: readonly SealMethod[]): Promise<InitialSealState> =>
+const init = (...seals: readonly SealMethod[]): Promise<SealInitializationResult> =>
   initialiseSeals({
     clusterId,
     seals: seals.length === 0 ? [{ kind: 'auto', seal: createTestSeal(1) }] : seals,
@@ -51,7 +51,7 @@ async function createUnsealedBarrier(): Promise<{
 
 async function sharesToRootKey(configuration: SealConfiguration, texts: readonly string[]): Promise<Secret> {
   const guarded = requireShamirSeal(configuration);
-  const collection = new ShareCollection(guarded, random);
+  const collection = new UnsealShareCollector(guarded, random);
   for (const text of texts) {
     const outcome = collection.submit(text);
     if (outcome.kind === 'complete') return unwrapRootKeyWithShamirKey({ clusterId, guarded }, outcome.key);
@@ -98,7 +98,7 @@ describe('initialise', () => {
     const theirs = await init({ kind: 'shamir', shares: 2, threshold: 2 });
     const [share] = theirs.shares;
     expect(() =>
-      new ShareCollection(requireShamirSeal(ours.configuration), random).submit(formatShare(share!).hex),
+      new UnsealShareCollector(requireShamirSeal(ours.configuration), random).submit(formatShare(share!).hex),
     ).toThrow('unseal key is not part of the current share set');
     expect(() =>
       unwrapRootKeyWithShamirKey(

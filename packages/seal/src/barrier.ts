@@ -8,7 +8,7 @@ import { PeerMessageCipher } from './member-sealer.ts';
 import type { Random } from './random.ts';
 import { RecordSealer } from './record-sealer.ts';
 import type { SealConfiguration } from './seal-configuration.ts';
-import { type EntryPosition, openEntry, sealEntry } from './sealed-entry.ts';
+import { type LogEntryPosition, openEntry, encryptLogEntry } from './sealed-entry.ts';
 import type { EntryBody, WrappedRootKey } from '@lockstep/contract/log.generated';
 
 export type BarrierState =
@@ -50,7 +50,7 @@ export class Barrier {
 
   readonly #encoder: LogEntryEncryptor = {
     encode: (position, timeMs, transactions) =>
-      sealEntry(this.#requireUnsealed().log, { ...position, timeMs, transactions }),
+      encryptLogEntry(this.#requireUnsealed().log, { ...position, timeMs, transactions }),
   };
 
   /**
@@ -178,7 +178,7 @@ export class Barrier {
   }
 
   /** Decrypts a log entry. Throws `sealed` if the barrier is sealed, and propagates decryption errors. */
-  openEntry(entry: EntryPosition & { readonly sealed: Uint8Array }): EntryBody {
+  openEntry(entry: LogEntryPosition & { readonly sealed: Uint8Array }): EntryBody {
     return openEntry(this.#requireUnsealed().log, entry);
   }
 

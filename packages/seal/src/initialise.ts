@@ -5,7 +5,7 @@ import type { Random } from './random.ts';
 import { wrapRootKey, type RootKeyWrapResult, type SealMethod } from './root-key.ts';
 import type { SealConfiguration } from './seal-configuration.ts';
 
-export interface InitialSealState {
+export interface SealInitializationResult {
   /** Seal configuration to append to the Raft log. The cluster is initialized once that entry commits. */
   readonly configuration: SealConfiguration;
   /** The plaintext root key. The caller must pass it to the barrier or wipe it. */
@@ -21,7 +21,7 @@ export async function initialiseSeals(options: {
   readonly nowMs: number;
   readonly random: Random;
   readonly signal: AbortSignal;
-}): Promise<InitialSealState> {
+}): Promise<SealInitializationResult> {
   const { clusterId, seals, nowMs, random, signal } = options;
   const rootKey = generateSymmetricKey(random);
   const keyring = createKeyring({ clusterId, nowMs, random });

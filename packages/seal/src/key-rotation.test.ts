@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { defaultKeyRotationPolicy, isRotationDue } from './key-rotation.ts';
+import { defaultKeyRotationPolicy, isKeyRotationDue } from './key-rotation.ts';
 
 const daily = { isEnabled: true, intervalSeconds: 86_400, operationsMax: 1_000_000 };
 
@@ -16,5 +16,5 @@ test.each([
     true,
   ],
 ])('determines whether rotation is due: %s', (_, rotation, usage, isDue) => {
-  expect(isRotationDue(rotation, usage)).toBe(isDue);
+  expect(isKeyRotationDue(rotation, usage)).toBe(isDue);
 });

@@ -18,7 +18,7 @@ export const defaultKeyRotationPolicy: KeyRotationPolicy = {
 };
 
 /** Reports whether the active key version has reached its age or operation limit. */
-export function isRotationDue(
+export function isKeyRotationDue(
   { isEnabled, intervalSeconds, operationsMax }: KeyRotationPolicy,
   newest: { readonly ageMs: number; readonly operations: number },
 ): boolean {

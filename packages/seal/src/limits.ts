@@ -13,7 +13,7 @@ export const recordBytesMax: number = 8 * MiB;
  * Maximum size of a record's storage key or log position, which is part of its additional authenticated data. It sets
  * the size of a reused buffer.
  */
-export const recordLocationBytesMax: number = 4 * KiB;
+export const recordStorageLocationBytesMax: number = 4 * KiB;
 
 /** Maximum size of a cluster ID or record purpose. Each has a one-byte length prefix in the AAD. */
 export const encryptionContextFieldBytesMax = 64;
@@ -69,9 +69,9 @@ export const autoSealRetryBackoffMs = 250;
 export const kmsResponseBytesMax: number = 64 * KiB;
 
 /** Time before expiry at which a cloud access token is refreshed. */
-export const tokenRefreshMarginMs = 60_000;
+export const cloudTokenRefreshMarginMs = 60_000;
 /** Maximum length of a base64 PGP public key. A key with many signatures has tens of kilobytes. */
 export const pgpKeyCharsMax: number = 64 * 1024;
 
 /** Timeout for renewing the transit seal's token. It is short so that renewal does not delay unsealing. */
-export const tokenRenewalTimeoutMs = 1_000;
+export const transitTokenRenewalTimeoutMs = 1_000;

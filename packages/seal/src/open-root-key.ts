@@ -6,7 +6,7 @@ import type { SealConfiguration } from './seal-configuration.ts';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 
 /** Returns the node's seals that also appear in the cluster's seal configuration, each with its wrapped root key. */
-export function findMatchingSeals(
+export function findLocalSealsUsedByCluster(
   { seals }: Pick<SealConfiguration, 'seals'>,
   localSeals: readonly AutoSeal[],
 ): readonly { readonly guarded: WrappedRootKey; readonly seal: AutoSeal }[] {
@@ -25,7 +25,7 @@ export async function unwrapRootKeyWithAutoSeals(
   localSeals: readonly AutoSeal[],
   signal: AbortSignal,
 ): Promise<Secret> {
-  const common = findMatchingSeals(configuration, localSeals);
+  const common = findLocalSealsUsedByCluster(configuration, localSeals);
   if (common.length === 0) {
     const names = configuration.seals.map(({ name }) => name).join(', ');
     throw new LockstepError('failed-precondition', `the cluster is sealed by ${names}, and this node has no such seal`);

@@ -6,13 +6,13 @@ import { transactionsPerEntryMax } from './limits.ts';
 import type { RecordSealer } from './record-sealer.ts';
 
 /** An entry's position in the Raft log. The entry cannot be decrypted at any other position. */
-export interface EntryPosition {
+export interface LogEntryPosition {
   readonly index: LogIndex;
   readonly term: Term;
 }
 
 /** Encrypts a log entry as one record with its own derived key, bound to the cluster, index and term. */
-export function sealEntry(sealer: RecordSealer, entry: EntryPosition & EntryBody): Buffer {
+export function encryptLogEntry(sealer: RecordSealer, entry: LogEntryPosition & EntryBody): Buffer {
   const { timeMs, transactions } = entry;
   if (transactions.length > transactionsPerEntryMax)
     throw new LockstepError('too-large', `an entry holds at most ${transactionsPerEntryMax} transactions`);
@@ -23,7 +23,7 @@ export function sealEntry(sealer: RecordSealer, entry: EntryPosition & EntryBody
  * Decrypts a log entry. Throws `internal` for a wrong position, cluster or key, and `unavailable` for an unknown key
  * version.
  */
-export function openEntry(sealer: RecordSealer, entry: EntryPosition & { readonly sealed: Uint8Array }): EntryBody {
+export function openEntry(sealer: RecordSealer, entry: LogEntryPosition & { readonly sealed: Uint8Array }): EntryBody {
   const plain = sealer.open(encodePosition(entry), entry.sealed);
   try {
     return entryBodyCodec.decode(plain);
@@ -35,7 +35,7 @@ export function openEntry(sealer: RecordSealer, entry: EntryPosition & { readonl
   }
 }
 
-function encodePosition({ index, term }: EntryPosition): Uint8Array {
+function encodePosition({ index, term }: LogEntryPosition): Uint8Array {
   const position = Buffer.allocUnsafe(16);
   position.writeBigUInt64BE(BigInt(index));
   position.writeBigUInt64BE(BigInt(term), 8);

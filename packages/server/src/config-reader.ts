@@ -35,7 +35,7 @@ class RuleViolation extends Error {
 }
 
 /**
- * Reports an invalid configuration value from inside {@link withConfigErrors}. `path` is relative to the value being
+ * Reports an invalid configuration value from inside {@link withConfigErrorsAsZodIssues}. `path` is relative to the value being
  * transformed.
  */
 export function rejectConfigValue(path: PropertyKey[], rule: string): never {
@@ -43,7 +43,9 @@ export function rejectConfigValue(path: PropertyKey[], rule: string): never {
 }
 
 /** Wraps a zod transform so that calls to {@link rejectConfigValue} inside it become validation issues. */
-export function withConfigErrors<In, Out>(transform: (value: In) => Out): (value: In, context: z.RefinementCtx) => Out {
+export function withConfigErrorsAsZodIssues<In, Out>(
+  transform: (value: In) => Out,
+): (value: In, context: z.RefinementCtx) => Out {
   return (value, context) => {
     try {
       return transform(value);
@@ -94,7 +96,9 @@ export function createFilePathSchema(configFile: string): z.ZodType<string, stri
 
 /** Returns a schema that accepts a file path and yields the content of that file. */
 export function createFileContentSchema(configFile: string): z.ZodType<string, string> {
-  return nonEmptyStringSchema.transform(withConfigErrors((path) => readReferencedFile(configFile, path, [])));
+  return nonEmptyStringSchema.transform(
+    withConfigErrorsAsZodIssues((path) => readReferencedFile(configFile, path, [])),
+  );
 }
 
 /**

@@ -13,7 +13,7 @@ export const leaseRevocationRetryDelayMs = 250;
  * If a request takes longer than this, the credentials that it issued are validated again before the response is sent.
  * They may have expired or been revoked in the meantime.
  */
-export const revalidateCredentialsAfterMs = 1_000;
+export const recheckIssuedCredentialsAfterMs = 1_000;
 /** Maximum in-flight requests per node. Requests in a longer backlog would time out before being served. */
 export const requestsInFlightMax = 20_000;
 /**
@@ -52,7 +52,7 @@ export const slowWorkerTaskQueueMax = 64;
  * Time per event loop turn that may be spent starting unauthenticated requests. It is short, so that a flood does not
  * delay Raft heartbeats.
  */
-export const unauthenticatedWorkPerTickMs = 5;
+export const unauthenticatedTimeBudgetPerTickMs = 5;
 /**
  * Maximum number of steps in an operation on an external system. Each step writes a log entry, and a password rotation
  * needs three.
@@ -64,7 +64,7 @@ export const concurrentExternalJobsMax = 1_024;
  * Number of running external jobs above which a new job starts only if its external system has none running. This stops
  * an unresponsive system from starving the others.
  */
-export const externalJobFairnessThreshold = 64;
+export const sharedExternalJobSlots = 64;
 /** Maximum concurrent scheduled jobs per external system, such as one database connection. */
 export const jobsPerExternalSystemMax = 16;
 /**
@@ -85,7 +85,7 @@ export const concurrentLeaseBatchesMax = 4;
  * Maximum number of queued lease expiry batches per mount. It is high enough that the queue does not run empty before
  * the next scan for expired leases.
  */
-export const leaseBatchesWaitingMax = 128;
+export const queuedLeaseBatchesPerMountMax = 128;
 /** Maximum number of scheduled jobs read from storage in one scan. */
 export const scheduledJobsPerScanMax = 1_024;
 /** Interval between the leader's scans for scheduled jobs that are ready to run. */
@@ -99,7 +99,7 @@ export const jobErrorLengthMax = 500;
 /** Maximum client addresses tracked for rate limit quotas (about 10 MiB). */
 export const rateLimitAddressesMax = 50_000;
 /** Maximum leases listed or revoked in one batch. */
-export const leasesPerBatchMax = 1_000;
+export const leasesPerListOrRevokeBatchMax = 1_000;
 /** Default size limit for responses to outbound HTTP requests. A key set or token review is a few kilobytes. */
 export const outboundResponseBytesMax: number = 1024 * 1024;
 /**
@@ -134,9 +134,9 @@ export const revokedTokensPerCleanupMax = 128;
  * Maximum number of child tokens, leases or cubbyhole entries that cleanup first reads for each revoked token. It is
  * small because a round reads many tokens at once, and discards what does not fit in its batch.
  */
-export const tokenDependentsFirstReadMax = 16;
+export const dependentsPrefetchedPerTokenMax = 16;
 /** Maximum overdue keys that a metrics scrape counts in each index. A larger backlog is reported as this number. */
-export const backlogGaugeValueMax = 50_000;
+export const overdueKeysCountedPerScrapeMax = 50_000;
 /** Maximum disabled mounts purged per cleanup round. */
 export const mountsPurgedPerCleanupMax = 1;
 /**
@@ -166,7 +166,7 @@ export const unsealTimeoutMs = 25_000;
 export const autoUnsealRetryMsMin = 500;
 export const autoUnsealRetryMsMax = 30_000;
 /** Interval between seal health checks, as in Vault. */
-export const sealCheckIntervalMs = 600_000;
+export const sealHealthCheckIntervalMs = 600_000;
 /** Idle time after which a rekey or root token generation is canceled. Long enough for key holders to coordinate. */
 export const keyCeremonyIdleTimeoutMs = 900_000;
 /**
@@ -203,12 +203,12 @@ export const shutdownTimeoutMs = 10_000;
  * Maximum time that a request waits for Raft during shutdown. It is shorter than the listeners' grace period, which
  * leaves time to audit the request and respond.
  */
-export const shutdownRequestWaitMs = 3_000;
+export const raftWaitDuringShutdownMs = 3_000;
 /**
  * How long background work waits for Raft during shutdown. Without a limit, a sealed node or one without a quorum would
  * hang.
  */
-export const shutdownBackgroundWaitMs = 1_500;
+export const backgroundWorkShutdownTimeoutMs = 1_500;
 /** Maximum number of results per page of an audit log search. Each result is about 1 kB. */
 export const auditSearchPageSizeMax = 200;
 export const auditSearchPageSizeDefault = 50;
@@ -222,7 +222,7 @@ export const auditSearchTimeoutMs = 20_000;
  */
 export const memberAuditSearchTimeoutMs = 22_000;
 /** Interval at which an audit search checks that the node it waits for is still reachable. */
-export const memberAuditSearchCheckIntervalMs = 500;
+export const auditSearchPeerCheckIntervalMs = 500;
 /** Maximum characters of results in one node's page of an audit search, so that the page fits in a peer message. */
 export const auditSearchPageCharsMax = 500_000;
 /** Maximum characters of a path or error in the results of an audit search. */
@@ -231,21 +231,21 @@ export const auditSearchTextLengthMax = 8_192;
 export const auditSpaceCheckIntervalMs = 10_000;
 /**
  * An audit volume is low on space if its free space is below both this fraction of its size and
- * `auditSpaceWarnBytesMax`.
+ * `auditLowSpaceThresholdBytesMax`.
  */
-export const auditSpaceWarnRatio = 0.2;
+export const auditLowSpaceThresholdRatio = 0.2;
 /**
  * An audit volume with this much free space is never reported as low. It fits eight audit files of the default size.
  */
-export const auditSpaceWarnBytesMax: number = 2 * 1024 ** 3;
+export const auditLowSpaceThresholdBytesMax: number = 2 * 1024 ** 3;
 
 /**
  * Maximum number of log entries after a restore that may still be encrypted with the pre-restore keys. The leader can
  * append such entries while the restore is being committed.
  */
-export const oldKeyLogEntriesAfterRestoreMax = 10_000;
+export const logEntriesWithPreRestoreKeysMax = 10_000;
 /** Number of storage keys that `sys/internal/counters` reads before it yields to other requests. */
-export const usageCountBatchSize = 1_000;
+export const keysPerUsageCountBatch = 1_000;
 
 /**
  * Maximum size of the replayable event history. It holds over 100,000 events: minutes at full write load, otherwise
@@ -275,21 +275,21 @@ export const readinessGraceMs = 3_000;
  * Maximum time that `sys/health` waits for the node to become ready. It is below Kubernetes' default probe timeout of 1
  * s.
  */
-export const readinessWaitMs = 500;
+export const healthCheckWaitForReadyMs = 500;
 /**
  * Interval at which the leader rewrites the Kubernetes ConfigMap that publishes the CA certificate. The ConfigMap is
  * out of date for at most this long.
  */
-export const caPublishIntervalMs = 30_000;
+export const caConfigMapWriteIntervalMs = 30_000;
 /**
  * Interval at which a node checks whether to write the CA certificate to its Kubernetes ConfigMap. A failed write is
  * retried after the same interval.
  */
-export const caPublishRetryMs = 2_000;
+export const caConfigMapWriteRetryMs = 2_000;
 /**
- * Timeout for writing the CA certificate to its Kubernetes ConfigMap. Shorter than `caPublishIntervalMs`, so that
+ * Timeout for writing the CA certificate to its Kubernetes ConfigMap. Shorter than `caConfigMapWriteIntervalMs`, so that
  * writes do not overlap.
  */
-export const caPublishTimeoutMs = 10_000;
+export const caConfigMapWriteTimeoutMs = 10_000;
 /** Maximum number of configured names in a node's certificate, which is sent in every TLS handshake. */
 export const nodeCertificateNamesMax = 64;

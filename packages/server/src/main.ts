@@ -96,11 +96,11 @@ export interface ServerOptions extends LogFlags {
    * Callback that applies the initial configuration of an automatically initialized cluster. It runs at every node
    * start. It can no longer make changes once the initial root token is revoked.
    */
-  readonly firstStart?: ((cluster: FirstStartCallbackContext) => Promise<void>) | undefined;
+  readonly firstStart?: ((cluster: FirstStartCallbackArgs) => Promise<void>) | undefined;
 }
 
 /** Address and credentials passed to the `firstStart` callback, which configures a self-initializing cluster. */
-export interface FirstStartCallbackContext {
+export interface FirstStartCallbackArgs {
   /** The URL of this process's HTTP listener. */
   readonly address: string;
   readonly rootToken: Secret;
@@ -114,7 +114,7 @@ async function runFirstStart(
   {
     log,
     firstStart,
-  }: { readonly log: Logger; readonly firstStart: (cluster: FirstStartCallbackContext) => Promise<void> },
+  }: { readonly log: Logger; readonly firstStart: (cluster: FirstStartCallbackArgs) => Promise<void> },
 ): Promise<void> {
   if (autoJoin === undefined) return;
   const rootToken = deriveInitialRootToken(autoJoin, clusterId);

@@ -22,7 +22,7 @@ interface BufferedWrite {
  * Buffers the writes of one log entry. Reads see the buffered writes, and nothing is stored until the entry is
  * complete.
  */
-export class EntryWriter {
+export class LogEntryWriteBuffer {
   /** Version assigned to every value that this entry writes. */
   readonly #version: number;
   readonly #load: (fullKey: string) => VersionedValue | undefined;

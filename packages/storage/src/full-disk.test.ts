@@ -9,7 +9,7 @@ import { Keyring } from '@lockstep/seal/keyring';
 import { createPooledRandom } from '@lockstep/seal/random';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { openState } from './state-db.ts';
+import { openStateDb } from './state-db.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -25,13 +25,13 @@ const createKeyring = (): Keyring =>
 /** Script that applies and syncs entries until the disk is full, then prints the last index reported as durable. */
 const writer = `
   const at = (path) => import(new URL(path, process.argv[2]).href);
-  const [{ openState }, { Keyring }, { RecordSealer }, { createPooledRandom }, { Secret }] = await Promise.all([
+  const [{ openStateDb }, { Keyring }, { RecordSealer }, { createPooledRandom }, { Secret }] = await Promise.all([
     at('./state-db.ts'), import('@lockstep/seal/keyring'), import('@lockstep/seal/record-sealer'), import('@lockstep/seal/random'), import('@lockstep/contract/secret'),
   ]);
   const keyring = new Keyring('${clusterId}', [{ version: 1, key: new Secret(Buffer.alloc(32, ${keyBytes})), createdMs: 1 }]);
   const sealer = new RecordSealer({ keyring, use: 'state', random: createPooledRandom() });
   let synced = 0;
-  const state = await openState({
+  const state = await openStateDb({
     directory: process.argv[1],
     clusterId: '${clusterId}',
     values: () => sealer,
@@ -62,7 +62,7 @@ it('stops at the first failed write on a full disk and loses no durable entry', 
   const onFatal = (error: unknown): never => {
     throw error;
   };
-  const state = await openState({ directory, clusterId, values: () => sealer, hashKey, onFatal });
+  const state = await openStateDb({ directory, clusterId, values: () => sealer, hashKey, onFatal });
   const kv = state.mountState(rootNamespace, MountId('kv'));
   // The failed write may have reached the disk, but no later write can have.
   expect([synced, synced + 1]).toContain(state.appliedIndex);

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
-import { type StateScanCryptoProvider, StateScan } from './scan-state.ts';
+import { type CipherAndHasherProvider, StateDigestScanner } from './scan-state.ts';
 import { type SnapshotHeader, SnapshotReader } from './snapshot-file.ts';
 import {
   openDatabase,
@@ -22,7 +22,7 @@ export async function buildDatabaseFromPeerSnapshot(options: {
   readonly meta: SnapshotMeta;
   readonly clusterId: string;
   readonly target: string;
-  readonly keys: StateScanCryptoProvider;
+  readonly keys: CipherAndHasherProvider;
 }): Promise<void> {
   const { snapshotPath, meta, clusterId, target, keys } = options;
   const buildMetadata = (header: SnapshotHeader): StateMetadata => {
@@ -53,7 +53,7 @@ export async function buildDatabaseFromSnapshot(options: {
   readonly clusterId: string;
   readonly target: string;
   readonly buildMetadata: (header: SnapshotHeader) => StateMetadata;
-  readonly keys?: StateScanCryptoProvider;
+  readonly keys?: CipherAndHasherProvider;
 }): Promise<void> {
   const { snapshotPath, id, clusterId, target, buildMetadata, keys = () => undefined } = options;
   await rm(target, { recursive: true, force: true });
@@ -86,9 +86,9 @@ export async function buildDatabaseFromSnapshot(options: {
 async function copyRecords(
   reader: SnapshotReader,
   database: StateDatabase,
-  keys: StateScanCryptoProvider,
+  keys: CipherAndHasherProvider,
 ): Promise<Buffer | undefined> {
-  const scan = new StateScan(keys);
+  const scan = new StateDigestScanner(keys);
   let isScanned = true;
   const prefix = Buffer.from(stateStorageKeyPrefix);
   for await (const records of reader.records()) {

@@ -92,4 +92,4 @@ export const scrubPollIntervalMs = 2_000;
  * Maximum unused bytes in the buffer behind a cached value. A value that wastes more is copied to a buffer of its exact
  * size.
  */
-export const unusedBytesPerCachedBufferMax = 32;
+export const wastedBytesPerCachedValueMax = 32;

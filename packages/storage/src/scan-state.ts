@@ -4,20 +4,20 @@ import { digestBytes, type StateRecordHasher } from './state-record-hasher.ts';
 import { stateScanChunkBytes, stateScanRecordsPerRead } from './limits.ts';
 import type { StateDatabase } from './state-directory.ts';
 import { getPrefixUpperBound, stateStorageKeyPrefix } from './state-key.ts';
-import { openStateValue } from './stored-value.ts';
+import { decryptStateValue } from './stored-value.ts';
 
 /** Returns the cipher and hasher for a state scan. Returns undefined once the node is sealed, which aborts the scan. */
-export type StateScanCryptoProvider = () =>
+export type CipherAndHasherProvider = () =>
   | { readonly sealer: RecordSealer; readonly hasher: StateRecordHasher }
   | undefined;
 
 /** Computes the state digest from encrypted records. Throws a corruption error if a record fails to decrypt. */
-export class StateScan {
+export class StateDigestScanner {
   readonly digest: Buffer = Buffer.alloc(digestBytes);
   records = 0;
-  readonly #keys: StateScanCryptoProvider;
+  readonly #keys: CipherAndHasherProvider;
 
-  constructor(keys: StateScanCryptoProvider) {
+  constructor(keys: CipherAndHasherProvider) {
     this.#keys = keys;
   }
 
@@ -34,9 +34,9 @@ export class StateScan {
   }
 }
 
-function decryptRecord(sealer: RecordSealer, fullKey: string, value: Uint8Array): ReturnType<typeof openStateValue> {
+function decryptRecord(sealer: RecordSealer, fullKey: string, value: Uint8Array): ReturnType<typeof decryptStateValue> {
   try {
-    return openStateValue(sealer, fullKey, value);
+    return decryptStateValue(sealer, fullKey, value);
   } catch (cause) {
     throw new LockstepError('corrupt', 'a stored value failed its integrity check', { cause });
   }
@@ -49,11 +49,11 @@ function decryptRecord(sealer: RecordSealer, fullKey: string, value: Uint8Array)
 export async function scanState(options: {
   readonly database: StateDatabase;
   readonly view: ReturnType<StateDatabase['snapshot']>;
-  readonly keys: StateScanCryptoProvider;
+  readonly keys: CipherAndHasherProvider;
   readonly throttle: (bytes: number) => Promise<'continue' | 'stop'>;
 }): Promise<Buffer | undefined> {
   const { database, view, keys, throttle } = options;
-  const scan = new StateScan(keys);
+  const scan = new StateDigestScanner(keys);
   const records = database.iterator<Uint8Array, Uint8Array>({
     gte: Buffer.from(stateStorageKeyPrefix),
     lt: getPrefixUpperBound(stateStorageKeyPrefix),

@@ -8,7 +8,7 @@ export interface ScheduledJobId {
 }
 
 /** Storage key prefix of the index that orders all mounts' scheduled jobs by run time. */
-export const schedulePrefix = 'wake/';
+export const jobScheduleStoragePrefix = 'wake/';
 const timeDigits = 15;
 
 /** Returns the storage key that holds a job's scheduled run time. */
@@ -17,7 +17,7 @@ function dueTimeKey({ mount, key }: ScheduledJobId): string {
 }
 
 function scheduleKey(atMs: number, { mount, key }: ScheduledJobId): string {
-  return `${schedulePrefix}${String(atMs).padStart(timeDigits, '0')}/${mount}/${key}`;
+  return `${jobScheduleStoragePrefix}${String(atMs).padStart(timeDigits, '0')}/${mount}/${key}`;
 }
 
 export const jobRetryStoragePrefix = 'deferred/';
@@ -58,16 +58,16 @@ export async function listDueJobs(
   host: Pick<ReadableState, 'keys'>,
   { nowMs, from, limit }: { readonly nowMs: number; readonly from: string; readonly limit: number },
 ): Promise<readonly DueJob[]> {
-  const keys = await host.keys({ prefix: schedulePrefix, limit, ...(from === '' ? {} : { from }) });
+  const keys = await host.keys({ prefix: jobScheduleStoragePrefix, limit, ...(from === '' ? {} : { from }) });
   return keys.map(parseScheduleKey).filter(({ atMs }) => atMs <= nowMs);
 }
 
 /** Parses a key of the schedule index. */
 export function parseScheduleKey(indexKey: string): DueJob {
-  const mountAt = schedulePrefix.length + timeDigits + 1;
+  const mountAt = jobScheduleStoragePrefix.length + timeDigits + 1;
   const keyAt = indexKey.indexOf('/', mountAt) + 1;
   return {
-    atMs: Number(indexKey.slice(schedulePrefix.length, mountAt - 1)),
+    atMs: Number(indexKey.slice(jobScheduleStoragePrefix.length, mountAt - 1)),
     mount: MountId(indexKey.slice(mountAt, keyAt - 1)),
     key: indexKey.slice(keyAt),
     indexKey,

@@ -3,7 +3,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
-import { recordLocationBytesMax } from '@lockstep/seal/limits';
+import { recordStorageLocationBytesMax } from '@lockstep/seal/limits';
 import { snapshotChunkBytes, snapshotHeaderBytesMax, stateValueBytesMax } from './limits.ts';
 import { type SealConfigRecord, type LastRestoreRecord, toLastRestoreRecord } from './state-records.ts';
 import { snapshotHeaderCodec } from '@lockstep/contract/log.generated';
@@ -208,7 +208,7 @@ export class SnapshotReader {
     if (this.#buffer[this.#offset] !== recordMark) throw invalidSnapshotError('has a record of an unknown kind');
     if (remaining < 3) return undefined;
     const keyLength = this.#buffer.readUInt16BE(this.#offset + 1);
-    if (keyLength > recordLocationBytesMax) throw invalidSnapshotError(`has a key of ${keyLength} bytes`);
+    if (keyLength > recordStorageLocationBytesMax) throw invalidSnapshotError(`has a key of ${keyLength} bytes`);
     if (remaining < 7 + keyLength) return undefined;
     const valueOffset = this.#offset + 7 + keyLength;
     const valueLength = this.#buffer.readUInt32BE(valueOffset - 4);

@@ -13,8 +13,8 @@ import { Level } from 'level';
 import { afterEach, describe, expect, it } from 'vitest';
 import { buildDatabaseFromPeerSnapshot } from './install-snapshot.ts';
 import { storageKeyBytesMax, keysPerRangeQueryMax, stateValueBytesMax } from './limits.ts';
-import { type EntryWriter, openState, type StateDb } from './state-db.ts';
-import type { StateOptions } from './state-options.ts';
+import { type LogEntryWriteBuffer, openStateDb, type StateDb } from './state-db.ts';
+import type { StateDbOptions } from './state-options.ts';
 import { setCurrentDatabase } from './state-directory.ts';
 
 const random = createPooledRandom();
@@ -34,7 +34,7 @@ const createDirectory = (): string => {
   folders.push(created);
   return join(created, 'state');
 };
-async function open(directory: string, change: Partial<StateOptions> = {}): Promise<StateDb> {
+async function open(directory: string, change: Partial<StateDbOptions> = {}): Promise<StateDb> {
   const options = {
     directory,
     clusterId,
@@ -44,7 +44,7 @@ async function open(directory: string, change: Partial<StateOptions> = {}): Prom
     onSnapshotFailure: rethrow,
     ...change,
   };
-  const state = await openState(options);
+  const state = await openStateDb(options);
   opened.push(state);
   return state;
 }
@@ -56,7 +56,7 @@ afterEach(async () => {
 const text = (bytes: Uint8Array | undefined): string | undefined =>
   bytes === undefined ? undefined : Buffer.from(bytes).toString();
 const getKvState = (state: StateDb): ReadableState => state.mountState(rootNamespace, kv);
-const apply = (state: StateDb, fold: (writer: EntryWriter) => void): void =>
+const apply = (state: StateDb, fold: (writer: LogEntryWriteBuffer) => void): void =>
   state.applyEntry(LogIndex(state.appliedIndex + 1), fold);
 const put = (state: StateDb, entries: Readonly<Record<string, string>>): void =>
   apply(state, (writer) => {
@@ -400,7 +400,7 @@ describe('on disk', () => {
     });
     const reasons: string[] = [];
     const state = await open(directory, { onCorruption: (reason) => reasons.push(reason) });
-    const swallowing = (writer: EntryWriter): void => {
+    const swallowing = (writer: LogEntryWriteBuffer): void => {
       try {
         writer.mount(kv).get('a');
       } catch {

@@ -3,7 +3,7 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type MountId, type NamespaceId } from '@lockstep/contract/ids';
 import type { KeyRange, ReadableState } from '@lockstep/contract/state';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
-import { EntryWriter } from './entry-writer.ts';
+import { LogEntryWriteBuffer } from './entry-writer.ts';
 import { StateValueReader } from './state-value-reader.ts';
 import { buildDatabaseFromSnapshot, buildDatabaseFromPeerSnapshot } from './install-snapshot.ts';
 import { cachedMountStatesMax } from './limits.ts';
@@ -27,12 +27,12 @@ import { CorruptionMarker } from './corruption-marker.ts';
 import { StateIntegrityTracker } from './state-integrity.ts';
 import { mountPrefix } from './state-key.ts';
 import type { SealConfigRecord, LastRestoreRecord } from './state-records.ts';
-import type { StateOptions } from './state-options.ts';
-import { sealStateValue, type VersionedValue } from './stored-value.ts';
+import type { StateDbOptions } from './state-options.ts';
+import { encryptStateValue, type VersionedValue } from './stored-value.ts';
 import { takeSnapshot } from './take-snapshot.ts';
 import { WriteQueue } from './write-queue.ts';
 
-export type { EntryWriter } from './entry-writer.ts';
+export type { LogEntryWriteBuffer } from './entry-writer.ts';
 
 /**
  * Verifies the LevelDB files and opens a node's replicated state.
@@ -40,7 +40,7 @@ export type { EntryWriter } from './entry-writer.ts';
  * @throws {LockstepError} A corruption error if verification fails and `resetIfCorrupt` is not set, or
  * `failed-precondition` if the state belongs to another cluster or is open in another process.
  */
-export async function openState(options: StateOptions): Promise<StateDb> {
+export async function openStateDb(options: StateDbOptions): Promise<StateDb> {
   const { directory, clusterId, resetIfCorrupt = false } = options;
   try {
     return new StateDb(options, await openCurrentDatabase(directory, clusterId));
@@ -58,7 +58,7 @@ export async function openState(options: StateOptions): Promise<StateDb> {
  * order.
  */
 export class StateDb {
-  readonly #options: StateOptions;
+  readonly #options: StateDbOptions;
   readonly #queue: WriteQueue;
   readonly #values: StateValueReader;
   readonly integrity: StateIntegrityTracker;
@@ -74,7 +74,7 @@ export class StateDb {
   /** Serializes database replacements. */
   #replacing: Promise<unknown> = Promise.resolve();
 
-  constructor(options: StateOptions, opened: OpenedDatabase) {
+  constructor(options: StateDbOptions, opened: OpenedDatabase) {
     this.#options = options;
     this.#database = opened.database;
     this.#generation = opened.number;
@@ -165,7 +165,7 @@ export class StateDb {
    * @throws {LockstepError} `sealed` if the node is sealed, or `unavailable` if the state is corrupt or the disk has
    * failed.
    */
-  applyEntry(index: LogIndex, apply: (writer: EntryWriter) => void): void {
+  applyEntry(index: LogIndex, apply: (writer: LogEntryWriteBuffer) => void): void {
     assert(index === this.#applied + 1, `entry ${index} is applied after ${this.#applied}`);
     if (this.#queue.hasFailed)
       throw new LockstepError('unavailable', 'failed to write the state; this node is stopping');
@@ -173,7 +173,7 @@ export class StateDb {
     const [sealer, hashKey] = [this.#options.values(), this.#options.hashKey()];
     if (sealer === undefined || hashKey === undefined) throw new LockstepError('sealed', 'this node is sealed');
     const version = index + (this.#restored?.versionOffset ?? 0);
-    const writer = new EntryWriter(version, (fullKey) => this.#loadForApply(fullKey));
+    const writer = new LogEntryWriteBuffer(version, (fullKey) => this.#loadForApply(fullKey));
     apply(writer);
     const writes = writer.writes();
     // Load the previous values first, so that a read failure changes nothing. Then check for corruption again, because
@@ -186,7 +186,7 @@ export class StateDb {
     const stored = new Map<string, Uint8Array | undefined>();
     for (const [fullKey, { value }] of writes) {
       const cell = value === undefined ? undefined : { value, version };
-      stored.set(fullKey, cell === undefined ? undefined : sealStateValue(batch, fullKey, cell));
+      stored.set(fullKey, cell === undefined ? undefined : encryptStateValue(batch, fullKey, cell));
       this.integrity.recordChange(hashKey, fullKey, { before: writer.before(fullKey), after: cell });
       this.#values.onWrite(fullKey, cell);
     }

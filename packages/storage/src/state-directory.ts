@@ -219,7 +219,7 @@ export async function writeStateMetadata(
  * Syncs all of LevelDB's write-ahead log files. A synced write flushes only the current file. Just after a rotation,
  * the previous file may still hold unsynced data.
  */
-export async function syncLogFiles(path: string): Promise<void> {
+export async function syncWriteAheadLogFiles(path: string): Promise<void> {
   for (const name of await readdir(path)) {
     if (!name.endsWith('.log')) continue;
     try {
@@ -288,7 +288,7 @@ export async function resetStateDatabase(directory: string, clusterId: string): 
   try {
     const metadata = createEmptyMetadata();
     await writeStateMetadata(database, clusterId, metadata);
-    await syncLogFiles(path);
+    await syncWriteAheadLogFiles(path);
     await setCurrentDatabase(directory, number);
     return { number, database, metadata };
   } catch (error) {
@@ -316,7 +316,7 @@ async function initializeDatabase(
     throw new LockstepError('corrupt', `state: the database in ${location.path} is empty, though it was installed`);
   const metadata = createEmptyMetadata();
   await writeStateMetadata(database, location.clusterId, metadata);
-  await syncLogFiles(location.path);
+  await syncWriteAheadLogFiles(location.path);
   return metadata;
 }
 

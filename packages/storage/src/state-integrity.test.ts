@@ -12,9 +12,9 @@ import { Level } from 'level';
 import { afterEach, describe, expect, it } from 'vitest';
 import { digestBytes, StateRecordHasher } from './state-record-hasher.ts';
 import { recentStateDigestsMax } from './limits.ts';
-import { type EntryWriter, openState, type StateDb } from './state-db.ts';
+import { type LogEntryWriteBuffer, openStateDb, type StateDb } from './state-db.ts';
 import { chooseDigestCheckpointIndex, StateHash } from './state-hash.ts';
-import type { StateOptions } from './state-options.ts';
+import type { StateDbOptions } from './state-options.ts';
 
 const random = createPooledRandom();
 const clusterId = 'c1';
@@ -33,9 +33,9 @@ function createDirectory(): string {
   folders.push(created);
   return join(created, 'state');
 }
-async function open(directory: string, change: Partial<StateOptions> = {}): Promise<StateDb> {
+async function open(directory: string, change: Partial<StateDbOptions> = {}): Promise<StateDb> {
   const fixed = { directory, clusterId, values: () => sealer, hashKey, onFatal: rethrow, onSnapshotFailure: rethrow };
-  const state = await openState({ ...fixed, ...change });
+  const state = await openStateDb({ ...fixed, ...change });
   opened.push(state);
   return state;
 }
@@ -48,7 +48,7 @@ afterEach(async () => {
   for (const created of folders.splice(0)) rmSync(created, { recursive: true });
 });
 
-const apply = (state: StateDb, fold: (writer: EntryWriter) => void): void =>
+const apply = (state: StateDb, fold: (writer: LogEntryWriteBuffer) => void): void =>
   state.applyEntry(LogIndex(state.appliedIndex + 1), fold);
 const put = (state: StateDb, key: string, value: string): void =>
   apply(state, (writer) => writer.mount(kv).put(key, Buffer.from(value)));

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { getRootCauseMessage, isLevelDbCorruption } from '@lockstep/core/log/leveldb-error';
 import type { StateDigestAtIndex } from '@lockstep/core/peers/node-report';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
-import { type StateScanCryptoProvider, scanState } from './scan-state.ts';
+import { type CipherAndHasherProvider, scanState } from './scan-state.ts';
 import { CorruptionMarker } from './corruption-marker.ts';
 import { decodeStateDigestIfCurrent, type StateDatabase, type StateMetadata } from './state-directory.ts';
 import { StateHash } from './state-hash.ts';
@@ -107,7 +107,7 @@ export class StateIntegrityTracker {
   }
 
   /** Returns the cipher and hasher for a scan, or undefined while the node is sealed. */
-  readonly keys: StateScanCryptoProvider = () => {
+  readonly keys: CipherAndHasherProvider = () => {
     const [sealer, key] = [this.#options.values(), this.#options.hashKey()];
     return sealer === undefined || key === undefined ? undefined : { sealer, hasher: this.#hash.getHasher(key) };
   };

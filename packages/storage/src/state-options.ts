@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 
-export interface StateOptions {
+export interface StateDbOptions {
   /** Dedicated directory for the state and its snapshots. Created if missing. */
   readonly directory: string;
   readonly clusterId: string;

@@ -4,7 +4,7 @@ import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import { plaintextCacheBytesMax } from './limits.ts';
 import { absentValueMarker, PlaintextCache } from './plaintext-cache.ts';
 import { createCorruptStateError } from './corruption-marker.ts';
-import { openStateValue, type VersionedValue } from './stored-value.ts';
+import { decryptStateValue, type VersionedValue } from './stored-value.ts';
 
 export interface StateValueReaderOptions {
   /** Returns the cipher for state values, or undefined while the node is sealed. */
@@ -60,7 +60,7 @@ export class StateValueReader {
   #open(sealer: RecordSealer, fullKey: string): VersionedValue | undefined {
     try {
       const stored = this.#options.readStored(fullKey);
-      return stored === undefined ? undefined : openStateValue(sealer, fullKey, stored);
+      return stored === undefined ? undefined : decryptStateValue(sealer, fullKey, stored);
     } catch (cause) {
       // Rethrow I/O errors: they indicate a failing disk rather than one corrupt value.
       if (!isLevelDbCorruption(cause) && !(cause instanceof LockstepError && cause.code === 'internal')) throw cause;

@@ -17,7 +17,7 @@ export interface VersionedValue {
 
 const versionBytes = 8;
 
-export function sealStateValue(batch: RecordBatchEncryptor, fullKey: string, cell: VersionedValue): Uint8Array {
+export function encryptStateValue(batch: RecordBatchEncryptor, fullKey: string, cell: VersionedValue): Uint8Array {
   const plain = Buffer.allocUnsafe(versionBytes + cell.value.length);
   plain.writeUInt32BE(Math.floor(cell.version / 2 ** 32));
   plain.writeUInt32BE(cell.version % 2 ** 32, 4);
@@ -29,7 +29,7 @@ export function sealStateValue(batch: RecordBatchEncryptor, fullKey: string, cel
 }
 
 /** Decrypts a stored value. Throws `internal` if it was modified or moved from another key. */
-export function openStateValue(sealer: RecordSealer, fullKey: string, stored: Uint8Array): VersionedValue {
+export function decryptStateValue(sealer: RecordSealer, fullKey: string, stored: Uint8Array): VersionedValue {
   if (stored.length === versionBytes) return { value: emptyValue, version: readVersion(stored) };
   const plain = sealer.open(fullKey, stored);
   if (plain.length <= versionBytes) throw new LockstepError('internal', 'decrypted state value is too short');

@@ -1,7 +1,7 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex } from '@lockstep/contract/ids';
 import { snapshotChunkBytes } from './limits.ts';
-import { type StateScanCryptoProvider, StateScan } from './scan-state.ts';
+import { type CipherAndHasherProvider, StateDigestScanner } from './scan-state.ts';
 import type { SnapshotFolder } from './snapshot-folder.ts';
 import { decodeStateDigestIfCurrent, type StateDatabase } from './state-directory.ts';
 import {
@@ -26,7 +26,7 @@ export async function takeSnapshot(options: {
   readonly database: StateDatabase;
   readonly folder: SnapshotFolder;
   readonly clusterId: string;
-  readonly keys: StateScanCryptoProvider;
+  readonly keys: CipherAndHasherProvider;
 }): Promise<{ readonly id: string; readonly index: LogIndex }> {
   const { database, folder, clusterId, keys } = options;
   const view = database.snapshot();
@@ -43,7 +43,7 @@ export async function takeSnapshot(options: {
       restored: restored === undefined ? undefined : lastRestoreRecordCodec.decode(restored),
       digest: decodeStateDigestIfCurrent(database.getSync(stateDigestStorageKey, { snapshot: view }), index),
     };
-    const scan = new StateScan(keys);
+    const scan = new StateDigestScanner(keys);
     let isScanned = true;
     const id = await folder.write(header, async (writer) => {
       const records = database.iterator<Uint8Array, Uint8Array>({

@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import { writeQueueBytesMax } from './limits.ts';
-import { type StateDatabase, syncLogFiles } from './state-directory.ts';
+import { type StateDatabase, syncWriteAheadLogFiles } from './state-directory.ts';
 import { appliedIndexStorageKey, sealConfigStorageKey, stateDigestStorageKey } from './state-key.ts';
 import {
   appliedIndexRecordCodec,
@@ -191,7 +191,7 @@ export class WriteQueue {
       chain.put(stateDigestStorageKey, digestRecordCodec.encode({ digest: batch.digest, index: batch.applied }));
     chain.put(appliedIndexStorageKey, appliedIndexRecordCodec.encode(batch.applied));
     await chain.write({ sync: batch.mustSync });
-    if (batch.mustSync) await syncLogFiles(this.#path);
+    if (batch.mustSync) await syncWriteAheadLogFiles(this.#path);
   }
 
   #finish(batch: Batch): void {

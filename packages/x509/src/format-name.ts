@@ -33,7 +33,7 @@ export function getCommonName(name: Uint8Array, what: string): string {
  * Lists the attributes that are in the DER name `requested` but not in `issued`. Ignores order, string type and empty
  * values.
  */
-export function listMissingAttributes(requested: Uint8Array, issued: Uint8Array): readonly string[] {
+export function listMissingSubjectAttributes(requested: Uint8Array, issued: Uint8Array): readonly string[] {
   const identify = (one: Attribute): string => `${decodeOid(one.type)}=${decodeAsn1String(one)}`;
   const present = new Set(parseNameAttributes(issued, 'subject').flat().map(identify));
   const attributes = parseNameAttributes(requested, 'subject').flat();

@@ -43,7 +43,7 @@ export const pathValidationCostMax = 200_000;
  * Amount that one signature verification counts toward `pathValidationCostMax`. This allows 40 verifications per leaf
  * certificate.
  */
-export const signatureVerificationCost = 5_000;
+export const pathValidationCostPerSignature = 5_000;
 
 /** Size of a serial number, the maximum in RFC 5280 §4.1.2.2. The top two bits are fixed, leaving 158 random bits. */
 export const serialNumberBytes = 20;

@@ -99,7 +99,7 @@ export interface OcspSingleResponse {
   readonly status: 'good' | 'unknown' | { readonly revokedAtMs: number };
 }
 
-export interface OcspContent {
+export interface OcspResponseContent {
   readonly responder: ParsedCertificate;
   readonly responses: readonly OcspSingleResponse[];
   readonly nowMs: number;
@@ -109,7 +109,7 @@ export interface OcspContent {
 }
 
 /** Returns the ResponseData that the issuer signs (RFC 6960 §4.2.1). */
-export function buildOcspResponseData(content: OcspContent): Der {
+export function buildOcspResponseData(content: OcspResponseContent): Der {
   const { responder, nowMs, untilMs, nonce } = content;
   const byKey = tagExplicit(2, octetString(hash('sha1', responder.publicKey.raw, 'buffer')));
   const responses = content.responses.map(({ certId, status }) =>

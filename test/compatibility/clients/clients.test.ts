@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { clientSuites } from './runner/catalog.ts';
-import { parseClientResult, updateClientResultsTable } from './runner/result.ts';
+import { parseClientSuiteResult, updateClientResultsTable } from './runner/result.ts';
 import { type Command, runProgram } from './runner/run-program.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 
@@ -14,7 +14,7 @@ test.each<[string, Command, number, number]>([
   ['runs no check', ['sh', '-c', 'echo version 1'], 0, 1],
   ["can't be started", ['no-such-client'], 0, 1],
 ])('counts the results of a client that %s', async (_, command, passed, failed) => {
-  const result = parseClientResult(await runProgram(command, {}));
+  const result = parseClientSuiteResult(await runProgram(command, {}));
   expect([result.passed.length, result.failed.length, result.skipped.length]).toEqual([passed, failed, 0]);
 });
 

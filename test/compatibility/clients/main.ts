@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util';
 import { type ClientSuite, clientSuites } from './runner/catalog.ts';
 import { prepareFixtures } from './runner/fixtures.ts';
 import { installClient, clientInstallDirectory, isOnPath } from './runner/install.ts';
-import { type ClientResult, parseClientResult, updateClientResultsTable } from './runner/result.ts';
+import { type ClientSuiteResult, parseClientSuiteResult, updateClientResultsTable } from './runner/result.ts';
 import { runProgram } from './runner/run-program.ts';
 import { startLockstep, startOpenBao } from './runner/servers.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
@@ -47,7 +47,7 @@ async function main(): Promise<number> {
   return count('failed') > 0 ? 1 : 0;
 }
 
-async function checkAll(chosen: readonly ClientSuite[]): Promise<readonly ClientResult[]> {
+async function checkAll(chosen: readonly ClientSuite[]): Promise<readonly ClientSuiteResult[]> {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-clients-'));
   const stops: (() => Promise<void>)[] = [];
   const context = { directory, basePort: Number(options['base-port']), cleanups: stops };
@@ -61,7 +61,7 @@ async function checkAll(chosen: readonly ClientSuite[]): Promise<readonly Client
       ...(await prepareFixtures(server, context)),
       SERVER: options.openbao ? 'openbao' : 'lockstep',
     };
-    const results: ClientResult[] = [];
+    const results: ClientSuiteResult[] = [];
     for (const client of chosen) {
       const startedMs = performance.now();
       const result = await check(client, join(directory, client.name), env);
@@ -76,7 +76,11 @@ async function checkAll(chosen: readonly ClientSuite[]): Promise<readonly Client
 }
 
 /** Installs one client and runs its checks, with an empty folder as its working and home directory. */
-async function check({ needs, command }: ClientSuite, folder: string, env: NodeJS.ProcessEnv): Promise<ClientResult> {
+async function check(
+  { needs, command }: ClientSuite,
+  folder: string,
+  env: NodeJS.ProcessEnv,
+): Promise<ClientSuiteResult> {
   const emptyResult = { version: '', passed: [], failed: [], skipped: [] };
   if (needs !== undefined && !isOnPath(needs.installer))
     return { ...emptyResult, [isQuickRun ? 'skipped' : 'failed']: [`${needs.installer} is not installed`] };
@@ -94,10 +98,10 @@ async function check({ needs, command }: ClientSuite, folder: string, env: NodeJ
     timeout: clientTimeoutMs,
   });
   if (options.verbose) console.log(result.output);
-  return parseClientResult(result);
+  return parseClientSuiteResult(result);
 }
 
-function report(client: ClientSuite, result: ClientResult, tookMs: number): void {
+function report(client: ClientSuite, result: ClientSuiteResult, tookMs: number): void {
   console.log(`${client.name} (${result.version}): ${result.passed.length} passed in ${Math.round(tookMs / 1000)} s`);
   for (const name of result.skipped) console.log(`  skipped: ${name}`);
   for (const reason of result.failed) console.log(`  FAIL ${reason}`);

@@ -2,7 +2,7 @@
 import { parseArgs } from 'node:util';
 import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
 import { type ScenarioCheckOptions, checkScenario } from './check-scenario.ts';
-import { secretSetupRequests } from './probes.ts';
+import { createProbeSecretsRequests } from './probes.ts';
 import { reintroducedBugPatches } from './reverted-fixes.ts';
 import type { Scenario } from './scenario.ts';
 import { aclParameterBypassScenario, aclPathBypassScenario } from './scenarios/acl.ts';
@@ -96,7 +96,7 @@ async function runScenarios(
   selected: readonly Scenario[],
   options: ScenarioCheckOptions & { readonly isVerbose: boolean },
 ): Promise<number> {
-  await new CommandSequenceRunner(servers, () => {}).prepare(secretSetupRequests);
+  await new CommandSequenceRunner(servers, () => {}).prepare(createProbeSecretsRequests);
   let failed = 0;
   for (const scenario of selected) {
     const startedMs = performance.now();

@@ -108,7 +108,7 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
     patches: [
       patch(
         'server/src/request/request.ts',
-        'requireIssuedTokensValidAndUnused(host, previous?.results ?? [], call.now)',
+        'requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now)',
         '[]',
       ),
     ],

@@ -3,7 +3,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { exitCodeDiskFailure } from '@lockstep/server/node/exit-codes';
-import { type FaultFile, createHealthyFaultFile, writeFaultFile } from './fault-file.ts';
+import { type FaultFile, createFaultFileWithNoFaults, writeFaultFile } from './fault-file.ts';
 import { nodeReadyTimeoutMs, nodeRestartDelayMs } from './limits.ts';
 import type { PeerNetwork } from './peer-network.ts';
 import { listPeerEndpoints, type ProxiedCluster } from './proxied-cluster.ts';
@@ -100,7 +100,7 @@ export class ChaosHarness {
   setFaults(node: DevNode, faults: Partial<Omit<FaultFile, 'source'>>): void {
     const endpoint = listPeerEndpoints(this.cluster.files).find(({ name }) => name === node.name);
     if (endpoint === undefined) throw new Error(`${node.name} has no peer endpoint`);
-    writeFaultFile(node.configFile, { ...createHealthyFaultFile(endpoint.source), ...faults });
+    writeFaultFile(node.configFile, { ...createFaultFileWithNoFaults(endpoint.source), ...faults });
   }
 
   /**

@@ -50,7 +50,7 @@ export async function checkWorkloads(
 
 type Row = readonly [name: string, value: string];
 
-export function formatWorkloadRows(
+export function formatWorkloadReportRows(
   { registers, certificates, grants }: Workloads,
   checked: WorkloadCheckResult,
 ): readonly Row[] {

@@ -30,7 +30,7 @@ export interface FaultFile {
   readonly disk: DiskFault;
 }
 
-export function createHealthyFaultFile(source: string): FaultFile {
+export function createFaultFileWithNoFaults(source: string): FaultFile {
   return { source, clock: { kind: 'accurate' }, disk: { kind: 'healthy' } };
 }
 

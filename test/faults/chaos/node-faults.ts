@@ -5,7 +5,7 @@ import { Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isMainThread } from 'node:worker_threads';
-import { interceptFsyncCalls, type SyncInterceptor } from '../../support/patch-syncs.ts';
+import { interceptFsyncCalls, type FsyncInterceptor } from '../../support/patch-syncs.ts';
 import { type FaultFile, faultFileName, faultFilePollMs } from './fault-file.ts';
 
 if (isMainThread) {
@@ -63,7 +63,7 @@ function patchClock(faults: () => FaultFile): void {
 
 /** Applies disk faults to every synchronous LevelDB write and every fsync. */
 async function patchDisk(faults: () => FaultFile): Promise<void> {
-  const sync: SyncInterceptor = async (realSync, unsynced) => {
+  const sync: FsyncInterceptor = async (realSync, unsynced) => {
     const { disk } = faults();
     switch (disk.kind) {
       case 'healthy':

@@ -11,7 +11,7 @@ export interface PeerEndpoint {
   readonly listenAddress: { readonly host: string; readonly port: number };
 }
 
-export interface NetworkCounts extends ProxyTrafficCounts {
+export interface PeerConnectionCounts extends ProxyTrafficCounts {
   connections: number;
   refused: number;
   resets: number;
@@ -31,7 +31,15 @@ const healthy: LinkCondition = { kind: 'healthy' };
  * and pair of nodes, regardless of which node opened the connection.
  */
 export class PeerNetwork {
-  readonly counts: NetworkCounts = { bytes: 0, held: 0, delayed: 0, lost: 0, connections: 0, refused: 0, resets: 0 };
+  readonly counts: PeerConnectionCounts = {
+    bytes: 0,
+    held: 0,
+    delayed: 0,
+    lost: 0,
+    connections: 0,
+    refused: 0,
+    resets: 0,
+  };
   readonly #random: () => number;
   readonly #conditions = new Map<string, LinkCondition>();
   readonly #connections = new Set<Connection>();

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { type ClusterFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { registerExitCleanup } from '../../support/exit-cleanup.ts';
-import { createHealthyFaultFile, writeFaultFile } from './fault-file.ts';
+import { createFaultFileWithNoFaults, writeFaultFile } from './fault-file.ts';
 import { PeerNetwork, type PeerEndpoint } from './peer-network.ts';
 import { mountSizeLimitedDisk, type SizeLimitedDisk } from './small-disk.ts';
 
@@ -91,7 +91,7 @@ function writeFaultFiles(files: ClusterFiles, network: PeerNetwork): void {
     const members = config.members.map((member) => ({ ...member, peer_address: network.getProxyAddress(member.name) }));
     const peer = { ...config.peer, address: `${endpoint.listenAddress.host}:${endpoint.listenAddress.port}` };
     writeFileSync(configFile, JSON.stringify({ ...config, peer, members }, null, 2));
-    writeFaultFile(configFile, createHealthyFaultFile(endpoint.source));
+    writeFaultFile(configFile, createFaultFileWithNoFaults(endpoint.source));
   }
 }
 

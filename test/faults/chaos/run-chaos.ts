@@ -2,7 +2,7 @@ import { setUpPki } from '../../support/pki-cluster.ts';
 import { createSeededRandom } from '../../support/random.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { ChaosHarness } from './chaos-harness.ts';
-import { type WorkloadCheckResult, checkWorkloads, formatWorkloadRows } from './check-loads.ts';
+import { type WorkloadCheckResult, checkWorkloads, formatWorkloadReportRows } from './check-loads.ts';
 import { clockFaults } from './clock-faults.ts';
 import { corruptionFaults } from './corruption-faults.ts';
 import { diskFaults } from './disk-faults.ts';
@@ -99,7 +99,7 @@ function buildResult(measured: Measurements): ChaosResult {
     rows: [
       ['nodes', String(harness.nodes.length)],
       ['time under faults', `${Math.round(elapsedMs / 1000)} s`],
-      ...formatWorkloadRows(loads, measured),
+      ...formatWorkloadReportRows(loads, measured),
       ['longest gap without an answer', `${Math.round(workers.longestGapMs)} ms`],
       [
         'slowest recovery',

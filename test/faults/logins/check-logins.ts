@@ -4,11 +4,7 @@ import { pollUntil } from '../../support/wait.ts';
 import { openNodeClient } from '../../support/pki-cluster.ts';
 import { type ExpectedLifetime, serverRequestTimeoutMs, type RequestTimeSpan } from './lifetime.ts';
 import type { TrackedLease, LoginLedger } from './login-ledger.ts';
-import {
-  type RequestWithLostResponse,
-  type UndeliveredCredential,
-  findCredentialsWithoutRequest,
-} from './unclaimed.ts';
+import { type RequestWithLostResponse, type UndeliveredCredential, findUnaccountedCredentials } from './unclaimed.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
 
 /** Time allowed for expired tokens to be deleted and their leases revoked. */
@@ -161,7 +157,7 @@ async function findUnexplainedTokens(
     const createdMs = Number(outcome.data['creation_time']) * 1_000;
     return { name: accessor, path: requireStringField(outcome.data, 'path'), createdMs };
   });
-  return findCredentialsWithoutRequest(created, lost).map(formatUnexplained);
+  return findUnaccountedCredentials(created, lost).map(formatUnexplained);
 }
 
 async function findUnexplainedLeases(
@@ -175,7 +171,7 @@ async function findUnexplainedLeases(
     const createdMs = Date.parse(requireStringField(outcome.data, 'issue_time'));
     return { name: id, path: id.slice(0, id.lastIndexOf('/')), createdMs };
   });
-  return findCredentialsWithoutRequest(created, lost).map(formatUnexplained);
+  return findUnaccountedCredentials(created, lost).map(formatUnexplained);
 }
 
 function formatUnexplained({ name, path, createdMs }: UndeliveredCredential): string {

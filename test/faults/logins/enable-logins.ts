@@ -2,8 +2,8 @@ import type { Client, JsonObject } from '@lockstep/client/client';
 import { PodTokenSigner } from '../pod-tokens.ts';
 
 /** TTLs of short-lived and long-lived tokens and leases, in seconds. */
-export const shortAndLongTtlSeconds = { brief: 6, long: 3_600 } as const;
-export type ShortOrLongTtl = keyof typeof shortAndLongTtlSeconds;
+export const workloadTtlSeconds = { brief: 6, long: 3_600 } as const;
+export type ShortOrLongTtl = keyof typeof workloadTtlSeconds;
 
 /** Number of roles that issue leases. A prefix revocation covers one role. */
 export const workloadRoleCount = 8;
@@ -14,10 +14,10 @@ path "+/creds/+" { capabilities = ["update"] }
 `;
 
 /** Returns a service account JWT for the named service. */
-export type ServiceJwtSigner = (service: string) => string;
+export type ServiceAccountJwtSigner = (service: string) => string;
 
 /** Enables AppRole and JWT logins, and allows services to create tokens and lease SSH one-time passwords. */
-export async function enableAppRoleAndJwtAuth(client: Client): Promise<ServiceJwtSigner> {
+export async function enableAppRoleAndJwtAuth(client: Client): Promise<ServiceAccountJwtSigner> {
   const post = async (path: string, data: JsonObject): Promise<void> => {
     const outcome = await client.request('write', path, data);
     if (outcome.kind !== 'applied') throw new Error(`${path}: ${outcome.kind}: ${outcome.message}`);
@@ -27,7 +27,7 @@ export async function enableAppRoleAndJwtAuth(client: Client): Promise<ServiceJw
   await post('sys/auth/approle', { type: 'approle' });
   await post('sys/auth/jwt', { type: 'jwt' });
   await post('auth/jwt/config', { jwt_validation_pubkeys: pods.publicKey });
-  for (const [ttlClass, seconds] of Object.entries(shortAndLongTtlSeconds)) {
+  for (const [ttlClass, seconds] of Object.entries(workloadTtlSeconds)) {
     const tokenSettings = { token_policies: 'service', token_ttl: `${seconds}s` };
     await post(`auth/approle/role/${ttlClass}`, { ...tokenSettings, role_id: ttlClass });
     await post(`auth/jwt/role/${ttlClass}`, {

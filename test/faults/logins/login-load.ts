@@ -4,9 +4,9 @@ import { pause, pickRandom } from '../../support/wait.ts';
 import { openFailoverClient, transports } from '../../support/pki-cluster.ts';
 import {
   workloadRoleCount,
-  type ServiceJwtSigner,
+  type ServiceAccountJwtSigner,
   type ShortOrLongTtl,
-  shortAndLongTtlSeconds,
+  workloadTtlSeconds,
 } from './enable-logins.ts';
 import { ExpectedLifetime, type RequestTimeSpan } from './lifetime.ts';
 import { type TrackedLease, type TrackedToken, LoginLedger } from './login-ledger.ts';
@@ -16,7 +16,7 @@ export interface LoginWorkloadOptions {
   /** Total number of simulated services. */
   readonly services: number;
   readonly beginPerSecond: number;
-  readonly signJwt: ServiceJwtSigner;
+  readonly signJwt: ServiceAccountJwtSigner;
   readonly random: () => number;
 }
 
@@ -79,8 +79,7 @@ export class LoginWorkload {
     const leases: TrackedLease[] = [];
     if (this.#chance(0.3)) await this.#times(childrenMax, async () => children.push(...(await this.#makeChild(held))));
     if (this.#chance(0.4)) await this.#times(leasesMax, async () => leases.push(...(await this.#getLease(held))));
-    if (this.#chance(0.6))
-      await this.#times(renewalsMax, async () => this.#renew(held, shortAndLongTtlSeconds[ttlClass]));
+    if (this.#chance(0.6)) await this.#times(renewalsMax, async () => this.#renew(held, workloadTtlSeconds[ttlClass]));
     for (const lease of leases) if (this.#chance(0.3)) await this.#revoke('sys/leases/revoke', lease);
     for (const child of children) if (this.#chance(0.2)) await this.#revoke('auth/token/revoke', child);
     if (this.#chance(0.4)) return;
@@ -115,7 +114,7 @@ export class LoginWorkload {
   async #makeChild(parent: TrackedToken): Promise<readonly TrackedToken[]> {
     const { service } = parent;
     const ttlClass: ShortOrLongTtl = this.#chance(0.3) ? 'brief' : 'long';
-    const body = { ttl: `${shortAndLongTtlSeconds[ttlClass]}s`, policies: ['service'], meta: { service } };
+    const body = { ttl: `${workloadTtlSeconds[ttlClass]}s`, policies: ['service'], meta: { service } };
     const created = await this.#requestToken({ service, path: 'auth/token/create', ttlClass, body, parent });
     return created === undefined ? [] : [created];
   }
@@ -159,7 +158,7 @@ export class LoginWorkload {
   }
 
   async #renew(held: TrackedToken, seconds: number): Promise<void> {
-    await pause(this.#random() * shortAndLongTtlSeconds.brief * 750);
+    await pause(this.#random() * workloadTtlSeconds.brief * 750);
     const result = await this.#write('auth/token/renew-self', {}, held.token);
     const [outcome, span] = result;
     this.#judgeUse(held, result);

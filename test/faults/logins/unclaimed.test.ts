@@ -1,10 +1,6 @@
 import { expect, it } from 'vitest';
 import { serverRequestTimeoutMs } from './lifetime.ts';
-import {
-  type RequestWithLostResponse,
-  type UndeliveredCredential,
-  findCredentialsWithoutRequest,
-} from './unclaimed.ts';
+import { type RequestWithLostResponse, type UndeliveredCredential, findUnaccountedCredentials } from './unclaimed.ts';
 
 const lost = (requestedMs: number, respondedMs: number, path = 'login'): RequestWithLostResponse => ({
   path,
@@ -17,7 +13,7 @@ const created = (name: string, createdMs: number, path = 'login'): UndeliveredCr
 });
 
 it('matches each lost request to at most one token', () => {
-  expect(findCredentialsWithoutRequest([created('a', 20_000), created('b', 20_000)], [lost(10_000, 30_000)])).toEqual([
+  expect(findUnaccountedCredentials([created('a', 20_000), created('b', 20_000)], [lost(10_000, 30_000)])).toEqual([
     created('b', 20_000),
   ]);
 });
@@ -25,10 +21,10 @@ it('matches each lost request to at most one token', () => {
 it('matches a request only to tokens with its path and within its time window', () => {
   const late = 30_000 + serverRequestTimeoutMs + 3_000;
   const unexplained = [created('early', 5_000), created('other', 20_000, 'create'), created('late', late)];
-  expect(findCredentialsWithoutRequest(unexplained, [lost(10_000, 30_000)])).toEqual(unexplained);
+  expect(findUnaccountedCredentials(unexplained, [lost(10_000, 30_000)])).toEqual(unexplained);
 });
 
 it('prefers the request that ends first, so that later tokens can still match', () => {
   const requests = [lost(50_000, 90_000), lost(10_000, 60_000)];
-  expect(findCredentialsWithoutRequest([created('late', 121_000), created('early', 60_000)], requests)).toEqual([]);
+  expect(findUnaccountedCredentials([created('late', 121_000), created('early', 60_000)], requests)).toEqual([]);
 });

@@ -20,7 +20,7 @@ const clockToleranceMs = 2_000;
  * Matches credentials to requests whose responses were lost, by path and time. Returns the credentials without a match.
  * Each request matches at most one credential.
  */
-export function findCredentialsWithoutRequest(
+export function findUnaccountedCredentials(
   credentials: readonly UndeliveredCredential[],
   lost: readonly RequestWithLostResponse[],
 ): readonly UndeliveredCredential[] {

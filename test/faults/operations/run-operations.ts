@@ -14,7 +14,7 @@ import {
   issueCertificate,
   startTestInfrastructure,
   readCodeBlocks,
-  type Site,
+  type TestInfrastructure,
 } from './site.ts';
 
 const waitMs = 120_000;
@@ -28,7 +28,7 @@ interface OperationsOptions {
   readonly report: (line: string) => void;
 }
 
-interface Run extends Site {
+interface Run extends TestInfrastructure {
   readonly load: WriteWorkload;
   /** Folder in which the current build is installed. */
   readonly current: string;
@@ -90,7 +90,7 @@ export async function runOperatorProcedureTests({ packages, directory, report }:
  * Installs two copies of the release archive. The first is limited to an older fact version, to simulate the previous
  * release, and the machines start with it. Returns the folder of the second, unmodified copy.
  */
-async function install(site: Site, packages: string): Promise<string> {
+async function install(site: TestInfrastructure, packages: string): Promise<string> {
   const [previous, current] = [join(site.directory, 'previous'), join(site.directory, 'current')];
   const machine = site.getMachine('node-1');
   for (const folder of [previous, current]) {
@@ -106,7 +106,7 @@ async function install(site: Site, packages: string): Promise<string> {
 }
 
 /** Starts three nodes from the example cluster file, and then starts the write workload. */
-async function startFirstCluster(site: Site): Promise<WriteWorkload> {
+async function startFirstCluster(site: TestInfrastructure): Promise<WriteWorkload> {
   const [example = ''] = readCodeBlocks('cluster-file.md', 'Declarative configuration');
   const resources = example.replaceAll(/kubernetes\.default\.svc|db\.example\.com:5432/g, '127.0.0.1:1');
   await startCluster(site, site.machines.slice(0, 3), resources);
@@ -133,11 +133,11 @@ function toTarget({ address }: { readonly address: string }): WriteTarget {
   return { name: address, process: { isRunning: true } };
 }
 
-function listRunning({ machines }: Site): readonly Machine[] {
+function listRunning({ machines }: TestInfrastructure): readonly Machine[] {
   return machines.filter(({ isRunning }) => isRunning);
 }
 
-async function startCluster(site: Site, machines: readonly Machine[], resources: string): Promise<void> {
+async function startCluster(site: TestInfrastructure, machines: readonly Machine[], resources: string): Promise<void> {
   await configureCluster(site, machines, resources);
   for (const machine of machines) machine.start();
   const hasLogged = (event: string) => (machine: Machine) => machine.journal.some((line) => line.includes(event));
@@ -184,7 +184,7 @@ async function replaceNode(run: Run): Promise<void> {
   await waitForVoters(run, old, 3);
 }
 
-async function waitForVoters(site: Site, machine: Machine, count: number): Promise<void> {
+async function waitForVoters(site: TestInfrastructure, machine: Machine, count: number): Promise<void> {
   await site.run(
     machine,
     `until [ "$(lockstep cluster members | grep -cE 'node-. +voter')" = ${count} ]; do sleep 1; done`,
@@ -234,7 +234,7 @@ async function loseCluster(run: Run): Promise<{ readonly [when in 'saved' | 'und
   return { saved, undone: load.acknowledged.filter(({ sentMs }) => sentMs > savedMs) };
 }
 
-async function verifyAuditLog(site: Site, machine: Machine): Promise<void> {
+async function verifyAuditLog(site: TestInfrastructure, machine: Machine): Promise<void> {
   const output = await site.run(machine, 'lockstep audit verify /var/log/lockstep/audit.log*');
   assert.match(output, /^\d+ lines, \d+ runs of device file of node \d+, 0 problems\n$/);
 }

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { startNodeControlServer } from '../../docs/node-control-server.ts';
-import { readProxySettings, startHaproxy } from '../../support/haproxy.fixture.ts';
+import { readDocumentedProxySettings, startHaproxy } from '../../support/haproxy.fixture.ts';
 import { openRealNode } from '../../support/real-node.fixture.ts';
 import { Machine } from './machine.ts';
 
@@ -19,7 +19,7 @@ const passwords = { MIA_PASSWORD: 'change-me-soon', SHOP_PASSWORD: 'shop-passwor
  * The simulated infrastructure of the test: machines node-1 to node-8, a load balancer, a CA and a key service for
  * auto-unseal.
  */
-export interface Site {
+export interface TestInfrastructure {
   readonly directory: string;
   readonly machines: readonly Machine[];
   readonly getMachine: (name: string) => Machine;
@@ -46,7 +46,10 @@ ssh() { curl -sSf "$MACHINES/$3/\${1%%.*}"; }
  * Starts the load balancer and the key service, but no node. Disposing `resources` stops both, and any nodes started
  * later.
  */
-export async function startTestInfrastructure(directory: string, resources: AsyncDisposableStack): Promise<Site> {
+export async function startTestInfrastructure(
+  directory: string,
+  resources: AsyncDisposableStack,
+): Promise<TestInfrastructure> {
   const env = { PATH: '/usr/bin:/bin', HOME: directory, NODE_COMPILE_CACHE: join(directory, 'cache'), ...passwords };
   const kms = resources.adopt(await openRealNode(), (node) => node.close());
   await kms.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } });
@@ -95,7 +98,11 @@ async function openssl(cwd: string, args: string): Promise<void> {
 }
 
 /** Overwrites a machine's listener key and certificate. The certificate has `commonName` as its subject. */
-export async function issueCertificate({ directory }: Site, machine: Machine, commonName: string): Promise<void> {
+export async function issueCertificate(
+  { directory }: TestInfrastructure,
+  machine: Machine,
+  commonName: string,
+): Promise<void> {
   const files = machine.localize('-keyout /etc/lockstep/tls.key -out /etc/lockstep/tls.crt');
   const extensions = '-addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE';
   const issuer = '-CA ca.pem -CAkey ca.key';
@@ -107,7 +114,11 @@ export async function issueCertificate({ directory }: Site, machine: Machine, co
  *
  * @param resources - The sections of the cluster file other than `cluster`.
  */
-export async function configureCluster(site: Site, machines: readonly Machine[], resources: string): Promise<void> {
+export async function configureCluster(
+  site: TestInfrastructure,
+  machines: readonly Machine[],
+  resources: string,
+): Promise<void> {
   const secret = randomBytes(32).toString('base64');
   const nodes = Object.fromEntries(machines.map((machine) => [machine.name, buildNodeSettings(site, machine)]));
   const cluster = JSON.stringify({ nodes, secret_file: 'cluster-secret' });
@@ -122,15 +133,15 @@ export async function configureCluster(site: Site, machines: readonly Machine[],
 }
 
 /** Writes the certificate and configuration of a node that joins with an invitation. */
-export async function configureInvitedNode(site: Site, machine: Machine): Promise<void> {
+export async function configureInvitedNode(site: TestInfrastructure, machine: Machine): Promise<void> {
   await issueCertificate(site, machine, 'first');
   const config = { ...buildNodeSettings(site, machine), node: { name: machine.name }, join_token_file: 'join-token' };
   writeConfigFile(machine, 'node.json', JSON.stringify(config));
 }
 
-function buildNodeSettings({ seal }: Site, machine: Machine): object {
+function buildNodeSettings({ seal }: TestInfrastructure, machine: Machine): object {
   const { http, grpc, peer } = machine.ports;
-  const listener = { tls_cert_file: 'tls.crt', tls_key_file: 'tls.key', ...readProxySettings('passthrough') };
+  const listener = { tls_cert_file: 'tls.crt', tls_key_file: 'tls.key', ...readDocumentedProxySettings('passthrough') };
   return {
     http: { address: `127.0.0.1:${http}`, ...listener },
     grpc: { address: `127.0.0.1:${grpc}`, ...listener },

@@ -28,7 +28,7 @@ export interface PowerCutDataLossModel {
   readonly survivingTailFraction: () => number;
 }
 
-export interface PowerCutCounts {
+export interface PowerCutDataLossCounts {
   readonly syncs: number;
   /** Number of directory entries lost in the power cut. */
   readonly namesLost: number;
@@ -50,7 +50,11 @@ export function captureDiskStateAtPowerOn(home: string): DiskStateAtPowerOn {
 }
 
 /** Rewrites a killed node's files to simulate a power cut, discarding unsynced changes. */
-export function simulatePowerCut(home: string, before: DiskStateAtPowerOn, cut: PowerCutDataLossModel): PowerCutCounts {
+export function simulatePowerCut(
+  home: string,
+  before: DiskStateAtPowerOn,
+  cut: PowerCutDataLossModel,
+): PowerCutDataLossCounts {
   const journalFile = join(home, 'cut/journal');
   const synced = existsSync(journalFile) ? readSyncJournal(readFileSync(journalFile, 'latin1')) : [];
   const now = scanEntries(home);

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { checkWorkloads, formatWorkloadRows } from '../chaos/check-loads.ts';
+import { checkWorkloads, formatWorkloadReportRows } from '../chaos/check-loads.ts';
 import { clusterRecoveryTimeoutMs } from '../chaos/limits.ts';
 import { setUpAccessRevocationWorkload } from '../chaos/grant-load.ts';
 import { measureRecoveryMs } from '../chaos/recovery.ts';
@@ -14,7 +14,7 @@ import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { compileFsyncShim } from './compile-shim.ts';
 import {
   type PowerCutDataLossModel,
-  type PowerCutCounts,
+  type PowerCutDataLossCounts,
   simulatePowerCut,
   type DiskStateAtPowerOn,
   captureDiskStateAtPowerOn,
@@ -69,7 +69,7 @@ export async function runPowerCuts(options: PowerCutOptions, report: (line: stri
     const checked = await checkWorkloads(cluster, loads);
     return {
       violations: checked.violations,
-      rows: [...formatRows(supply), ...formatWorkloadRows(loads, checked), ['lost', `${checked.lost} lost`]],
+      rows: [...formatRows(supply), ...formatWorkloadReportRows(loads, checked), ['lost', `${checked.lost} lost`]],
     };
   } finally {
     await cluster.stop();
@@ -144,14 +144,14 @@ class PowerSupply {
     this.#baselines = homes.map(captureDiskStateAtPowerOn);
   }
 
-  cut(cut: PowerCutDataLossModel): PowerCutCounts {
+  cut(cut: PowerCutDataLossModel): PowerCutDataLossCounts {
     const all = this.#homes.map((home, at) => {
       const before = this.#baselines[at];
       if (before === undefined) throw new Error(`${home} has no disk baseline`);
       return simulatePowerCut(home, before, cut);
     });
     this.#baselines = this.#homes.map(captureDiskStateAtPowerOn);
-    const sum = (name: keyof PowerCutCounts): number => all.reduce((total, counts) => total + counts[name], 0);
+    const sum = (name: keyof PowerCutDataLossCounts): number => all.reduce((total, counts) => total + counts[name], 0);
     const counts = {
       syncs: sum('syncs'),
       bytesLost: sum('bytesLost'),

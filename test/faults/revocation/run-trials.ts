@@ -7,9 +7,9 @@ import { createSeededRandom } from '../../support/random.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { openProbeClients } from './probe-clients.ts';
 import { type RevocationTestFault, revocationTestFaults } from './trial-fault.ts';
-import { runRevocationTest, type RevocationTestContext, type RevocationTestPlan } from './trial.ts';
+import { runRevocationTest, type RevocationTestClusterAndClients, type RevocationTestPlan } from './trial.ts';
 
-export interface RevocationOptions {
+export interface RevocationTestRunOptions {
   readonly trials: number;
   readonly seed: number;
   readonly basePort: number;
@@ -26,7 +26,7 @@ export interface RevocationTestCounts {
   served: number;
 }
 
-export interface RevocationResult {
+export interface RevocationTestRunResult {
   readonly tallies: ReadonlyMap<RevocationTestFault, RevocationTestCounts>;
   /** One message for each request that succeeded although its access had been revoked. */
   readonly violations: readonly string[];
@@ -41,9 +41,9 @@ const releaseMsMax = 40;
 
 /** Repeatedly revokes access through one node and checks that the other nodes deny it. */
 export async function runRevocationTests(
-  options: RevocationOptions,
+  options: RevocationTestRunOptions,
   report: (line: string) => void,
-): Promise<RevocationResult> {
+): Promise<RevocationTestRunResult> {
   const folder = createTemporaryFolder('lockstep-revocation-');
   const random = createSeededRandom(options.seed);
   const sabotage = ['--import', new URL('./sabotage.mjs', import.meta.url).href];
@@ -66,12 +66,12 @@ export async function runRevocationTests(
 }
 
 interface Run {
-  readonly options: RevocationOptions;
+  readonly options: RevocationTestRunOptions;
   readonly random: () => number;
   readonly report: (line: string) => void;
 }
 
-async function runTrials(proxied: ProxiedCluster, { options, random, report }: Run): Promise<RevocationResult> {
+async function runTrials(proxied: ProxiedCluster, { options, random, report }: Run): Promise<RevocationTestRunResult> {
   const probeClients = openProbeClients(proxied.cluster);
   const clients = new Map(
     proxied.cluster.nodes.map((node) => [node.name, openNodeClient(proxied.cluster, node, 'grpc')]),
@@ -82,7 +82,7 @@ async function runTrials(proxied: ProxiedCluster, { options, random, report }: R
   const violations: string[] = [];
   const failed = new Set<number>();
   try {
-    const parts: RevocationTestContext = { proxied, probeClients, clients, decoy: await prepare(proxied) };
+    const parts: RevocationTestClusterAndClients = { proxied, probeClients, clients, decoy: await prepare(proxied) };
     for (let trial = 0; trial < options.trials; trial++) {
       const plan = planTrial(proxied, { trial, leader: await proxied.cluster.waitForLeader(), random });
       const tally = tallies.get(plan.fault) ?? emptyTally();

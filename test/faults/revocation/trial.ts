@@ -17,7 +17,7 @@ export interface RevocationTestPlan {
   readonly releaseAfterMs: number;
 }
 
-export interface RevocationTestContext {
+export interface RevocationTestClusterAndClients {
   readonly proxied: ProxiedCluster;
   readonly probeClients: readonly ProbeClient[];
   /** Root client for each node, by node name. */
@@ -43,7 +43,7 @@ const rounds = 3;
  * is paused, also queues requests for that node before the revocation.
  */
 export async function runRevocationTest(
-  context: RevocationTestContext,
+  context: RevocationTestClusterAndClients,
   plan: RevocationTestPlan,
 ): Promise<readonly ProbeRecord[]> {
   const client = context.clients.get(plan.revokingNode.name);

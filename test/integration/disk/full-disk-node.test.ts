@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 import { ballastFileName } from '@lockstep/server/disk/ballast';
-import { highWaterMarkFileName } from '@lockstep/server/disk/high-water-mark-file';
+import { peerLogPositionFileName } from '@lockstep/server/disk/high-water-mark-file';
 import { quarantineFileName } from '@lockstep/server/disk/quarantine-file';
 
 const MiB = 1024 * 1024;
@@ -107,7 +107,7 @@ test('creates and recreates the ballast file only when plenty of space is free',
 
 test('a node stays quarantined after a restart, reports its health and rejects requests with the reason', async () => {
   await node.stop();
-  expect(existsSync(join(node.config.dataDirectory, highWaterMarkFileName))).toBe(false);
+  expect(existsSync(join(node.config.dataDirectory, peerLogPositionFileName))).toBe(false);
   writeFileSync(join(node.config.dataDirectory, quarantineFileName), 'its log ends at entry 3\n');
   await node.open();
   await waitUntil(async () => (await node.call('GET', 'sys/health')).body['quarantined'] === true);

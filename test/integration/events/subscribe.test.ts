@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { subscriberBytesPerPingIntervalMax } from '@lockstep/server/listeners/limits';
+import { bytesFromSubscriberBetweenPingsMax } from '@lockstep/server/listeners/limits';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { type ReceivedEvent, subscribeToEvents } from '../../support/subscriber.fixture.ts';
 
@@ -162,6 +162,6 @@ test.each(['ping', 'pong'] as const)('a flood of %s frames closes the connection
   const { socket, ended } = await subscribeToEvents(node, 'kv*');
   socket.ping();
   await once(socket, 'pong');
-  for (let bytes = 0; bytes <= subscriberBytesPerPingIntervalMax; bytes += 100) socket[kind](Buffer.alloc(100));
+  for (let bytes = 0; bytes <= bytesFromSubscriberBetweenPingsMax; bytes += 100) socket[kind](Buffer.alloc(100));
   expect(await ended()).toBe('1006 ');
 });

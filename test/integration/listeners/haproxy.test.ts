@@ -6,7 +6,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import {
   haproxyProgram,
   type ListenerAddresses,
-  readProxySettings,
+  readDocumentedProxySettings,
   startHaproxy,
 } from '../../support/haproxy.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
@@ -46,7 +46,9 @@ describe.each([
   afterAll(() => resources.disposeAsync());
   beforeAll(async () => {
     if (haproxyProgram === undefined) return;
-    const { proxy = {} } = readTestConfig({ http: { address: '127.0.0.1:1', ...readProxySettings(mode) } }).http;
+    const { proxy = {} } = readTestConfig({
+      http: { address: '127.0.0.1:1', ...readDocumentedProxySettings(mode) },
+    }).http;
     node = await openRealNode({
       hasTls: true,
       change: (config) => ({ ...config, http: { ...config.http, proxy }, grpc: { ...config.grpc, proxy } }),

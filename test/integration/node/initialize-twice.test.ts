@@ -8,9 +8,9 @@ import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { afterEach, expect, test } from 'vitest';
 import { type ClusterInitialization, prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import {
-  openRecordedNode,
-  type RecordedNode,
-  recordedNodeId,
+  openRecordReplayNode,
+  type RecordReplayNode,
+  recordReplayNodeId,
   waitForCondition,
 } from '../../support/recorded-node.fixture.ts';
 
@@ -21,15 +21,15 @@ const nodeOptions = {
   staticKey: randomBytes(32),
   startMs: 1_790_000_000_000,
 };
-let node: RecordedNode | undefined;
+let node: RecordReplayNode | undefined;
 
 afterEach(async () => {
   await node?.close();
   rmSync(directory, { recursive: true, force: true });
 });
 
-async function open(image: MemoryLogImage): Promise<RecordedNode> {
-  node = await openRecordedNode({ ...nodeOptions, image });
+async function open(image: MemoryLogImage): Promise<RecordReplayNode> {
+  node = await openRecordReplayNode({ ...nodeOptions, image });
   return node;
 }
 
@@ -47,7 +47,7 @@ async function prepareInitialization(): Promise<ClusterInitialization> {
 // Simulates two nodes that handle `sys/init` concurrently.
 test('only the first of two initializations takes effect, even after a restart', async () => {
   const [first, second] = [await prepareInitialization(), await prepareInitialization()];
-  const voters = { voters: [recordedNodeId], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+  const voters = { voters: [recordReplayNodeId], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   const before = await open(createEmptyMemoryLogImage(voters));
   for (const { controlEntry } of [first, second]) before.consensus.proposeControl(controlEntry, () => undefined);
   await waitForCondition('both are applied', () => !before.sealController.isSealed && before.state.appliedIndex >= 3);

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { startWebhookReceiver } from '../events/receiver.fixture.ts';
-import { requestDeadlineMs, shutdownBackgroundWaitMs, shutdownTimeoutMs } from '@lockstep/server/limits';
+import { requestDeadlineMs, backgroundWorkShutdownTimeoutMs, shutdownTimeoutMs } from '@lockstep/server/limits';
 import { RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 // This test blocks the write by removing the quorum. Sealing the node during the write would have the same effect.
@@ -36,7 +36,7 @@ test('a stopping node responds to a write that cannot reach a quorum', { timeout
   response.end(JSON.stringify({ keys: [generateKeyPairSync('ed25519').publicKey.export({ format: 'jwk' })] }));
   const started = performance.now();
   const [{ status }] = await Promise.all([written, leader.stop()]);
-  expect(performance.now() - started).toBeLessThan(shutdownTimeoutMs - shutdownBackgroundWaitMs);
+  expect(performance.now() - started).toBeLessThan(shutdownTimeoutMs - backgroundWorkShutdownTimeoutMs);
   // The status is 503 if the leader noticed the loss of quorum before it appended the write.
   expect([409, 503]).toContain(status);
 });

@@ -2,7 +2,7 @@ import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { extractRequestFields, type FieldTable, readOpenBaoFields } from './request-fields.fixture.ts';
+import { extractRequestFields, type RequestFieldsByOperation, readOpenBaoFields } from './request-fields.fixture.ts';
 
 let node: RealNode;
 const write = (path: string, body: JsonObject): ReturnType<RealNode['call']> => node.call('POST', path, { body });
@@ -17,7 +17,7 @@ beforeAll(async () => {
 afterAll(async () => await node?.close(), 60_000);
 
 /** Returns the fields of the most specific route for an operation, or undefined if it has no route. */
-function findDeclaredFields(routes: FieldTable, operation: string): readonly string[] | undefined {
+function findDeclaredFields(routes: RequestFieldsByOperation, operation: string): readonly string[] | undefined {
   // Look up a mount's `tune` path as the mount's own path, because one route serves both.
   const segments = operation.replace('{path}/tune', '{path}').split('/');
   const [best] = [...routes.keys()]

@@ -2,19 +2,19 @@ import { readFileSync } from 'node:fs';
 import { isObject } from '@lockstep/contract/fields';
 
 /** Maps an operation, such as `post pki/roles/{name}`, to the names of its body and query fields. */
-export type FieldTable = Map<string, readonly string[]>;
+export type RequestFieldsByOperation = Map<string, readonly string[]>;
 
 export const openBaoFieldsFile: URL = new URL('./testdata/openbao-fields.txt', import.meta.url);
 
-export function readOpenBaoFields(): FieldTable {
+export function readOpenBaoFields(): RequestFieldsByOperation {
   const lines = readFileSync(openBaoFieldsFile, 'utf8').split('\n');
   const rows = lines.filter((line) => /^\w/.test(line)).map((line) => line.split(' '));
   return new Map(rows.map(([method, path, ...fields]) => [`${method} ${path}`, fields]));
 }
 
 /** Extracts the fields of every operation from an OpenAPI document. */
-export function extractRequestFields(document: unknown): FieldTable {
-  const table: FieldTable = new Map();
+export function extractRequestFields(document: unknown): RequestFieldsByOperation {
+  const table: RequestFieldsByOperation = new Map();
   for (const [path, item] of Object.entries(getObject(document, 'paths')))
     for (const method of ['get', 'post', 'patch', 'delete'].filter((name) => name in getObject(item))) {
       const inline = getObject(item, method, 'requestBody', 'content', 'application/json', 'schema');

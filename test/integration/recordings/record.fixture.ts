@@ -13,16 +13,16 @@ import { prepareClusterInitialization } from '@lockstep/server/node/initialize-c
 import type { StateDb } from '@lockstep/storage/state-db';
 import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
 import {
-  openRecordedNode,
-  type RecordedNode,
-  recordedNodeId,
+  openRecordReplayNode,
+  type RecordReplayNode,
+  recordReplayNodeId,
   waitForCondition,
 } from '../../support/recorded-node.fixture.ts';
 import { computeSnapshotDigest, type Recording, writeRecording } from '../../support/recording.fixture.ts';
 import { BackwardCompatibilityScenario } from './scenario.fixture.ts';
 
 const membership: Membership = {
-  voters: [recordedNodeId],
+  voters: [recordReplayNodeId],
   votersOutgoing: [],
   learners: [],
   learnersNext: [],
@@ -52,7 +52,7 @@ async function recordIn(directory: string, target: { readonly folder: string; re
   });
   const rootToken = bootstrap.rootToken.revealText();
   const nodeOptions = { directory, clusterId, staticKey };
-  const first = await openRecordedNode({
+  const first = await openRecordReplayNode({
     ...nodeOptions,
     image: createEmptyMemoryLogImage(membership),
     startMs: Date.now(),
@@ -74,7 +74,11 @@ async function recordIn(directory: string, target: { readonly folder: string; re
   await first.close();
 
   // Add log entries that add and remove a learner, then restart the node so that it begins a new Raft term.
-  const second = await openRecordedNode({ ...nodeOptions, image: appendMembershipChanges(image), startMs: endedMs });
+  const second = await openRecordReplayNode({
+    ...nodeOptions,
+    image: appendMembershipChanges(image),
+    startMs: endedMs,
+  });
   await second.send({ operation: 'write', path: 'secret/data/last', data: { data: { n: 2 } }, token: rootToken });
   const responses = await collectResponses(second, rootToken);
   const last = await takeSnapshot(second.state);
@@ -129,7 +133,7 @@ function appendMembershipChanges(image: MemoryLogImage): MemoryLogImage {
   return { ...image, hardState: { ...image.hardState, commit }, entries: [...image.entries, ...added] };
 }
 
-async function collectResponses(node: RecordedNode, token: string): Promise<Recording['answers']> {
+async function collectResponses(node: RecordReplayNode, token: string): Promise<Recording['answers']> {
   const queries = await new BackwardCompatibilityScenario(node, token).listQueries();
   const responses: Recording['answers'][number][] = [];
   for (const query of queries) {

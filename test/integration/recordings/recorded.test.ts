@@ -26,11 +26,11 @@ import { databaseFacts } from '@lockstep/engine-database/facts.generated';
 import { userpassFacts } from '@lockstep/auth/userpass/facts.generated';
 import { ldapFacts } from '@lockstep/auth/ldap/facts.generated';
 import { certFacts } from '@lockstep/auth/cert/facts.generated';
-import { openState, type StateDb } from '@lockstep/storage/state-db';
+import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
 import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
 import { takeSnapshot } from './record.fixture.ts';
 import { type LogReplayStartPoint, playRecording } from '../../support/play-recording.fixture.ts';
-import type { RecordedNode } from '../../support/recorded-node.fixture.ts';
+import type { RecordReplayNode } from '../../support/recorded-node.fixture.ts';
 import {
   computeSnapshotDigest,
   collectFactKinds,
@@ -51,13 +51,13 @@ const newFolder = (): string => {
   folders.push(created);
   return created;
 };
-const nodes: RecordedNode[] = [];
+const nodes: RecordReplayNode[] = [];
 afterEach(async () => {
   for (const node of nodes.splice(0)) await node.close();
   for (const created of folders.splice(0)) rmSync(created, { recursive: true });
 });
 
-async function play(folder: string, directory: string, from: LogReplayStartPoint): Promise<RecordedNode> {
+async function play(folder: string, directory: string, from: LogReplayStartPoint): Promise<RecordReplayNode> {
   const node = await playRecording(folder, { directory, from });
   nodes.push(node);
   return node;
@@ -92,7 +92,7 @@ function upgradeExpectedResponse(path: string, data: unknown): unknown {
   return path === 'pki/issuer/default' ? { ...(data as object), usage } : data;
 }
 
-async function expectRecordedResponses(node: RecordedNode, folder: string): Promise<void> {
+async function expectRecordedResponses(node: RecordReplayNode, folder: string): Promise<void> {
   const { answers: responses, rootToken } = readRecording(folder);
   for (const { asked: request, data } of responses) {
     const reply = await node.send({ ...request, token: rootToken });
@@ -110,7 +110,7 @@ async function installRecordedSnapshot(folder: string, directory: string): Promi
   const rethrow = (error: unknown): never => {
     throw error;
   };
-  const state = await openState({
+  const state = await openStateDb({
     directory: join(directory, 'state'),
     clusterId,
     values: () => undefined,

@@ -21,7 +21,7 @@ import { testCaCertificatePem, loginScenarioVerificationRequests, runLoginScenar
 import {
   type RecordedRequest,
   scenarioStepTimeoutMs,
-  type RecordedNode,
+  type RecordReplayNode,
   waitForCondition,
 } from '../../support/recorded-node.fixture.ts';
 
@@ -30,11 +30,11 @@ import {
  * it here and run `npm run generate -- recording`. Keep the earlier recordings.
  */
 export class BackwardCompatibilityScenario {
-  readonly #node: RecordedNode;
+  readonly #node: RecordReplayNode;
   readonly #rootToken: string;
   #savedFile: Buffer | undefined;
 
-  constructor(node: RecordedNode, rootToken: string) {
+  constructor(node: RecordReplayNode, rootToken: string) {
     this.#node = node;
     this.#rootToken = rootToken;
   }

@@ -10,7 +10,12 @@ import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
 import { writeQuarantineReason } from '@lockstep/server/disk/quarantine-file';
 import { exitCodeCorrupt } from '@lockstep/server/node/exit-codes';
-import { type SingleUseCredentials, enableEngines, issueCredentials, useCredentials } from './single-use.fixture.ts';
+import {
+  type SingleUseCredentials,
+  enableEngines,
+  issueCredentials,
+  trySingleUseCredentials,
+} from './single-use.fixture.ts';
 import { recoveryCommandBytesMax } from '@lockstep/server/node/recovery/limits';
 import { type RecoveryResult, recoverNode, type RecoverOptions } from '@lockstep/server/node/recovery/recover-node';
 
@@ -272,7 +277,7 @@ test('a node that was left behind is fenced only by an unsealed node, even after
 });
 
 test('single-use credentials from before the recovery are rejected, and new ones work', async () => {
-  expect(await useCredentials(admin(), oldCredentials)).toEqual([]);
-  const accepted = await useCredentials(admin(), await issueCredentials(admin()));
+  expect(await trySingleUseCredentials(admin(), oldCredentials)).toEqual([]);
+  const accepted = await trySingleUseCredentials(admin(), await issueCredentials(admin()));
   expect(accepted).toEqual(['wrappingToken', 'token', 'secretId', 'otp', 'invitation']);
 });

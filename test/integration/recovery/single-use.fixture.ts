@@ -31,7 +31,10 @@ export async function issueCredentials(admin: Admin): Promise<SingleUseCredentia
 }
 
 /** Uses each credential once, and returns the kinds that the cluster accepted. */
-export async function useCredentials(admin: Admin, credentials: SingleUseCredentials): Promise<readonly string[]> {
+export async function trySingleUseCredentials(
+  admin: Admin,
+  credentials: SingleUseCredentials,
+): Promise<readonly string[]> {
   const { wrappingToken, token, secretId, otp, invitation } = credentials;
   const responses = {
     wrappingToken: await post(admin, 'sys/wrapping/unwrap', { token: wrappingToken }),

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
 import { dirname, join } from 'node:path';
 import { ChannelCredentials, Client, Metadata, type ServiceError } from '@grpc/grpc-js';
-import { unauthenticatedLineBurstMax } from '@lockstep/audit/limits';
+import { unauthenticatedAuditLineBurstMax } from '@lockstep/audit/limits';
 import { verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { NodeConfig } from '@lockstep/server/node/config';
@@ -303,7 +303,7 @@ describe('when the audit device fails', () => {
 // This test must run last, because it uses up the rate limit on audit lines for unauthenticated requests.
 test('summarizes a flood of unauthenticated requests as a count', async () => {
   const before = node.audited.length;
-  const flood = 2 * unauthenticatedLineBurstMax;
+  const flood = 2 * unauthenticatedAuditLineBurstMax;
   for (let sent = 0; sent < flood; sent += 50)
     await Promise.all(
       Array.from({ length: 50 }, () => sendRaw('GET', '/v1/secret/a', { headers: { 'X-Vault-Token': 'x' } })),
@@ -311,7 +311,7 @@ test('summarizes a flood of unauthenticated requests as a count', async () => {
   await waitUntil(
     async () => linesSince(before).reduce((sum, line) => sum + (line.unauthenticated?.refused ?? 1), 0) >= flood,
   );
-  expect(linesSince(before).length).toBeLessThan(unauthenticatedLineBurstMax + 200);
+  expect(linesSince(before).length).toBeLessThan(unauthenticatedAuditLineBurstMax + 200);
   // Authenticated requests are still audited individually.
   const known = node.audited.length;
   expect((await node.call('GET', 'sys/mounts')).status).toBe(200);

@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { encodeControlEntry } from '@lockstep/server/apply/control-entry';
 import { playRecording } from '../../support/play-recording.fixture.ts';
-import { openRecordedNode, type RecordedNode, waitForCondition } from '../../support/recorded-node.fixture.ts';
+import { openRecordReplayNode, type RecordReplayNode, waitForCondition } from '../../support/recorded-node.fixture.ts';
 import { takeSnapshot } from '../recordings/record.fixture.ts';
 import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
-import { openState } from '@lockstep/storage/state-db';
+import { openStateDb } from '@lockstep/storage/state-db';
 import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
 import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
 
 const recording = join(recordingsFolder, 'v1');
 const { clusterId, rootToken, staticKey, endMs } = readRecording(recording);
 let directory: string;
-let node: RecordedNode;
+let node: RecordReplayNode;
 afterEach(async () => {
   await node.close();
   rmSync(directory, { recursive: true });
@@ -31,7 +31,7 @@ const nodeOptions = () => ({ directory, clusterId, staticKey: Buffer.from(static
 async function restart(): Promise<void> {
   const image = node.image();
   await node.close();
-  node = await openRecordedNode({ ...nodeOptions(), image });
+  node = await openRecordReplayNode({ ...nodeOptions(), image });
 }
 
 const save = (): Promise<Buffer> => saveSnapshotToBuffer(node);
@@ -131,7 +131,7 @@ test('repeats a restore if the state predates it but the control record is newer
   await node.close();
 
   rmSync(join(directory, 'state'), { recursive: true });
-  const state = await openState({
+  const state = await openStateDb({
     directory: join(directory, 'state'),
     clusterId,
     values: () => undefined,
@@ -145,7 +145,7 @@ test('repeats a restore if the state predates it but the control record is newer
   state.writeControl(controlIndex, controlRecord ?? expect.unreachable());
   await state.close();
 
-  node = await openRecordedNode({ ...nodeOptions(), image });
+  node = await openRecordReplayNode({ ...nodeOptions(), image });
   await waitForCondition('the log is applied', () => node.state.appliedIndex >= appliedIndex);
   expect(node.state.restored).toMatchObject({ index: appliedIndex });
   expect(await read()).toEqual({ n: 1 });

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { playRecording } from '../../support/play-recording.fixture.ts';
-import type { RecordedNode } from '../../support/recorded-node.fixture.ts';
+import type { RecordReplayNode } from '../../support/recorded-node.fixture.ts';
 import { recordingsFolder } from '../../support/recording.fixture.ts';
 import { concurrentSnapshotSavesMax } from '@lockstep/storage/snapshot-archive/limits';
 import type { SnapshotSaver } from '@lockstep/server/features/snapshots/save-snapshot';
 import { createTestSnapshotSaver } from '../../support/save-to-memory.fixture.ts';
 
-let node: RecordedNode;
+let node: RecordReplayNode;
 let directory: string;
 afterEach(async () => {
   await node.close();

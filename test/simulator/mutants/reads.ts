@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts';
 
 /** Deliberate bugs in linearizable reads, read leases and log timestamps, which the simulator must detect. */
-export const readMutants: readonly Mutant[] = [
+export const linearizableReadMutants: readonly Mutant[] = [
   {
     name: 'stale-term-read-acks',
     listed: 17,

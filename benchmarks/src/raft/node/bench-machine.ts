@@ -4,7 +4,7 @@ import { LogIndex, TimeMs } from '@lockstep/contract/ids';
 import type { CommittedEntry, EntryEncoder, PeerMessageCipher, StateMachine } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { PendingWrites } from '@lockstep/server/apply/pending-writes';
-import { emptyBenchState, type BenchState, BenchStateFiles } from './state-files.ts';
+import { emptyBenchState, type BenchStateMachineData, BenchStateFiles } from './state-files.ts';
 
 const headBytes = 12;
 /** A reusable array of successful outcomes, long enough for all transactions of any log entry. */
@@ -17,14 +17,14 @@ const applied = Array.from({ length: 4096 }, () => ({ kind: 'applied', results: 
 export class BenchStateMachine implements StateMachine {
   readonly pendingWrites: PendingWrites;
   readonly #files: BenchStateFiles;
-  #state: BenchState;
+  #state: BenchStateMachineData;
 
   static async open(directory: string, snapshotBytes: number): Promise<BenchStateMachine> {
     const files = await BenchStateFiles.open(directory, snapshotBytes);
     return new BenchStateMachine(files, (await files.load()) ?? emptyBenchState);
   }
 
-  private constructor(files: BenchStateFiles, state: BenchState) {
+  private constructor(files: BenchStateFiles, state: BenchStateMachineData) {
     this.#files = files;
     this.#state = state;
     this.pendingWrites = new PendingWrites(LogIndex(state.index));

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 
 /** Complete state of the benchmark's state machine. */
-export interface BenchState {
+export interface BenchStateMachineData {
   readonly index: number;
   readonly transactions: number;
   /** CRC-32 over the data of every entry that was applied. */
@@ -14,7 +14,7 @@ export interface BenchState {
   readonly installed?: SnapshotMeta;
 }
 
-export const emptyBenchState: BenchState = { index: 0, transactions: 0, digest: 0, timeMs: 0 };
+export const emptyBenchState: BenchStateMachineData = { index: 0, transactions: 0, digest: 0, timeMs: 0 };
 
 /** Size of the snapshot header, which holds the state as padded JSON. */
 const headBytes = 4096;
@@ -37,17 +37,17 @@ export class BenchStateFiles {
     this.#snapshotBytes = snapshotBytes;
   }
 
-  async load(): Promise<BenchState | undefined> {
+  async load(): Promise<BenchStateMachineData | undefined> {
     const file = this.#path('state.json');
     return existsSync(file) ? await Promise.resolve(JSON.parse(readFileSync(file, 'utf8'))) : undefined;
   }
 
-  async save(state: BenchState): Promise<void> {
+  async save(state: BenchStateMachineData): Promise<void> {
     this.#writing = this.#writing.then(() => this.#replace('state.json', JSON.stringify(state)));
     await this.#writing;
   }
 
-  async writeSnapshot(state: BenchState): Promise<string> {
+  async writeSnapshot(state: BenchStateMachineData): Promise<string> {
     const id = `snapshot-${state.index}`;
     const file = await open(this.#path(id), 'w', 0o600);
     try {
@@ -95,7 +95,7 @@ export class BenchStateFiles {
   }
 
   /** Persists and returns the state from a received snapshot, including the snapshot's metadata. */
-  async install(meta: SnapshotMeta): Promise<BenchState> {
+  async install(meta: SnapshotMeta): Promise<BenchStateMachineData> {
     const name = this.#path(`received-${meta.id}`);
     const file = await open(name, 'r');
     const head = Buffer.alloc(headBytes);
@@ -104,7 +104,7 @@ export class BenchStateFiles {
     } finally {
       await file.close();
     }
-    const { index, transactions, digest, timeMs }: BenchState = JSON.parse(head.toString());
+    const { index, transactions, digest, timeMs }: BenchStateMachineData = JSON.parse(head.toString());
     const state = { index, transactions, digest, timeMs, installed: meta };
     await this.save(state);
     await this.#receiving?.file.close();

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { deletedFileCheckIntervalMs, fileSinkQueueCharsMax } from '../limits.ts';
+import { auditFileExistsCheckIntervalMs, fileSinkQueueCharsMax } from '../limits.ts';
 import { openFileSink } from './file-sink.ts';
 
 let folder: string;
@@ -98,7 +98,7 @@ describe('a file sink', () => {
     const sink = await openFileSink(file, { nowMs: () => nowMs });
     await sink.write('one\n');
     rmSync(folder, { recursive: true });
-    nowMs += deletedFileCheckIntervalMs - 1;
+    nowMs += auditFileExistsCheckIntervalMs - 1;
     await sink.write('lost\n');
     nowMs += 1;
     const refused = { code: 'unavailable', cause: expect.objectContaining({ message: 'the file was removed' }) };

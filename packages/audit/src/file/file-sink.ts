@@ -2,7 +2,7 @@ import type { Stats } from 'node:fs';
 import { constants, type FileHandle, open } from 'node:fs/promises';
 import type { AuditSink } from '@lockstep/contract/audit-sink';
 import { LockstepError } from '@lockstep/contract/errors';
-import { deletedFileCheckIntervalMs, fileSinkQueueCharsMax, fileWriteBatchCharsMax } from '../limits.ts';
+import { auditFileExistsCheckIntervalMs, fileSinkQueueCharsMax, fileWriteBatchCharsMax } from '../limits.ts';
 import { FileRotator, type FileRotatorOptions, type AuditRotationRules } from './rotation.ts';
 
 export interface FileSinkOptions {
@@ -199,11 +199,11 @@ class FileSink implements AuditSink {
     }
   }
 
-  /** Throws if the file was deleted. Checks only every `deletedFileCheckIntervalMs`, to save system calls. */
+  /** Throws if the file was deleted. Checks only every `auditFileExistsCheckIntervalMs`, to save system calls. */
   async #checkNotRemoved(): Promise<void> {
     if (this.#isRemoved) return await (await this.#switchFile()).close();
     const nowMs = this.#nowMs();
-    if (nowMs - this.#removalCheckedMs < deletedFileCheckIntervalMs) return;
+    if (nowMs - this.#removalCheckedMs < auditFileExistsCheckIntervalMs) return;
     this.#removalCheckedMs = nowMs;
     if ((await this.#target.file.stat()).nlink > 0) return;
     this.#isRemoved = true;

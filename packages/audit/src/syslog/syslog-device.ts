@@ -3,7 +3,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { datagramLineBytesMax, socketBatchLinesMax } from '../limits.ts';
 import { QueuedSink } from '../queued-sink.ts';
-import { defineAuditDeviceType, type AuditDeviceType, type SinkContext } from '../sink-kind.ts';
+import { defineAuditDeviceType, type AuditDeviceType, type AuditSinkDependencies } from '../sink-kind.ts';
 import { createDatagramConnection, parseHostAndPort, createStreamConnection } from '../socket/connection.ts';
 import { writeTimeoutField } from '../write-timeout.ts';
 import { createLocalSyslogSender } from './local-syslog.ts';
@@ -84,7 +84,7 @@ export const syslogDevice: AuditDeviceType = defineAuditDeviceType({
 
 function createRemoteSyslogSender(
   options: { readonly facility: string; readonly tag: string; readonly address: string },
-  context: Pick<SinkContext, 'wallMs'> & { readonly timeoutMs: number },
+  context: Pick<AuditSinkDependencies, 'wallMs'> & { readonly timeoutMs: number },
 ): { readonly send: (lines: readonly string[]) => Promise<void>; readonly drop: () => void } {
   const [, scheme, rest = ''] = /^(udp|tcp):\/\/(.*)$/.exec(options.address) ?? [];
   if (scheme === undefined) throw fieldError('address', 'must be udp://host:514 or tcp://host:601');

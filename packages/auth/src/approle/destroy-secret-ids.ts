@@ -1,7 +1,7 @@
 import { type Call, type Decision, observe } from '@lockstep/contract/engine';
 import { type AppRoleFact, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
 import { isSecretIdLive } from './find-secret-id.ts';
-import { deletedRolePrefix, secretIdPrefix } from './keys.ts';
+import { rolePurgeTimerPrefix, secretIdPrefix } from './keys.ts';
 import { secretIdPurgeBatchSizeMax } from './limits.ts';
 
 export function destroySecretId({ uid, hash }: IssuedSecretId): Decision<AppRoleFact> {
@@ -10,13 +10,13 @@ export function destroySecretId({ uid, hash }: IssuedSecretId): Decision<AppRole
 
 /** Deletes an expired secret ID, or the next batch of a deleted role's secret IDs. */
 export async function purgeSecretIds(call: Call, dueKey: string): Promise<Decision<AppRoleFact>> {
-  if (!dueKey.startsWith(deletedRolePrefix)) {
+  if (!dueKey.startsWith(rolePurgeTimerPrefix)) {
     const { value, unchanged } = observe(call.state, dueKey);
     return value === undefined || isSecretIdLive(call, value)
       ? { reply: {} }
       : { ...destroySecretId(issuedSecretIdCodec.decode(value)), expects: [unchanged] };
   }
-  const uid = dueKey.slice(deletedRolePrefix.length);
+  const uid = dueKey.slice(rolePurgeTimerPrefix.length);
   const prefix = secretIdPrefix(uid);
   const keys = await call.state.keys({ prefix, limit: secretIdPurgeBatchSizeMax });
   if (keys.length === 0) return { reply: {} };

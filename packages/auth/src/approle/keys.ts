@@ -34,9 +34,9 @@ export function secretIdUseCountStorageKey({ uid, hash }: { readonly uid: string
   return `uses/${uid}/${hash}`;
 }
 
-export const deletedRolePrefix = 'gone/';
+export const rolePurgeTimerPrefix = 'gone/';
 
 /** Returns the identifier of the timer that purges a deleted role's secret IDs. No value is stored under it. */
 export function rolePurgeTimerKey(uid: string): string {
-  return `${deletedRolePrefix}${uid}`;
+  return `${rolePurgeTimerPrefix}${uid}`;
 }

@@ -18,4 +18,4 @@ export const secretIdPurgeBatchSizeMax = 100;
  * How long a client can keep retrying a login that consumed the last use of a secret ID, counted from the first retry.
  * Equals the lifetime of an idempotency key.
  */
-export const loginRetryWindowMs = 600_000;
+export const usedSecretIdRetryWindowMs = 600_000;

@@ -1,5 +1,5 @@
 import { isAddressInCidrs } from '@lockstep/net/cidr';
-import type { Call, Decision, IssuedCredential, LoginGrant } from '@lockstep/contract/engine';
+import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import {
@@ -12,7 +12,7 @@ import {
 import { appRoles, findRoleByRoleId } from './find-role.ts';
 import { findSecretId, findSecretIdForRetriedLogin, type FoundSecretId, isSecretIdExpired } from './find-secret-id.ts';
 import { saltStorageKey } from './keys.ts';
-import { loginRetryWindowMs } from './limits.ts';
+import { usedSecretIdRetryWindowMs } from './limits.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 
 /**
@@ -92,7 +92,7 @@ function restoreForRetry(
   unspent: FoundSecretId | undefined,
 ): readonly AppRoleFact[] {
   // Limit the retry window. Otherwise a client could log in forever by repeating the same idempotency key.
-  const expiresMs = Math.min(issued.expiresMs || Number.POSITIVE_INFINITY, call.now + loginRetryWindowMs);
+  const expiresMs = Math.min(issued.expiresMs || Number.POSITIVE_INFINITY, call.now + usedSecretIdRetryWindowMs);
   return unspent === undefined ? [{ type: 'secretIdIssued', ...issued, numUses: 1, expiresMs }] : [];
 }
 
@@ -104,7 +104,7 @@ function buildUseFact({ uid, hash }: IssuedSecretId): AppRoleFact {
  * Renews a token with the role's current settings. The role used at login must still exist. As in Vault, renewal works
  * even if the secret ID is no longer valid.
  */
-export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<AppRoleFact>> {
+export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<Decision<AppRoleFact>> {
   const login = appRoleLoginCodec.decode(held.payload);
   const found = appRoles.find(call.state, login.roleName);
   if (found?.role.uid !== login.uid)

@@ -1,7 +1,7 @@
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { roleStorageKey } from '../roles/role-name.ts';
 import { certConfigCodec, type CertFact, storedCrlCodec, trustedCertificateCodec } from './facts.generated.ts';
-import { configStorageKey, crlVersionStorageKey, crlStorageKey } from './keys.ts';
+import { configStorageKey, crlChangeMarkerStorageKey, crlStorageKey } from './keys.ts';
 
 export function applyCertAuthFact(state: WritableState, fact: CertFact): undefined {
   switch (fact.type) {
@@ -16,12 +16,12 @@ export function applyCertAuthFact(state: WritableState, fact: CertFact): undefin
       return undefined;
     case 'crlStored':
       state.put(crlStorageKey(fact.name), storedCrlCodec.encode(fact));
-      state.put(crlVersionStorageKey, emptyValue);
+      state.put(crlChangeMarkerStorageKey, emptyValue);
       state.wake(crlStorageKey(fact.name), fact.refreshMs === 0 ? undefined : fact.refreshMs);
       return undefined;
     case 'crlDeleted':
       state.delete(crlStorageKey(fact.name));
-      state.put(crlVersionStorageKey, emptyValue);
+      state.put(crlChangeMarkerStorageKey, emptyValue);
       state.wake(crlStorageKey(fact.name), undefined);
       return undefined;
     default:

@@ -15,7 +15,7 @@ import type { PathValidationCertificate } from '@lockstep/x509/path/path-certifi
 import { parsePemBlocks } from '@lockstep/x509/pem';
 import { roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type StoredCrl, storedCrlCodec } from './facts.generated.ts';
-import { crlVersionStorageKey, crlStorageKey, crlPrefix } from './keys.ts';
+import { crlChangeMarkerStorageKey, crlStorageKey, crlPrefix } from './keys.ts';
 import { revocationFetchTimeoutMs, crlBytesMax, crlRefreshMsMax, crlRefreshMsMin, crlsPerMountMax } from './limits.ts';
 import { verifyCrl } from './verify-crl.ts';
 
@@ -35,7 +35,7 @@ export async function loadRevocationChecker(call: Call): Promise<{
   readonly unchanged: Expectation;
 }> {
   // Read the CRL version first, so that the login is re-evaluated if a CRL changes while the CRLs are loading.
-  const crlsUnchanged = expectUnchanged(call.state, crlVersionStorageKey);
+  const crlsUnchanged = expectUnchanged(call.state, crlChangeMarkerStorageKey);
   const keys = await call.state.keys({ prefix: crlPrefix, limit: crlsPerMountMax });
   const lists = keys.flatMap((key) => {
     const stored = call.state.get(key);

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { Call, CallOrigin, LoginGrant } from '@lockstep/contract/engine';
+import type { Call, RequestNetworkOrigin, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError, type ErrorCode } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import { type EngineHarness, type TryEngineOptions, tryEngine } from '@lockstep/contract/try-engine';
@@ -20,7 +20,7 @@ beforeAll(async () => {
   });
 });
 
-type MutableOrigin = { -readonly [K in keyof CallOrigin]: CallOrigin[K] };
+type MutableOrigin = { -readonly [K in keyof RequestNetworkOrigin]: RequestNetworkOrigin[K] };
 
 /** Creates a mount with one role, and a function that logs in with a certificate chain. */
 async function createMount(

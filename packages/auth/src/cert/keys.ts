@@ -10,4 +10,4 @@ export function crlStorageKey(name: string): string {
  * Storage key that is rewritten whenever any CRL changes. A login compares its version to detect concurrent CRL
  * updates.
  */
-export const crlVersionStorageKey = 'crl-edition';
+export const crlChangeMarkerStorageKey = 'crl-edition';

@@ -1,5 +1,5 @@
 import { fieldError } from '@lockstep/contract/errors';
-import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
+import { matchesGlob, requireGlobCostWithinLimit } from '@lockstep/contract/glob';
 import { decodeOid } from '@lockstep/x509/der';
 import { DerReader } from '@lockstep/x509/der-reader';
 import type { ParsedCertificate } from '@lockstep/x509/parse-certificate';
@@ -57,7 +57,7 @@ export function validateOids(field: string, oids: readonly string[]): readonly s
 export function hasRequiredExtensions(leaf: ParsedCertificate, rules: readonly string[]): boolean {
   if (rules.length === 0) return true;
   const present = parseExtensions(leaf);
-  checkGlobCost('required_extensions', { patterns: rules, texts: present.map(({ hex }) => hex) });
+  requireGlobCostWithinLimit('required_extensions', { patterns: rules, texts: present.map(({ hex }) => hex) });
   return rules.every((rule) => {
     const isHex = rule.startsWith('hex:');
     const [oid, pattern = ''] = rule.replace(/^hex:/, '').split(/:(.*)/s);
@@ -68,7 +68,7 @@ export function hasRequiredExtensions(leaf: ParsedCertificate, rules: readonly s
 }
 
 /** Returns the values of these extensions as token metadata. As in Vault, OID 1.2.3.4 becomes the key `1-2-3-4`. */
-export function buildExtensionMetadata(
+export function certExtensionsToTokenMetadata(
   leaf: ParsedCertificate,
   oids: readonly string[],
 ): { readonly [key: string]: string } {

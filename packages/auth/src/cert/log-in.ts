@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
-import type { Call, Decision, Expectation, IssuedCredential, LoginGrant } from '@lockstep/contract/engine';
+import type { Call, Decision, Expectation, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
+import { matchesGlob, requireGlobCostWithinLimit } from '@lockstep/contract/glob';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import * as oids from '@lockstep/x509/oids';
@@ -17,7 +17,7 @@ import { loadTrustAnchors, parseSupportedCertificates } from './anchors.ts';
 import { passesOcspCheck } from './check-ocsp.ts';
 import { loadRevocationChecker } from './crls.ts';
 import type { CertFact, TrustedCertificate } from './facts.generated.ts';
-import { buildExtensionMetadata, hasRequiredExtensions } from './leaf-extensions.ts';
+import { certExtensionsToTokenMetadata, hasRequiredExtensions } from './leaf-extensions.ts';
 import { rolesTriedPerLoginMax } from './limits.ts';
 import { type CertificateNames, readCertificateNames } from './certificate-names.ts';
 import { readConfig } from './settings.ts';
@@ -117,7 +117,7 @@ async function verifyAgainstRole(
 function hasAllowedNames(names: CertificateNames, role: TrustedCertificate): boolean {
   const { commonName, dns, emails, uris, organizationalUnits } = names;
   const matches = (allowed: readonly string[], present: readonly string[]): boolean => {
-    checkGlobCost('names', { patterns: allowed, texts: present });
+    requireGlobCostWithinLimit('names', { patterns: allowed, texts: present });
     return allowed.length === 0 || present.some((name) => allowed.some((pattern) => matchesGlob(pattern, name)));
   };
   return (
@@ -136,7 +136,7 @@ function hasAllowedNames(names: CertificateNames, role: TrustedCertificate): boo
  * The client must authenticate with the same key as at login, unless `disable_binding` is set. This prevents renewal of
  * a stolen token.
  */
-export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<CertFact>> {
+export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<Decision<CertFact>> {
   const [name = '', der = '', ...authorities] = Buffer.from(held.payload).toString().split('\n');
   const decode = (text: string): Buffer => Buffer.from(text, 'base64');
   const original = parsePresented(decode(der), authorities.map(decode), call.now);
@@ -165,7 +165,7 @@ function buildGrant(
     serial_number: BigInt(`0x${certificate.serialNumber}`).toString(),
     subject_key_id: formatColonHex(leaf.keyId),
     authority_key_id: formatColonHex(leaf.authorityKeyId),
-    ...buildExtensionMetadata(leaf, role.metadataExtensions),
+    ...certExtensionsToTokenMetadata(leaf, role.metadataExtensions),
   };
   const certificates = [leaf, ...intermediates].map(({ der }) => Buffer.from(der).toString('base64'));
   return {

@@ -23,7 +23,7 @@ import {
 } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
-import { diffExternalGroups } from './log-in-entity.ts';
+import { diffExternalGroupMemberships } from './log-in-entity.ts';
 import { findAliasByName, readAlias, readEntity, readGroup } from './read-identity.ts';
 import { formatAlias } from './replies.ts';
 
@@ -135,7 +135,7 @@ function leaveExternalGroups(call: Call, before: Alias, after: Alias | undefined
   const { ownerId: entityId, mountAccessor } = before;
   if (after?.ownerId === entityId && after.mountAccessor === mountAccessor) return { facts: [], expects: [] };
   return {
-    facts: diffExternalGroups(call.state, { entityId, mountAccessor, groups: [] }),
+    facts: diffExternalGroupMemberships(call.state, { entityId, mountAccessor, groups: [] }),
     expects: [aliasStorageKey(before.id), groupMembershipsStorageKey(entityId)].map((key) =>
       expectUnchanged(call.state, key),
     ),

@@ -11,7 +11,7 @@ import { LoginFailedError } from '@lockstep/contract/login-failure';
 /**
  * The entity that a login maps to, the facts that create or update it, and the storage keys that were read to find it.
  */
-export interface LoginEntityResolution {
+export interface ResolvedLoginEntity {
   /** ID of the user's entity. Empty if the auth method supplied no alias. */
   readonly entityId: string;
   readonly facts: readonly IdentityFact[];
@@ -30,7 +30,7 @@ export function resolveLoginEntity(options: {
   readonly login: Pick<LoginGrant, 'alias' | 'groups'>;
   readonly now: number;
   readonly random: Call['random'];
-}): LoginEntityResolution {
+}): ResolvedLoginEntity {
   const { state, mountAccessor, login, now, random } = options;
   if (login.alias === undefined) return { entityId: '', facts: [], keys: [] };
   const { name } = login.alias;
@@ -44,7 +44,7 @@ export function resolveLoginEntity(options: {
     throw new LoginFailedError('denied', 'permission denied', `the entity ${entityId} is disabled`);
   else if (JSON.stringify(existing.metadata) !== JSON.stringify(metadata))
     facts.push({ type: 'aliasMetadataUpdated', id: existing.id, metadata, updatedMs: now });
-  facts.push(...diffExternalGroups(state, { mountAccessor, groups: login.groups, entityId }));
+  facts.push(...diffExternalGroupMemberships(state, { mountAccessor, groups: login.groups, entityId }));
   // Also check at commit time that these groups are unchanged. Otherwise the entity could join a group through an alias
   // that was just changed.
   const groupKeys = facts.flatMap((fact) => (fact.type === 'membersChanged' ? [groupStorageKey(fact.groupId)] : []));
@@ -78,7 +78,7 @@ function buildNewEntityFacts(options: {
 }
 
 /** Returns facts that update an entity's external group memberships to match the groups reported by one auth mount. */
-export function diffExternalGroups(
+export function diffExternalGroupMemberships(
   state: Pick<ReadableState, 'get'>,
   options: { readonly mountAccessor: string; readonly groups: readonly string[]; readonly entityId: string },
 ): readonly IdentityFact[] {

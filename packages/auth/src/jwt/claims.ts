@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
+import { matchesGlob, requireGlobCostWithinLimit } from '@lockstep/contract/glob';
 import { isObject } from '@lockstep/contract/fields';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import type { JwtRole, MetadataPair } from './facts.generated.ts';
@@ -55,7 +55,7 @@ function matchesAnyGlob(
 ): boolean {
   const patterns = toList(options.allowed).filter((pattern) => typeof pattern === 'string');
   const texts = options.values.filter((value) => typeof value === 'string');
-  checkGlobCost(name, { patterns, texts });
+  requireGlobCostWithinLimit(name, { patterns, texts });
   return texts.some((text) => patterns.some((pattern) => matchesGlob(pattern, text)));
 }
 

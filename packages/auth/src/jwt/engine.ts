@@ -14,7 +14,7 @@ import { type JwtFact, jwtFacts } from './facts.generated.ts';
 import { renewLogin } from './grant.ts';
 import { urlLengthMax, nameLengthMax } from './limits.ts';
 import { logIn } from './log-in.ts';
-import { expireUnclaimedOidcLogin, pollOidcLogin } from './poll.ts';
+import { deleteExpiredOidcLogin, pollOidcLogin } from './poll.ts';
 import { roleFields } from './role-fields.ts';
 import { formatRole, jwtRoles, writeRole } from './write-role.ts';
 
@@ -69,7 +69,7 @@ const common = {
   routes,
   apply: applyJwtFact,
   renew: renewLogin,
-  due: async (_call: Call, key: string) => expireUnclaimedOidcLogin(key),
+  due: async (_call: Call, key: string) => deleteExpiredOidcLogin(key),
 } as const;
 export const jwt: Engine = defineEngine<JwtFact>({ ...common, kind: 'jwt', description: 'Login with a signed JWT' });
 /** The JWT auth method, registered under Vault's alternative name `oidc`. */

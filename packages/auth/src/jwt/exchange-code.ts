@@ -8,7 +8,7 @@ import { fetchEntraGroups } from './entra-groups.ts';
 import type { JwtConfig } from './facts.generated.ts';
 import type { OidcFlow } from './flow-state.ts';
 import { discoverProvider, type ProviderMetadata, verifyToken } from './issuer.ts';
-import { cachedCodeExchangesMax } from './limits.ts';
+import { cachedOAuthCodeExchangesMax } from './limits.ts';
 import { LoginPendingError } from '@lockstep/contract/login-failure';
 
 /**
@@ -46,7 +46,7 @@ class ExchangeCache {
     const promise = exchange();
     this.#claims.set(key, promise);
     const [oldest] = this.#claims.keys();
-    if (this.#claims.size > cachedCodeExchangesMax && oldest !== undefined) this.#claims.delete(oldest);
+    if (this.#claims.size > cachedOAuthCodeExchangesMax && oldest !== undefined) this.#claims.delete(oldest);
     try {
       return await promise;
     } catch (error) {

@@ -1,4 +1,4 @@
-import type { Call, Decision, IssuedCredential, LoginGrant } from '@lockstep/contract/engine';
+import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
@@ -42,7 +42,7 @@ export function buildLoginGrant(role: JwtRole, login: JwtLogin): LoginGrant {
 }
 
 /** Renews a token with the role's current settings. */
-export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<JwtFact>> {
+export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<Decision<JwtFact>> {
   const login = jwtLoginCodec.decode(held.payload);
   const found = jwtRoles.find(call.state, login.roleName);
   if (found === undefined)

@@ -4,7 +4,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { getConfigScopedCache } from '../roles/config-cache.ts';
 import { jwksCacheTtlMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
-import { fetchMatchingPublicKeys, RemoteDocumentCache, parseNonEmptyJwks } from '../signed-token/remote-document.ts';
+import { fetchPublicKeysForJwt, RemoteDocumentCache, parseNonEmptyJwks } from '../signed-token/remote-document.ts';
 import { isSignedBy, parsePemKeys, type VerificationKey } from '../signed-token/verify-signature.ts';
 import type { JwtConfig } from './facts.generated.ts';
 import { configStorageKey } from './keys.ts';
@@ -50,13 +50,13 @@ async function loadVerificationKeys(
 ): Promise<readonly VerificationKey[]> {
   if (config.publicKeys.length > 0) return parsePemKeys('jwt_validation_pubkeys', config.publicKeys);
   if (config.jwksUrl !== '')
-    return await fetchMatchingPublicKeys(
+    return await fetchPublicKeysForJwt(
       call,
       { url: config.jwksUrl, ca: emptyToUndefined(config.jwksCa), configKey: configStorageKey },
       token,
     );
   const { jwksUrl } = await discoverProvider(call, config);
-  return await fetchMatchingPublicKeys(
+  return await fetchPublicKeysForJwt(
     call,
     { url: jwksUrl, ca: emptyToUndefined(config.discoveryCa), configKey: configStorageKey },
     token,

@@ -1,5 +1,5 @@
 /** Maximum audiences, scopes or redirect URIs per role. */
-export const valuesPerRoleListMax = 256;
+export const valuesPerRoleFieldMax = 256;
 /** Maximum length of a role's bound claims as JSON. They are compared at every login. */
 export const boundClaimsLengthMax: number = 16 * 1024;
 /** Maximum claim-to-metadata mappings per role. A token holds 64 metadata entries, and the role name uses one. */
@@ -15,6 +15,6 @@ export const defaultPollIntervalSeconds = 5;
 /** Number of random bytes in an OIDC login's `state` parameter, and in the HMAC key that authenticates it. */
 export const oidcFlowRandomBytes = 32;
 /** Maximum results of OAuth authorization code exchanges cached per node. */
-export const cachedCodeExchangesMax = 1000;
+export const cachedOAuthCodeExchangesMax = 1000;
 /** Maximum length of a provider URL or redirect URI. */
 export const urlLengthMax = 2048;

@@ -32,7 +32,7 @@ export async function pollOidcLogin(
 }
 
 /** Deletes a confirmed login that its client did not collect in time. */
-export function expireUnclaimedOidcLogin(key: string): Decision<JwtFact> {
+export function deleteExpiredOidcLogin(key: string): Decision<JwtFact> {
   return {
     facts: [{ type: 'confirmedLoginDeleted', id: key.slice(confirmedOidcLoginStorageKey('').length) }],
     reply: {},

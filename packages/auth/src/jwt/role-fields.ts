@@ -13,7 +13,7 @@ import { tokenSettingFields } from '@lockstep/contract/token-terms';
 import { legacyTokenFields } from '../roles/legacy-token-fields.ts';
 import { roleNameField } from '../roles/role-name.ts';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
-import { nameLengthMax, valuesPerRoleListMax } from './limits.ts';
+import { nameLengthMax, valuesPerRoleFieldMax } from './limits.ts';
 
 /** Value that turns off a time tolerance such as `clock_skew_leeway`. The value 0 means "use the default". */
 export const disabledLeewayValue = -1;
@@ -62,7 +62,7 @@ export const roleFields: typeof tokenSettingFields &
   }),
   bound_audiences: listField({
     description: 'Allowed audiences; the aud claim must contain one of them',
-    max: valuesPerRoleListMax,
+    max: valuesPerRoleFieldMax,
   }),
   bound_subject: textField({ description: 'Required subject (sub) claim', max: nameLengthMax }),
   bound_claims: objectField({ description: 'Required claims, each with one or more allowed values' }),
@@ -77,8 +77,8 @@ export const roleFields: typeof tokenSettingFields &
   expiration_leeway: createLeewayField('Lifetime of a token without an exp claim (default 150s)'),
   not_before_leeway: createLeewayField('Validity before exp of a token without nbf and iat claims (default 150s)'),
   clock_skew_leeway: createLeewayField('Allowed clock skew (default 60s)'),
-  oidc_scopes: listField({ description: 'Scopes to request in addition to openid', max: valuesPerRoleListMax }),
-  allowed_redirect_uris: listField({ description: 'Allowed values of redirect_uri', max: valuesPerRoleListMax }),
+  oidc_scopes: listField({ description: 'Scopes to request in addition to openid', max: valuesPerRoleFieldMax }),
+  allowed_redirect_uris: listField({ description: 'Allowed values of redirect_uri', max: valuesPerRoleFieldMax }),
   max_age: durationField({
     description: 'Maximum time since the user authenticated with the provider; 0 means no limit',
   }),

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
-import { fetchMatchingPublicKeys } from '../signed-token/remote-document.ts';
+import { fetchPublicKeysForJwt } from '../signed-token/remote-document.ts';
 import { isSignedBy, parsePemKeys } from '../signed-token/verify-signature.ts';
 import type { KubernetesCluster } from './cluster.ts';
 import { configStorageKey } from './keys.ts';
@@ -45,7 +45,7 @@ export async function authenticateServiceAccount(
   if (publicKeys.length === 0) {
     const source = { url: `${cluster.url}/openid/v1/jwks`, ca: cluster.ca, bearer: cluster.reviewerToken ?? jwt };
     if (
-      !(await isSignedBy(await fetchMatchingPublicKeys(call, { ...source, configKey: configStorageKey }, token), token))
+      !(await isSignedBy(await fetchPublicKeysForJwt(call, { ...source, configKey: configStorageKey }, token), token))
     )
       return { reason: "no key of the API server verifies the token's signature" };
   }

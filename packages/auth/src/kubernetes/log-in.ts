@@ -1,4 +1,4 @@
-import type { Call, Decision, IssuedCredential, LoginGrant } from '@lockstep/contract/engine';
+import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
@@ -99,7 +99,7 @@ function isListed(patterns: readonly string[], name: string): boolean {
  * Renews a token with the role's current settings, if the login JWT is still valid and the role still allows its
  * service account.
  */
-export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<KubernetesFact>> {
+export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<Decision<KubernetesFact>> {
   const login = kubernetesLoginCodec.decode(held.payload);
   const found = kubernetesRoles.find(call.state, login.roleName);
   if (found === undefined)

@@ -1,7 +1,7 @@
 import {
   type Call,
   type Decision,
-  type IssuedCredential,
+  type IssuedLeaseOrToken,
   type LoginGrant,
   expectUnchanged,
 } from '@lockstep/contract/engine';
@@ -79,7 +79,7 @@ function refuse(reason: string): Decision<LdapFact> {
  * Renews a token. If LDAP user search is configured, renewal reloads the user's groups and fails if the user no longer
  * exists.
  */
-export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<LdapFact>> {
+export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<Decision<LdapFact>> {
   const { config, unchanged: sameConfig } = findConfig(call);
   const before = ldapLogin.decode(held.payload);
   const person = canFindUserWithoutPassword(config)

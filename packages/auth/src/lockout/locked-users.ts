@@ -11,7 +11,7 @@ export async function listLockedUsers(call: Pick<Call, 'mount' | 'now' | 'state'
 }
 
 /** For each auth method, a function that encodes the fact that unlocks a user. */
-export const unlockFactEncodersByAuthMethod: { readonly [kind: string]: (name: string) => Uint8Array } = {
+export const userUnlockEncodersByAuthMethod: { readonly [kind: string]: (name: string) => Uint8Array } = {
   ldap: (name) => ldapFacts.encode({ type: 'failuresReset', name }),
   userpass: (name) => userpassFacts.encode({ type: 'failuresReset', name }),
 };

@@ -4,7 +4,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { getConfigScopedCache } from '../roles/config-cache.ts';
 import { issuerRequestTimeoutMs, jwksCacheTtlMs, jwksRefetchIntervalMsMin, staleJwksAgeMsMax } from './limits.ts';
 import type { ParsedToken } from './parse-token.ts';
-import { parseJwks, selectMatchingPublicKeys, type VerificationKey } from './verify-signature.ts';
+import { parseJwks, selectPublicKeysForJwt, type VerificationKey } from './verify-signature.ts';
 
 /** Location of an issuer's JWKS or discovery document. */
 export interface IssuerDocumentLocation {
@@ -93,16 +93,16 @@ export class RemoteDocumentCache<T> {
 }
 
 /** Returns the issuer's keys that could have signed the token. Refetches the JWKS if no cached key matches. */
-export async function fetchMatchingPublicKeys(
+export async function fetchPublicKeysForJwt(
   call: Call,
   { configKey, ...source }: IssuerDocumentLocation & { readonly configKey: string },
   token: ParsedToken,
 ): Promise<readonly VerificationKey[]> {
   const document = getConfigScopedCache(call, { name: 'keys', configKey }, () => new RemoteDocumentCache(readKeySet));
-  const cached = selectMatchingPublicKeys(await document.get(call, source, jwksCacheTtlMs), token);
+  const cached = selectPublicKeysForJwt(await document.get(call, source, jwksCacheTtlMs), token);
   return cached.length > 0
     ? cached
-    : selectMatchingPublicKeys(await document.get(call, source, jwksRefetchIntervalMsMin), token);
+    : selectPublicKeysForJwt(await document.get(call, source, jwksRefetchIntervalMsMin), token);
 }
 
 /**

@@ -34,14 +34,14 @@ export async function isSignedBy(
   allowed: readonly string[] = supportedAlgorithms,
 ): Promise<boolean> {
   if (!allowed.includes(token.algorithm)) return false;
-  for (const { key } of selectMatchingPublicKeys(keys, token)) {
+  for (const { key } of selectPublicKeysForJwt(keys, token)) {
     const verified = await compactVerify(token.text, key, { algorithms: [token.algorithm] }).catch(() => undefined);
     if (verified !== undefined) return true;
   }
   return false;
 }
 
-export function selectMatchingPublicKeys(
+export function selectPublicKeysForJwt(
   keys: readonly VerificationKey[],
   token: ParsedToken,
 ): readonly VerificationKey[] {

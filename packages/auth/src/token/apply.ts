@@ -6,7 +6,7 @@ import {
   accessorIndexKey,
   childTokensPrefix,
   expiryIndexKey,
-  tokenCleanupStorageKey,
+  revokedTokenCleanupStorageKey,
   tokenHasDependentsStorageKey,
   tokensByAuthMountPrefix,
   tokenRoleStorageKey,
@@ -39,7 +39,7 @@ export function applyTokenFact(state: WritableState, fact: TokenFact): JsonObjec
         state.put(tokenHasDependentsStorageKey(fact.id), emptyValue);
       return undefined;
     case 'dependentsCleanedUp':
-      for (const id of fact.ids) state.delete(tokenCleanupStorageKey(id));
+      for (const id of fact.ids) state.delete(revokedTokenCleanupStorageKey(id));
       return undefined;
     case 'roleStored':
       state.put(tokenRoleStorageKey(fact.name), tokenRoleCodec.encode(fact));
@@ -103,7 +103,7 @@ function unindex(
   if (parentId !== '') state.delete(childTokensPrefix(parentId) + id);
   if (state.get(tokenHasDependentsStorageKey(id)) === undefined) return;
   state.delete(tokenHasDependentsStorageKey(id));
-  state.put(tokenCleanupStorageKey(id), releasesChildren ? Buffer.from('releasesChildren') : emptyValue);
+  state.put(revokedTokenCleanupStorageKey(id), releasesChildren ? Buffer.from('releasesChildren') : emptyValue);
 }
 
 function consumeUse(state: WritableState, id: string): undefined {

@@ -13,7 +13,7 @@ import { createTokenEngine } from './engine.ts';
 import { findInvalidatedTokens, findExpiredTokens } from './sweep-tokens.ts';
 import { tokenDefaults } from './facts.ts';
 import { type TokenFact, tokenFacts } from './facts.generated.ts';
-import { tokenCleanupStoragePrefix, saltStorageKey } from './keys.ts';
+import { revokedTokenCleanupPrefix, saltStorageKey } from './keys.ts';
 import {
   tokenAncestorsMax,
   batchTokenLengthMax,
@@ -595,8 +595,8 @@ describe('stored state', () => {
     const retained = () => store.harness.state.entries().map(([key]) => key);
     expect(retained()).toEqual([expect.stringMatching(/^ended\//), saltStorageKey]);
     const ids = retained()
-      .filter((key) => key.startsWith(tokenCleanupStoragePrefix))
-      .map((key) => key.slice(tokenCleanupStoragePrefix.length));
+      .filter((key) => key.startsWith(revokedTokenCleanupPrefix))
+      .map((key) => key.slice(revokedTokenCleanupPrefix.length));
     store.harness.record({ facts: [tokenFacts.encode({ type: 'dependentsCleanedUp', ids })], reply: {} });
     expect(retained()).toEqual([saltStorageKey]);
   });

@@ -37,14 +37,14 @@ export function tokenHasDependentsStorageKey(id: string): string {
   return `held/${id}`;
 }
 
-export const tokenCleanupStoragePrefix = 'ended/';
+export const revokedTokenCleanupPrefix = 'ended/';
 
 /**
  * Returns the storage key that marks a revoked token as needing cleanup of its child tokens, leases and cubbyhole. If
  * the stored value is `releasesChildren`, the child tokens are kept.
  */
-export function tokenCleanupStorageKey(id: string): string {
-  return `${tokenCleanupStoragePrefix}${id}`;
+export function revokedTokenCleanupStorageKey(id: string): string {
+  return `${revokedTokenCleanupPrefix}${id}`;
 }
 
 export const rolePrefix = 'role/';

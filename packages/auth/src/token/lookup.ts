@@ -11,7 +11,7 @@ import { decodeTokenRecord, type TokenRecord } from './token-record.ts';
 /** A validated token. `id` is its keyed hash; the token value is not stored. */
 export type Token = TokenRecord;
 
-export type TokenLookup =
+export type TokenLookupResult =
   | { readonly kind: 'alive'; readonly token: Token }
   /** The token is invalid. Reason `ancestor` means that one of its ancestor tokens is expired, used up or revoked. */
   | { readonly kind: 'refused'; readonly reason: 'unknown' | 'expired' | 'used-up' | 'ancestor' };
@@ -49,7 +49,7 @@ export function isTokenAlive(state: TokenState, id: string, nowMs: number): bool
  * Looks up a token by ID. It is valid if it and all its ancestors are unexpired and have uses left. The ancestor check
  * stops at an orphan or at a parent revoked with `revoke-orphan`.
  */
-export function lookupToken(state: TokenState, id: string, nowMs: number): TokenLookup {
+export function lookupToken(state: TokenState, id: string, nowMs: number): TokenLookupResult {
   const token = readRecord(state, id);
   if (token === undefined || token.isReleased) return { kind: 'refused', reason: 'unknown' };
   const reason = getInvalidReason(state, token, nowMs);
@@ -83,7 +83,7 @@ export function getTokenLineage(state: TokenState, token: Token): readonly Token
  * Reports whether a limited-use token predates the snapshot restore or recovery at `rollbackMs`. Its use count may have
  * been rolled back, so it must be treated as used up.
  */
-export function isLimitedUseTokenFromBeforeRollback({ numUses, createdMs }: Token, rollbackMs: number): boolean {
+export function mayTokenUseCountBeRolledBack({ numUses, createdMs }: Token, rollbackMs: number): boolean {
   return numUses > 0 && createdMs < rollbackMs;
 }
 

@@ -2,7 +2,7 @@ import { type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import type { ReadableState } from '@lockstep/contract/state';
 import { tokenFacts } from './facts.generated.ts';
 import { expiryIndexPrefix, parseExpiryFromIndexKey, tokenStorageKey, tokenPrefix } from './keys.ts';
-import { lookupToken, isLimitedUseTokenFromBeforeRollback } from './lookup.ts';
+import { lookupToken, mayTokenUseCountBeRolledBack } from './lookup.ts';
 
 /** Facts that delete one batch of invalid tokens, and the cursor for the next batch. */
 export interface TokenSweepBatch {
@@ -51,7 +51,7 @@ export async function findInvalidatedTokens(
     .map((key) => key.slice(tokenPrefix.length))
     .filter((id) => {
       const found = lookupToken(state, id, nowMs);
-      if (found.kind === 'alive') return isLimitedUseTokenFromBeforeRollback(found.token, rollbackMs);
+      if (found.kind === 'alive') return mayTokenUseCountBeRolledBack(found.token, rollbackMs);
       return found.reason === 'ancestor' || found.reason === 'used-up';
     });
   const last = keys.at(-1);

@@ -1,7 +1,7 @@
 import {
   type Call,
   type Decision,
-  type IssuedCredential,
+  type IssuedLeaseOrToken,
   type LoginGrant,
   expectUnchanged,
 } from '@lockstep/contract/engine';
@@ -64,7 +64,7 @@ function invalidCredentialsError(reason: string): LockstepError {
 }
 
 /** Renews a token with the user's current settings. Fails if the user was deleted or recreated. */
-export async function renewLogin(call: Call, held: IssuedCredential): Promise<Decision<UserpassFact>> {
+export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<Decision<UserpassFact>> {
   const [name = '', uid = ''] = Buffer.from(held.payload).toString().split('/');
   const found = users.find(call.state, name);
   if (found?.role.uid !== uid) throw new LockstepError('failed-precondition', 'the user does not exist any more');

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import type { FirstStartCallbackContext } from '@lockstep/server/main';
+import type { FirstStartCallbackArgs } from '@lockstep/server/main';
 import { type ApiClient, createApiClient } from '../api.ts';
 import { applyPlanStep, buildChangePlan } from '../declarative/plan.ts';
 import { readClusterFile } from '../declarative/read-file.ts';
@@ -22,7 +22,7 @@ const toleratedFailuresMax = 6;
  */
 export async function applyClusterFileOnFirstStart(
   file: string,
-  { address, rootToken, log }: FirstStartCallbackContext,
+  { address, rootToken, log }: FirstStartCallbackArgs,
   terminal: Terminal,
 ): Promise<void> {
   const environment = { VAULT_TOKEN: rootToken.revealText() };
@@ -55,7 +55,7 @@ async function applyAsLeader(
     file,
     log,
     terminal,
-  }: { readonly file: string; readonly log: FirstStartCallbackContext['log']; readonly terminal: Terminal },
+  }: { readonly file: string; readonly log: FirstStartCallbackArgs['log']; readonly terminal: Terminal },
 ): Promise<boolean> {
   const isLeader = async (): Promise<boolean> => (await api.call('read', 'sys/leader')).data?.['is_self'] === true;
   if (!(await isLeader())) return false;

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { isObject } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts';
+import { formatMultiColumnTable, formatJson, printResponse, formatValue } from '../output.ts';
 
 /** Builds the Vault-compatible `audit enable`, `audit disable` and `audit list` commands. */
 export function buildAuditDeviceCommands(connect: SessionFactory): readonly Command[] {
@@ -63,7 +63,9 @@ function listCommand(connect: SessionFactory): Command {
         return [path, formatValue(type), formatValue(destination), formatValue(description)];
       });
       terminal.print(
-        format === 'json' ? formatJson(data) : formatGrid(['Path', 'Type', 'Writes to', 'Description'], rows),
+        format === 'json'
+          ? formatJson(data)
+          : formatMultiColumnTable(['Path', 'Type', 'Writes to', 'Description'], rows),
       );
     },
   );

@@ -20,7 +20,7 @@ export function buildAuditHeadsCommand(connect: SessionFactory): Command {
   });
 }
 
-export interface AuditChainHeadOptions {
+export interface AuditChainHeadSourceFlags {
   readonly heads?: string;
   readonly offline?: boolean;
 }
@@ -30,7 +30,7 @@ export interface AuditChainHeadOptions {
  * cluster request fails.
  */
 export async function loadAuditChainHeads(
-  options: AuditChainHeadOptions,
+  options: AuditChainHeadSourceFlags,
   context: { readonly connect: SessionFactory; readonly terminal: Terminal; readonly self: Command },
 ): Promise<readonly RecordedChainHead[] | undefined> {
   if (options.offline === true) return undefined;

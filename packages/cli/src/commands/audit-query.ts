@@ -71,7 +71,7 @@ async function searchFiles(
   const { sortFilesOldestFirst } = await import('@lockstep/audit/read-trail');
   const { formatAuditedAction, queryAuditTrail } = await import('@lockstep/audit/query-trail');
   let unreadable = 0;
-  await translateFileErrors(async () => {
+  await withFileErrorsAsCliErrors(async () => {
     // Print matches as they are found, because the files may not fit in memory.
     for await (const action of queryAuditTrail(await sortFilesOldestFirst(files), query, () => unreadable++))
       print(formatAuditedAction(action));
@@ -151,7 +151,7 @@ function stripControlCharacters(text: string): string {
 }
 
 /** Runs `read` and converts file system errors to one-line CLI failures. */
-export async function translateFileErrors<T>(read: () => Promise<T>): Promise<T> {
+export async function withFileErrorsAsCliErrors<T>(read: () => Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (cause) {

@@ -6,8 +6,8 @@ import { formatJson } from '../output.ts';
 import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { buildAuditDeviceCommands } from './audit-devices.ts';
-import { buildAuditHeadsCommand, type AuditChainHeadOptions, loadAuditChainHeads } from './audit-heads.ts';
-import { auditFilesHelp, buildAuditQueryCommand, translateFileErrors } from './audit-query.ts';
+import { buildAuditHeadsCommand, type AuditChainHeadSourceFlags, loadAuditChainHeads } from './audit-heads.ts';
+import { auditFilesHelp, buildAuditQueryCommand, withFileErrorsAsCliErrors } from './audit-query.ts';
 
 /** Builds the `lockstep audit` command, which manages audit devices and verifies and searches their logs. */
 export function buildAuditCommand(
@@ -31,14 +31,14 @@ function verifyCommand(connect: SessionFactory, terminal: Terminal, exitWith: (c
     .argument('<file...>', auditFilesHelp)
     .option('--heads <file>', 'use saved output of lockstep audit heads instead of querying the cluster')
     .option('--offline', 'verify without heads; a truncated log is not detected')
-    .action(async (files: readonly string[], options: AuditChainHeadOptions, self: Command) => {
+    .action(async (files: readonly string[], options: AuditChainHeadSourceFlags, self: Command) => {
       const format = resolveOutputFormat(self.optsWithGlobals<GlobalOptions>(), terminal);
       // Load the latest recorded hashes before reading the audit files. Otherwise a line written in between would be
       // reported as missing.
       const heads = await loadAuditChainHeads(options, { connect, terminal, self });
       const { sortFilesOldestFirst } = await import('@lockstep/audit/read-trail');
       const { verifyAuditTrail } = await import('@lockstep/audit/verify-trail');
-      const report = await translateFileErrors(
+      const report = await withFileErrorsAsCliErrors(
         async () => await verifyAuditTrail(await sortFilesOldestFirst(files), heads),
       );
       terminal.print(format === 'json' ? formatJson(reportToJson(report)) : formatReport(report));

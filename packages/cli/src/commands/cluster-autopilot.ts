@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { isObject, getObjectField } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts';
+import { formatMultiColumnTable, formatJson, printResponse, formatValue } from '../output.ts';
 
 const configuration = 'sys/storage/raft/autopilot/configuration';
 
@@ -89,7 +89,7 @@ function formatState(data: JsonObject): string {
   ]);
   const pauseReason =
     data['paused_reason'] === '' ? '' : `Membership changes are paused: ${formatValue(data['paused_reason'])}.\n`;
-  return `${formatGrid(['Id', 'Name', 'Status', 'Last contact', 'Last entry', 'Healthy'], rows)}
+  return `${formatMultiColumnTable(['Id', 'Name', 'Status', 'Last contact', 'Last entry', 'Healthy'], rows)}
 The cluster is ${data['healthy'] === true ? '' : 'not '}healthy: ${formatValue(data['failure_tolerance'])} healthy voters may be lost.
 ${pauseReason}`;
 }

@@ -1,11 +1,11 @@
 import { hostname, userInfo } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
-import type { RecoveryTarget, RecoveryResult } from '@lockstep/server/node/recovery/recover-node';
+import type { RecoveryConfigFileOrDirectory, RecoveryResult } from '@lockstep/server/node/recovery/recover-node';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { collectRepeatedOption } from '../option-values.ts';
-import { formatGrid, formatJson, type TableRow, formatTable } from '../output.ts';
+import { formatMultiColumnTable, formatJson, type TableRow, formatTable } from '../output.ts';
 import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -83,7 +83,7 @@ function getUserName(): string {
   }
 }
 
-function parseTarget({ config, dir }: RecoverCommandOptions): RecoveryTarget {
+function parseTarget({ config, dir }: RecoverCommandOptions): RecoveryConfigFileOrDirectory {
   if (config !== undefined && dir === undefined) return { configFile: config };
   if (dir !== undefined && config === undefined) return { directory: dir };
   throw createLocalError('one of --config and --dir must be given');
@@ -138,7 +138,7 @@ function formatRecovery(recovery: RecoveryResult): string {
     member.peerAddress,
     member.node === self.node ? 'the only member' : 'removed permanently',
   ]);
-  return `${formatTable(rows)}\n${formatGrid(['Id', 'Name', 'Role', 'Peers', 'Then'], members)}\n${recovery.isDone ? nextSteps : describeConsequences(recovery)}`;
+  return `${formatTable(rows)}\n${formatMultiColumnTable(['Id', 'Name', 'Role', 'Peers', 'Then'], members)}\n${recovery.isDone ? nextSteps : describeConsequences(recovery)}`;
 }
 
 function getPreviousRole({ forced }: RecoveryResult, node: number): string {

@@ -4,7 +4,7 @@ import { type NodeResponse, isObject, getObjectField, readFileOrStdin } from '..
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { createLocalError } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
-import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts';
+import { formatMultiColumnTable, formatJson, printResponse, formatValue } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import { buildAutopilotCommand } from './cluster-autopilot.ts';
 import { buildBootstrapCommand } from './cluster-bootstrap.ts';
@@ -72,7 +72,7 @@ function formatMembers(data: JsonObject): string {
     formatValue(member['api_address']),
   ]);
   const { voters = 0, quorum, failures_tolerated: tolerated, failures_left: left } = getQuorum(data, 'quorum');
-  return `${formatGrid(['Id', 'Name', 'Role', 'Reachable', 'Behind', 'Peers', 'API'], rows)}
+  return `${formatMultiColumnTable(['Id', 'Name', 'Role', 'Reachable', 'Behind', 'Peers', 'API'], rows)}
 ${formatValue(voters)} voters, ${formatValue(quorum)} are a quorum: ${formatValue(tolerated)} may fail, ${formatValue(left)} more as things are now.
 Membership ${formatValue(data['membership_index'])}${data['is_joint'] === true ? ', which is being changed' : ''}, epoch ${formatValue(data['epoch'])}.
 `;
@@ -134,7 +134,7 @@ function invites(connect: SessionFactory): Command {
       const use = invitation['used_by'] === '' ? 'nobody' : formatValue(invitation['used_by']);
       return [id, formatValue(invitation['expires_at']), use, formatValue(invitation['note'])];
     });
-    terminal.print(formatGrid(['Id', 'Ends', 'Used by', 'Note'], rows));
+    terminal.print(formatMultiColumnTable(['Id', 'Ends', 'Used by', 'Note'], rows));
   });
 }
 
@@ -250,7 +250,7 @@ function printPlan({ terminal, format, exitWith }: CommandSession, response: Nod
     name.replaceAll('_', ' '),
     ...quorums.map((quorum) => (quorum[name] === undefined ? '' : formatValue(quorum[name]))),
   ]);
-  terminal.print(formatGrid(heading, rows));
+  terminal.print(formatMultiColumnTable(heading, rows));
   if (!isDryRun) return;
   const refusals = getObjects(data, 'refusals').map((refusal) => `  ${formatValue(refusal['text'])}\n`);
   terminal.print(

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { formatFieldChange } from '../declarative/change-text.ts';
 import { exportClusterFile } from '../declarative/export.ts';
-import { findCallerAccessLoss } from '../declarative/lockout/find-lockout.ts';
+import { findCallerLockoutInPlan } from '../declarative/lockout/find-lockout.ts';
 import { applyPlanStep, buildChangePlan, type PlanStep } from '../declarative/plan.ts';
 import { readClusterFile, readClusterFileForPlan } from '../declarative/read-file.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
@@ -36,7 +36,7 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
       const session = connect(self);
       const steps = await planFile(session, options, readClusterFileForPlan);
       printPlan(session, steps);
-      const lockout = await findCallerAccessLoss(session.api, steps);
+      const lockout = await findCallerLockoutInPlan(session.api, steps);
       if (lockout !== undefined) session.terminal.printError(`Warning: ${lockout}\n`);
     }),
     make('drift', 'like plan, but exits with 2 if anything differs').action(
@@ -94,7 +94,7 @@ async function approvePlan(
   steps: readonly PlanStep[],
   { yes, force }: ApplyOptions,
 ): Promise<void> {
-  const lockout = force === true ? undefined : await findCallerAccessLoss(api, steps);
+  const lockout = force === true ? undefined : await findCallerLockoutInPlan(api, steps);
   if (lockout !== undefined)
     throw createLocalError(
       lockout,

@@ -8,7 +8,7 @@ interface FieldOption {
 }
 
 /** Builds `read`, `write`, `patch`, `list`, `scan` and `delete`, which work on any API path. */
-export function buildGenericCommands(connect: SessionFactory): readonly Command[] {
+export function buildReadWriteCommands(connect: SessionFactory): readonly Command[] {
   const read = command('read', 'read any path', [
     'lockstep read pki/roles/web',
     'lockstep read -field=ttl auth/token/lookup-self',

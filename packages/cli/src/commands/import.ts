@@ -7,11 +7,11 @@ import { importIdentity } from '../import/identity.ts';
 import { reportSkippedSettings } from '../import/skipped-settings.ts';
 import { importConcurrencyDefault, importConcurrencyMax } from '../import/limits.ts';
 import { forwardMountsToSourceVault, importMounts } from '../import/mounts.ts';
-import { type MigrationContext, runAndReportFailure } from '../import/migration.ts';
+import { type MigrationContext, runImportStepAndReportFailure } from '../import/migration.ts';
 import { importObjects } from '../import/objects.ts';
 import { importPolicies } from '../import/policies.ts';
 import { reportUnsupportedPathsInAuditLog } from '../import/used-paths.ts';
-import { reportPathsMissingFromSource, switchOverMount } from '../import/switch-over.ts';
+import { reportPathsMissingFromSourceVault, switchOverMount } from '../import/switch-over.ts';
 import { ImportReport } from '../import/report.ts';
 import { ResponseError, createClientFromSettings } from '../import/migration-client.ts';
 import { formatJson } from '../output.ts';
@@ -95,12 +95,12 @@ async function runImport(migration: MigrationContext, options: ImportOptions, te
     if (options.mount === undefined) await importPolicies(migration);
     await importMounts(migration, options.mount);
     if (options.mount === undefined) {
-      await runAndReportFailure(migration.report, 'auth/token/roles', () =>
+      await runImportStepAndReportFailure(migration.report, 'auth/token/roles', () =>
         importObjects(migration, 'auth/token/', { path: 'roles', is: 'many' }),
       );
       await importIdentity(migration);
       await reportSkippedSettings(migration);
-    } else if (migration.isDryRun) await reportPathsMissingFromSource(migration, options.mount);
+    } else if (migration.isDryRun) await reportPathsMissingFromSourceVault(migration, options.mount);
   }
   if (options.used !== undefined) await reportUnsupportedPathsInAuditLog(migration, options.used);
 }

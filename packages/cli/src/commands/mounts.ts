@@ -4,7 +4,7 @@ import { isObject } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { formatDuration } from '../declarative/duration.ts';
 import { collectRepeatedOption } from '../option-values.ts';
-import { formatGrid, formatJson, printResponse, formatValue } from '../output.ts';
+import { formatMultiColumnTable, formatJson, printResponse, formatValue } from '../output.ts';
 
 interface EnableOptions {
   readonly path?: string;
@@ -178,7 +178,7 @@ function list(connect: SessionFactory, category: MountCategory): Command {
           const mount = data[path];
           return [path, ...columns.map(([, read]) => (isObject(mount) ? read(mount) : ''))];
         });
-      terminal.print(formatGrid(['Path', ...columns.map(([heading]) => heading)], rows));
+      terminal.print(formatMultiColumnTable(['Path', ...columns.map(([heading]) => heading)], rows));
     });
 }
 

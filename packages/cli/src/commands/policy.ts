@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject, readFileOrStdin } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
-import { formatGrid, formatJson, printResponse, printKeys, formatValue, formatTable } from '../output.ts';
+import { formatMultiColumnTable, formatJson, printResponse, printKeys, formatValue, formatTable } from '../output.ts';
 import { explainLoginFailures } from './auth-explain.ts';
 
 const requestIdPattern = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
@@ -90,7 +90,7 @@ function formatExplanation(data: JsonObject): string {
     ]),
     rows.length === 0
       ? ''
-      : `\nRules for this path (* decides)\n${formatGrid(['', 'Policy', 'Path', 'Capabilities'], rows)}`,
+      : `\nRules for this path (* decides)\n${formatMultiColumnTable(['', 'Policy', 'Path', 'Capabilities'], rows)}`,
     suggestion === '' ? '' : `\nThis rule would allow it:\n\n${suggestion}\n`,
   ].join('');
 }

@@ -3,7 +3,14 @@ import type { Command } from 'commander';
 import { type NodeResponse, isObject } from '../api.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
-import { formatGrid, formatJson, printResponse, type TableRow, formatValue, formatTable } from '../output.ts';
+import {
+  formatMultiColumnTable,
+  formatJson,
+  printResponse,
+  type TableRow,
+  formatValue,
+  formatTable,
+} from '../output.ts';
 import { parseWholeNumber } from '../option-values.ts';
 import { readPgpKeys } from './pgp-key-files.ts';
 
@@ -227,7 +234,7 @@ function sealList(connect: SessionFactory): Command {
       const seals = Array.isArray(data['seals']) ? data['seals'].filter(isObject) : [];
       const names = ['name', 'type', 'shares', 'threshold', 'on_this_node'];
       const rows = seals.map((item) => names.map((name) => formatValue(item[name])));
-      terminal.print(formatGrid(['Name', 'Type', 'Shares', 'Threshold', 'On this node'], rows));
+      terminal.print(formatMultiColumnTable(['Name', 'Type', 'Shares', 'Threshold', 'On this node'], rows));
     },
   );
 }

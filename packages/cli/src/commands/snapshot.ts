@@ -14,7 +14,7 @@ import {
   openBackupLocation,
   snapshotApiPath,
   downloadVerifiedSnapshot,
-  translateBackupStoreErrors,
+  withBackupErrorsAsCliErrors,
   addS3BucketOptions,
   withDownloadedSnapshot,
   withSnapshotFile,
@@ -51,7 +51,7 @@ function save(connect: SessionFactory): Command {
       const { api, format, terminal } = connect(self);
       const { writeNewFileAtomically } = await import('@lockstep/server/features/snapshots/stores/directory-store');
       let saved: InspectedSnapshot | undefined;
-      await translateBackupStoreErrors(async () => {
+      await withBackupErrorsAsCliErrors(async () => {
         await writeNewFileAtomically(file, async (write) => {
           saved = await downloadVerifiedSnapshot(api, write);
         });
@@ -91,7 +91,7 @@ function backup(connect: SessionFactory, terminal: Terminal): Command {
     );
     const store = await openBackupLocation(terminal, location, options);
     const name = formatBackupName(new Date());
-    await translateBackupStoreErrors(async () => {
+    await withBackupErrorsAsCliErrors(async () => {
       await store.add(name, async (write) => {
         await downloadVerifiedSnapshot(api, write);
       });
@@ -101,10 +101,10 @@ function backup(connect: SessionFactory, terminal: Terminal): Command {
     if (configFile !== undefined) {
       // Test the restore with a downloaded copy, to verify the data that the backup store actually holds.
       await withDownloadedSnapshot(store, name, async (file) => await testRestore(terminal, file, configFile));
-      await translateBackupStoreErrors(async () => await markBackupVerified(store, name));
+      await withBackupErrorsAsCliErrors(async () => await markBackupVerified(store, name));
       terminal.print('verified: it was restored, opened, and served\n');
     }
-    const removed = await translateBackupStoreErrors(async () => {
+    const removed = await withBackupErrorsAsCliErrors(async () => {
       await store.removeIncomplete(Date.now() - abandonedUploadAgeMs);
       return await pruneBackups(store, options.last, name);
     });
@@ -120,7 +120,7 @@ function list(terminal: Terminal): Command {
     const format = resolveOutputFormat(self.optsWithGlobals<GlobalOptions>(), terminal);
     const { listBackups } = await import('@lockstep/server/features/snapshots/stores/retention');
     const store = await openBackupLocation(terminal, location, options);
-    const stored = await translateBackupStoreErrors(async () => await listBackups(store));
+    const stored = await withBackupErrorsAsCliErrors(async () => await listBackups(store));
     const rows = stored.map(
       ({ name, bytes, isVerified }): TableRow => [name, `${bytes} bytes${isVerified ? ', verified' : ''}`],
     );

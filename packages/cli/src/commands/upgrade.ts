@@ -2,7 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { isObject } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
-import { formatGrid, formatJson, formatValue } from '../output.ts';
+import { formatMultiColumnTable, formatJson, formatValue } from '../output.ts';
 
 const path = 'sys/cluster/upgrade';
 
@@ -47,7 +47,7 @@ function formatStatus(data: JsonObject): string {
     program === '' ? 'silent' : formatValue(program),
     program === '' ? '' : formatValue(supportedVersion),
   ]);
-  return `${formatGrid(['Id', 'Name', 'Version', 'Fact version'], rows)}\n${describeNextStep(data)}\n`;
+  return `${formatMultiColumnTable(['Id', 'Name', 'Version', 'Fact version'], rows)}\n${describeNextStep(data)}\n`;
 }
 
 function describeNextStep(data: JsonObject): string {

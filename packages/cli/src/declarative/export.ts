@@ -7,7 +7,7 @@ import { formatValue } from '../output.ts';
 import { pickChangedFields } from './compare.ts';
 import { getDefaultsForOmittedFields } from './defaults.ts';
 import { identityResourceHandler } from './kinds/identity.ts';
-import { toMountRequestConfig } from './kinds/mounts.ts';
+import { toTuneRequestConfig } from './kinds/mounts.ts';
 import { readIfExists } from './kinds/resource-handler.ts';
 import { genericResourceHandler } from './kinds/objects.ts';
 import { builtInPolicies, listResourceNames, listNonBuiltInMounts } from './list-resources.ts';
@@ -50,7 +50,7 @@ function mountFields({ type, description, options, config }: JsonObject): JsonOb
     type,
     description,
     options,
-    config: isObject(config) ? omitEmpty(toMountRequestConfig(config), [0, false]) : {},
+    config: isObject(config) ? omitEmpty(toTuneRequestConfig(config), [0, false]) : {},
   });
 }
 

@@ -5,7 +5,7 @@ import { isMap, isScalar, type Node } from 'yaml';
 import { isObject } from '../api.ts';
 import { type CliError, createLocalError } from '../failure.ts';
 import { parseStrictYaml } from './strict-yaml.ts';
-import { type EnvAndFileSources, resolveFieldValues } from './values.ts';
+import { type EnvAndFileReferenceSources, resolveFieldValues } from './values.ts';
 
 /** A resource declared in a cluster file, with its API path and desired fields. */
 export interface DeclaredResource {
@@ -40,7 +40,7 @@ type Section = keyof typeof clusterFileSections;
 /** Parses a cluster file into resources in dependency order. Throws with the line number if the content is invalid. */
 export function readClusterFile(
   file: string,
-  environment: EnvAndFileSources['environment'],
+  environment: EnvAndFileReferenceSources['environment'],
 ): readonly DeclaredResource[] {
   const resources = readClusterFileForPlan(file, environment);
   const [error] = resources.flatMap(({ unresolved }) => [...(unresolved?.values() ?? [])]);
@@ -51,7 +51,7 @@ export function readClusterFile(
 /** Like {@link readClusterFile}, but tolerates references to missing variables and files. Do not apply the result. */
 export function readClusterFileForPlan(
   file: string,
-  environment: EnvAndFileSources['environment'],
+  environment: EnvAndFileReferenceSources['environment'],
 ): readonly DeclaredResource[] {
   const { document, placeOf } = parseStrictYaml(file, readTextFile(file));
   if (!isMap(document.contents))
@@ -133,7 +133,7 @@ interface Item {
   readonly name: string;
   readonly given: unknown;
   readonly place: string;
-  readonly references: EnvAndFileSources;
+  readonly references: EnvAndFileReferenceSources;
 }
 
 function parseResource(section: Section, item: Item): DeclaredResource {

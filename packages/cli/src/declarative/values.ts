@@ -4,14 +4,14 @@ import { isObject } from '../api.ts';
 import { CliError, createLocalError } from '../failure.ts';
 
 /** Sources for the `env` and `file` references in a cluster file. */
-export interface EnvAndFileSources {
+export interface EnvAndFileReferenceSources {
   readonly environment: { readonly [name: string]: string | undefined };
   readonly readText: (file: string) => string;
 }
 
 interface ValueContext {
   readonly place: string;
-  readonly references: EnvAndFileSources;
+  readonly references: EnvAndFileReferenceSources;
   /**
    * Whether the resource is a KV secret. A secret's field can be a map only if it is an `env`, `file` or `generate`
    * reference. Fields of other resources can be any map.
@@ -51,7 +51,7 @@ export function resolveFieldValues(
   return { data: Object.fromEntries(entries), hidden, unresolved };
 }
 
-function readReferencedFile({ readText }: EnvAndFileSources, file: string): string | CliError {
+function readReferencedFile({ readText }: EnvAndFileReferenceSources, file: string): string | CliError {
   try {
     return readText(file).replace(/\n$/, '');
   } catch (error) {

@@ -17,7 +17,7 @@ export interface ImportableResource {
  * Returns the resource that a write to the path `written` modifies. Returns undefined for requests that leave nothing
  * to copy, such as a transit decrypt.
  */
-export function findChangedResource(mount: Mount, written: string): ImportableResource | undefined {
+export function findResourceChangedByWrite(mount: Mount, written: string): ImportableResource | undefined {
   if (mount.type === 'kv') return secretResource(mount, written);
   if (mount.type === 'pki' && /^issuer\/[^/]+\/revoke$|acme\/revoke-cert$/.test(written)) return issuersResource(mount);
   if (/^users\/[^/]+\/password$|^rotate-root\//.test(written)) return changedPassword(`${mount.path}${written}`);

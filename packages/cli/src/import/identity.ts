@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { forEachConcurrently, type MigrationContext, listNames, runAndReportFailure } from './migration.ts';
+import { forEachConcurrently, type MigrationContext, listNames, runImportStepAndReportFailure } from './migration.ts';
 import { writeObjectToTarget } from './objects.ts';
 import { type MigrationClient, getStringField } from './migration-client.ts';
 
@@ -19,7 +19,7 @@ export async function importIdentity(migration: MigrationContext): Promise<void>
     left = waiting.length;
     const later: string[] = [];
     for (const name of waiting)
-      await runAndReportFailure(migration.report, `${groups}/${name}`, async () => {
+      await runImportStepAndReportFailure(migration.report, `${groups}/${name}`, async () => {
         if (!(await importGroup(migration, name))) later.push(name);
       });
     waiting = later;

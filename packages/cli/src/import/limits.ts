@@ -39,7 +39,7 @@ export const secretListPageSize = 500;
 /** Maximum problems listed in an import report. Further problems are only counted. */
 export const importReportFindingsMax = 10_000;
 /** Maximum distinct paths checked from an audit file. Paths include role names, so there can be many. */
-export const auditLogPathsToCheckMax = 200_000;
+export const auditedApiPathsToCheckMax = 200_000;
 /** Maximum audited paths checked per request. Matches the server's list limit. */
-export const auditLogPathsPerRequestMax = 500;
+export const auditedApiPathsPerRequestMax = 500;
 export const importProgressIntervalMs = 2_000;

@@ -2,7 +2,12 @@ import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
 import { buildRequestTarget } from '@lockstep/client/http-client';
-import { sendHttpRequest, type HttpExchange, type HttpNode, openHttpNode } from '@lockstep/client/http-exchange';
+import {
+  sendHttpRequest,
+  type HttpRequestResult,
+  type HttpNodeConnectionPool,
+  openHttpNodeConnectionPool,
+} from '@lockstep/client/http-exchange';
 import { parseExactJson } from '@lockstep/contract/json';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { importResponseTimeoutMs, importRetryInitialBackoffMs, importRequestAttemptsMax } from './limits.ts';
@@ -39,7 +44,7 @@ export class ResponseError extends Error {
 }
 
 export function createMigrationClient(options: {
-  readonly node: HttpNode;
+  readonly node: HttpNodeConnectionPool;
   readonly token: string;
   readonly headers?: { readonly [name: string]: string };
 }): MigrationClient {
@@ -75,17 +80,21 @@ export function createClientFromSettings(
   try {
     const ca = caFile === undefined ? undefined : loadCaPem({ caFile });
     const tls = { ca, skipVerify, ...(serverName === undefined ? {} : { serverName }) };
-    return createMigrationClient({ node: openHttpNode(parseAddress(address, portDefault), tls), token, headers });
+    return createMigrationClient({
+      node: openHttpNodeConnectionPool(parseAddress(address, portDefault), tls),
+      token,
+      headers,
+    });
   } catch (error) {
     throw createLocalError(error instanceof Error ? error.message : String(error));
   }
 }
 
-type CompletedExchange = Extract<HttpExchange, { kind: 'response' }>;
+type CompletedExchange = Extract<HttpRequestResult, { kind: 'response' }>;
 
 /** Retries on network errors, 429 and 5xx. All import requests are safe to repeat. */
 async function sendWithRetries(
-  node: HttpNode,
+  node: HttpNodeConnectionPool,
   request: Parameters<typeof sendHttpRequest>[1],
 ): Promise<CompletedExchange> {
   for (let attempt = 1; ; attempt++) {

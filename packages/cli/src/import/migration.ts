@@ -49,18 +49,20 @@ export async function forEachConcurrently<T>(
   const work = async (): Promise<void> => {
     for (let item = await next(); item.done !== true && !isAborted; item = await next()) {
       const { value } = item;
-      await runAndReportFailure(report, action.pathOf(value), () => action.move(value)).catch((error: unknown) => {
-        // Stop all workers on a fatal error, such as an unreachable server.
-        isAborted = true;
-        throw error;
-      });
+      await runImportStepAndReportFailure(report, action.pathOf(value), () => action.move(value)).catch(
+        (error: unknown) => {
+          // Stop all workers on a fatal error, such as an unreachable server.
+          isAborted = true;
+          throw error;
+        },
+      );
     }
   };
   await Promise.all(Array.from({ length: parallel }, work));
 }
 
 /** Runs `action`. If a server returns an error, adds it to the import report as a failure of `path`. */
-export async function runAndReportFailure(
+export async function runImportStepAndReportFailure(
   report: ImportReport,
   path: string,
   action: () => Promise<void>,

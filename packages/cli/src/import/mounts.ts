@@ -3,7 +3,7 @@ import { isSecretField } from '@lockstep/contract/secret-fields';
 import { importIssuers, importTransitKeys } from './keys.ts';
 import { importableObjectsByAuthType, importableObjectsByEngineType } from './kinds.ts';
 import { importKvSecrets } from './kv-secrets.ts';
-import { type MigrationContext, runAndReportFailure } from './migration.ts';
+import { type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
 import { importObjects } from './objects.ts';
 import { getStringField } from './migration-client.ts';
 
@@ -49,7 +49,7 @@ export async function importMounts(migration: MigrationContext, only: string | u
     ].map((mount) => [mount.path, mount]),
   );
   for (const mount of source)
-    await runAndReportFailure(migration.report, mount.path, async () => {
+    await runImportStepAndReportFailure(migration.report, mount.path, async () => {
       if (await ensureTargetMount(migration, mount, target.get(mount.path))) await importMountContent(migration, mount);
     });
 }
@@ -126,7 +126,9 @@ async function importMountContent(migration: MigrationContext, mount: Mount): Pr
   const { path, type } = mount;
   if (path.startsWith('auth/')) {
     for (const kind of importableObjectsByAuthType[normalizeAuthType(type)] ?? [])
-      await runAndReportFailure(migration.report, `${path}${kind.path}`, () => importObjects(migration, path, kind));
+      await runImportStepAndReportFailure(migration.report, `${path}${kind.path}`, () =>
+        importObjects(migration, path, kind),
+      );
     return;
   }
   if (type === 'kv') return await importKvSecrets(migration, path, getKvVersion(mount) === '2');
@@ -138,7 +140,9 @@ async function importMountContent(migration: MigrationContext, mount: Mount): Pr
       "its keys can't be exported: create new ones here, or leave it forwarded",
     );
   if (type === 'pki')
-    await runAndReportFailure(migration.report, `${path}issuers`, () => importIssuers(migration, path));
+    await runImportStepAndReportFailure(migration.report, `${path}issuers`, () => importIssuers(migration, path));
   for (const kind of importableObjectsByEngineType[type] ?? [])
-    await runAndReportFailure(migration.report, `${path}${kind.path}`, () => importObjects(migration, path, kind));
+    await runImportStepAndReportFailure(migration.report, `${path}${kind.path}`, () =>
+      importObjects(migration, path, kind),
+    );
 }

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { formatGrid } from '../output.ts';
+import { formatMultiColumnTable } from '../output.ts';
 import { importReportFindingsMax, importProgressIntervalMs } from './limits.ts';
 
 /**
@@ -96,8 +96,8 @@ export class ImportReport {
     const findingRows = this.#findings.map(({ kind, path, reason }) => [kind, path, reason]);
     const left = Object.values(this.#counts).reduce((sum, count) => sum + count, 0) - this.#findings.length;
     return [
-      formatGrid(['What', headings[isDryRun ? 0 : 1], 'Same'], rows),
-      findingRows.length === 0 ? '' : `\n${formatGrid(['Finding', 'Path', 'Why'], findingRows)}`,
+      formatMultiColumnTable(['What', headings[isDryRun ? 0 : 1], 'Same'], rows),
+      findingRows.length === 0 ? '' : `\n${formatMultiColumnTable(['Finding', 'Path', 'Why'], findingRows)}`,
       left === 0 ? '' : `and ${left} more\n`,
     ].join('');
   }

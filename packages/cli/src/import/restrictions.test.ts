@@ -1,6 +1,6 @@
 import { parseAddress } from '@lockstep/client/addresses';
 import type { JsonObject } from '@lockstep/client/client';
-import { openHttpNode } from '@lockstep/client/http-exchange';
+import { openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
 import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/old-vault.fixture';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
@@ -24,7 +24,7 @@ beforeAll(async () => {
   if (old === undefined) return;
   const connect = (address: string, token: string, headers = {}): MigrationClient =>
     createMigrationClient({
-      node: openHttpNode(parseAddress(address, 0), { ca: undefined, skipVerify: false }),
+      node: openHttpNodeConnectionPool(parseAddress(address, 0), { ca: undefined, skipVerify: false }),
       token,
       headers,
     });

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
-import { findChangedResource, listResourcePaths } from './changed-resources.ts';
+import { findResourceChangedByWrite, listResourcePaths } from './changed-resources.ts';
 import { ForwardedWriteJournalReader } from './journal-reader.ts';
 import {
   importCatchUpRoundsMax,
@@ -95,7 +95,7 @@ async function copyAll(context: SwitchContext): Promise<void> {
   if (migration.overwrites) return await copyChanges(context, [...targetOnly]);
   for (const path of targetOnly)
     migration.report.addFinding(
-      findChangedResource(mount, path)?.path ?? path,
+      findResourceChangedByWrite(mount, path)?.path ?? path,
       'differs',
       'only this cluster has it; --overwrite deletes it',
     );
@@ -112,11 +112,11 @@ async function findTargetOnlyPaths({ from, to }: MigrationContext, mount: Mount)
  * Reports a mount's secrets and roles that exist in Lockstep but not in the source Vault. Clients would lose access to
  * them if the migration were rolled back.
  */
-export async function reportPathsMissingFromSource(migration: MigrationContext, mountPath: string): Promise<void> {
+export async function reportPathsMissingFromSourceVault(migration: MigrationContext, mountPath: string): Promise<void> {
   for (const mount of await listSourceMounts({ ...migration, report: new ImportReport(() => {}) }, mountPath))
     for (const path of await findTargetOnlyPaths(migration, mount))
       migration.report.addFinding(
-        findChangedResource(mount, path)?.path ?? path,
+        findResourceChangedByWrite(mount, path)?.path ?? path,
         'differs',
         'only this cluster has it',
       );
@@ -124,7 +124,9 @@ export async function reportPathsMissingFromSource(migration: MigrationContext, 
 
 async function copyChanges({ migration, mount }: SwitchContext, written: readonly string[]): Promise<void> {
   const resources = new Map(
-    written.flatMap((path) => findChangedResource(mount, path) ?? []).map((resource) => [resource.path, resource]),
+    written
+      .flatMap((path) => findResourceChangedByWrite(mount, path) ?? [])
+      .map((resource) => [resource.path, resource]),
   );
   await forEachConcurrently(migration, resources.values(), {
     pathOf: ({ path }) => path,

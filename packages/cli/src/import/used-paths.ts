@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { JsonObject } from '@lockstep/client/client';
 import { createLocalError } from '../failure.ts';
-import { auditLogPathsPerRequestMax, auditLogPathsToCheckMax } from './limits.ts';
+import { auditedApiPathsPerRequestMax, auditedApiPathsToCheckMax } from './limits.ts';
 import type { MigrationContext } from './migration.ts';
 import { getStringField } from './migration-client.ts';
 
@@ -36,10 +36,10 @@ export async function reportUnsupportedPathsInAuditLog(migration: MigrationConte
   try {
     for await (const line of lines) {
       const used = parseUsedPath(line);
-      if (used === undefined || seen.has(used) || seen.size >= auditLogPathsToCheckMax) continue;
+      if (used === undefined || seen.has(used) || seen.size >= auditedApiPathsToCheckMax) continue;
       seen.add(used);
       batch.push(used);
-      if (batch.length === auditLogPathsPerRequestMax) await flush();
+      if (batch.length === auditedApiPathsPerRequestMax) await flush();
     }
   } catch (error) {
     if (error instanceof Error && 'syscall' in error) throw createLocalError(`cannot read ${file}: ${error.message}`);

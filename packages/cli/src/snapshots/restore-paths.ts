@@ -3,7 +3,7 @@ import { importConcurrencyDefault } from '../import/limits.ts';
 import { importableObjectsByAuthType, importableObjectsByEngineType } from '../import/kinds.ts';
 import { isJsonEqual, importKvV1Secret, walkSecrets } from '../import/kv-secrets.ts';
 import { normalizeAuthType, type Mount, parseMounts, getKvVersion } from '../import/mounts.ts';
-import { forEachConcurrently, type MigrationContext, runAndReportFailure } from '../import/migration.ts';
+import { forEachConcurrently, type MigrationContext, runImportStepAndReportFailure } from '../import/migration.ts';
 import { importObject, importObjects } from '../import/objects.ts';
 import { importPolicy } from '../import/policies.ts';
 import { ImportReport } from '../import/report.ts';
@@ -36,7 +36,7 @@ export async function restorePaths(
     const rest = { parallel: importConcurrencyDefault, trustsTimestamps: false, given: new Map() };
     const migration: MigrationContext = { from, to, report, isDryRun, overwrites, ...rest };
     for (const path of options.paths)
-      await runAndReportFailure(report, path, () => restorePath(migration, path.replace(/^\/+/, '')));
+      await runImportStepAndReportFailure(report, path, () => restorePath(migration, path.replace(/^\/+/, '')));
   });
   return report;
 }

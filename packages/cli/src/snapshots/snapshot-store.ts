@@ -34,7 +34,7 @@ export async function openBackupLocation(
 ): Promise<BackupStore> {
   const { openBackupStore } = await import('@lockstep/server/features/snapshots/stores/backup-store');
   const { environment: env } = terminal;
-  return await translateBackupStoreErrors(async () => {
+  return await withBackupErrorsAsCliErrors(async () => {
     return await openBackupStore(location, {
       region: options.region ?? env['AWS_REGION'] ?? env['AWS_DEFAULT_REGION'],
       endpoint: options.endpoint ?? env['AWS_ENDPOINT_URL_S3'] ?? env['AWS_ENDPOINT_URL'],
@@ -63,7 +63,7 @@ export async function withDownloadedSnapshot<T>(
   const { writeNewFileAtomically } = await import('@lockstep/server/features/snapshots/stores/directory-store');
   return await withTemporaryFolder('lockstep-snapshot-', async (folder) => {
     const file = join(folder, name);
-    await translateBackupStoreErrors(() => writeNewFileAtomically(file, (write) => store.read(name, write)));
+    await withBackupErrorsAsCliErrors(() => writeNewFileAtomically(file, (write) => store.read(name, write)));
     return await use(file);
   });
 }
@@ -98,7 +98,7 @@ export async function downloadVerifiedSnapshot(api: ApiClient, write: ChunkSink)
 }
 
 /** Runs `work` and converts snapshot store errors to CLI errors. */
-export async function translateBackupStoreErrors<T>(work: () => Promise<T>): Promise<T> {
+export async function withBackupErrorsAsCliErrors<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { poolCheckRetryDelaysMs, poolCheckTimeoutMs, timerDelayMsMax } from './limits.ts';
+import { poolTestQueryRetryDelaysMs, poolTestQueryTimeoutMs, timerDelayMsMax } from './limits.ts';
 
 /** The methods that a `Pool` of `pg` and a `Pool` of `mysql2/promise` have in common. */
 export interface DatabasePool {
@@ -50,15 +50,15 @@ export class LeasedPool<Pool extends DatabasePool> {
   async check(): Promise<void> {
     for (let attempt = 0; ; attempt++) {
       try {
-        if (await finishesWithin(poolCheckTimeoutMs, this.#pool.query('SELECT 1'))) return;
+        if (await finishesWithin(poolTestQueryTimeoutMs, this.#pool.query('SELECT 1'))) return;
         break;
       } catch (error) {
-        const delayMs = poolCheckRetryDelaysMs[attempt];
+        const delayMs = poolTestQueryRetryDelaysMs[attempt];
         if (delayMs === undefined) throw this.#redact(error);
         await sleep(delayMs);
       }
     }
-    throw new Error(`the database did not respond within ${poolCheckTimeoutMs / 1_000} s`);
+    throw new Error(`the database did not respond within ${poolTestQueryTimeoutMs / 1_000} s`);
   }
 
   async use<Result>(work: (pool: Pool) => Result | Promise<Result>): Promise<Result> {
@@ -102,7 +102,7 @@ const revokedAccountCodes: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns true if a driver's error may mean that the account was revoked. */
-export function isPossiblyRevokedAccountError(error: unknown): boolean {
+export function mayIndicateRevokedDatabaseUser(error: unknown): boolean {
   // Check the cause too, because ORMs wrap the driver's error.
   return [error, error instanceof Error ? error.cause : undefined].some((one) =>
     revokedAccountCodes.has(getErrorCode(one)),

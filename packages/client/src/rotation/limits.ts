@@ -14,15 +14,15 @@ export const retryDelayMsMax = 30_000;
 /** Default interval between reads of a trust bundle or a watched secret. */
 export const refreshIntervalMsDefault = 60_000;
 /** Minimum number of trust bundle reads per certificate lifetime, so that peers learn of a new root in time. */
-export const trustBundleReadsPerCertTtlMin = 10;
+export const caRefreshesPerCertLifetimeMin = 10;
 /** Default time that closing a pool waits for work in progress. Matches Kubernetes' termination grace period. */
 export const drainTimeoutMsDefault = 30_000;
 /** Time limit for the first query with new credentials. pg has no connection timeout by default. */
-export const poolCheckTimeoutMs = 10_000;
+export const poolTestQueryTimeoutMs = 10_000;
 /**
  * Delays between attempts of the first query with new credentials. A new account takes a moment to reach a read
  * replica.
  */
-export const poolCheckRetryDelaysMs: readonly number[] = [100, 400, 1_500];
+export const poolTestQueryRetryDelaysMs: readonly number[] = [100, 400, 1_500];
 /** Delay before a lease is checked after the database rejected its account. Limits the checks to one a second. */
-export const leaseCheckDelayMs = 1_000;
+export const leaseCheckDelayAfterAuthErrorMs = 1_000;

@@ -5,7 +5,7 @@ import { type ChannelCredentials, experimental, type ServerCredentials, type Ver
 import type { CertificateRequest, Client } from '../client.ts';
 import { requireApplied } from '../request-error.ts';
 import { createGrpcCertificateProvider } from './grpc-provider.ts';
-import { refreshIntervalMsDefault, renewalDelayMsMin, trustBundleReadsPerCertTtlMin } from './limits.ts';
+import { refreshIntervalMsDefault, renewalDelayMsMin, caRefreshesPerCertLifetimeMin } from './limits.ts';
 import {
   type BackgroundOptions,
   invokeCallbackCatchingErrors,
@@ -200,7 +200,7 @@ export class ManagedCertificate {
   }
 
   #getTrustRefreshIntervalMs(): number {
-    const intervalMs = Math.min(refreshIntervalMsDefault, this.#identity.lifetimeMs / trustBundleReadsPerCertTtlMin);
+    const intervalMs = Math.min(refreshIntervalMsDefault, this.#identity.lifetimeMs / caRefreshesPerCertLifetimeMin);
     return Math.max(renewalDelayMsMin, intervalMs);
   }
 

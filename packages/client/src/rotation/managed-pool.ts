@@ -6,9 +6,9 @@ import {
   type DatabaseCredentials,
   type DatabasePool,
   LeasedPool,
-  isPossiblyRevokedAccountError,
+  mayIndicateRevokedDatabaseUser,
 } from './leased-pool.ts';
-import { drainTimeoutMsDefault, leaseCheckDelayMs } from './limits.ts';
+import { drainTimeoutMsDefault, leaseCheckDelayAfterAuthErrorMs } from './limits.ts';
 import { type BackgroundOptions, pickRenewalDelayMs, RefreshLoop, reportError } from './refresh-loop.ts';
 import { isTransientFailure, requireAppliedOutcome, requireText, rethrowWithMessagePrefix } from './responses.ts';
 
@@ -186,7 +186,7 @@ class PoolRotator<Pool extends DatabasePool> {
 
   /** Schedules an early lease check if a query error suggests that the database account was revoked. */
   #checkLeaseAfter(error: unknown): void {
-    if (isPossiblyRevokedAccountError(error)) this.#renewal?.wake(leaseCheckDelayMs);
+    if (mayIndicateRevokedDatabaseUser(error)) this.#renewal?.wake(leaseCheckDelayAfterAuthErrorMs);
   }
 
   #retireCurrent(): void {

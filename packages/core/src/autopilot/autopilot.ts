@@ -1,6 +1,6 @@
 import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
 import { autopilotApprovalTimeoutMs, autopilotIntervalMs, autopilotRetryMs } from '../limits.ts';
-import type { MembersView } from '../members/members-view.ts';
+import type { LeaderClusterView } from '../members/members-view.ts';
 import {
   type MembershipChangeRules,
   buildMembershipChange,
@@ -47,7 +47,7 @@ export interface AutopilotOptions {
   readonly clock: Clock;
   readonly timings: RaftTimings;
   readonly host: AutopilotHost;
-  readonly view: () => MembersView;
+  readonly view: () => LeaderClusterView;
   readonly getReport: MemberReportLookup;
   readonly change: (
     request: LeaderRequest & { readonly kind: 'change' },

@@ -1,6 +1,6 @@
 import type { NodeId, Term } from '@lockstep/contract/ids';
-import { autopilotEvaluationGapMsMax } from '../limits.ts';
-import { findMemberHealth, type MembersView } from '../members/members-view.ts';
+import { gapBetweenAutopilotChecksMsMax } from '../limits.ts';
+import { findMemberHealth, type LeaderClusterView } from '../members/members-view.ts';
 import { listMemberIds } from '../raft/membership.ts';
 import { findUnhealthyReason, type MemberReportLookup } from './member-health.ts';
 import type { AutopilotRules } from './rules.ts';
@@ -32,12 +32,12 @@ export interface MemberHealthRecord {
  */
 export function updateHealthHistory(
   before: HealthHistory | undefined,
-  options: { readonly view: MembersView; readonly getReport: MemberReportLookup; readonly rules: AutopilotRules },
+  options: { readonly view: LeaderClusterView; readonly getReport: MemberReportLookup; readonly rules: AutopilotRules },
   nowMs: number,
 ): HealthHistory {
   const { view } = options;
   const isContinuous =
-    before !== undefined && before.term === view.term && nowMs - before.atMs <= autopilotEvaluationGapMsMax;
+    before !== undefined && before.term === view.term && nowMs - before.atMs <= gapBetweenAutopilotChecksMsMax;
   const sinceMs = isContinuous ? before.sinceMs : nowMs;
   const members = listMemberIds(view.membership).map((node): MemberHealthRecord => {
     const unhealthyReason = findUnhealthyReason(node, options);

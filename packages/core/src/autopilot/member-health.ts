@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { MemberStatusReport } from '../members/member-reports.ts';
-import { findMemberHealth, getReplicationLag, type MembersView } from '../members/members-view.ts';
+import { findMemberHealth, getReplicationLag, type LeaderClusterView } from '../members/members-view.ts';
 import type { AutopilotRules } from './rules.ts';
 
 /** Returns a member's latest status report, or undefined if it is missing, stale or untrusted. */
@@ -18,7 +18,7 @@ export function findUnhealthyReason(
     view,
     getReport,
     rules,
-  }: { readonly view: MembersView; readonly getReport: MemberReportLookup; readonly rules: AutopilotRules },
+  }: { readonly view: LeaderClusterView; readonly getReport: MemberReportLookup; readonly rules: AutopilotRules },
 ): string | undefined {
   const health = findMemberHealth(view, node);
   const silentMs = health?.silentMs;

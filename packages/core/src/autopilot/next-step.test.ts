@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { autopilotEvaluationGapMsMax } from '../limits.ts';
-import type { MembersView } from '../members/members-view.ts';
+import { gapBetweenAutopilotChecksMsMax } from '../limits.ts';
+import type { LeaderClusterView } from '../members/members-view.ts';
 import { getDefaultMembershipChangeRules } from '../members/plan-change.ts';
 import { changeMembership } from '../raft/membership.ts';
 import { buildMember } from '../members/test-members.fixture.ts';
@@ -46,7 +46,7 @@ interface ClusterSpec {
 const dead: MemberSpec = { silentMs: 25 * hourMs };
 
 /** Builds a view with node 1 as leader in term 3, and membership index 7. */
-function buildView({ voters, learners = [], outgoing = [], seen = {}, ...more }: ClusterSpec): MembersView {
+function buildView({ voters, learners = [], outgoing = [], seen = {}, ...more }: ClusterSpec): LeaderClusterView {
   const nodes = [...new Set([...voters, ...outgoing, ...learners])].toSorted((a, b) => a - b);
   return {
     leader: NodeId(1),
@@ -193,9 +193,9 @@ describe('the health history resets', () => {
   const before = observeFor(spec, 50 * hourMs);
 
   test('only after a gap longer than the limit', () => {
-    const continued = updateHealthHistory(before, input, before.atMs + autopilotEvaluationGapMsMax);
+    const continued = updateHealthHistory(before, input, before.atMs + gapBetweenAutopilotChecksMsMax);
     expect(continued.sinceMs).toBe(before.sinceMs);
-    const restarted = updateHealthHistory(before, input, before.atMs + autopilotEvaluationGapMsMax + 1);
+    const restarted = updateHealthHistory(before, input, before.atMs + gapBetweenAutopilotChecksMsMax + 1);
     expect(restarted.sinceMs).toBe(restarted.atMs);
     for (const { healthyMs, lastContactAtMs } of restarted.members) {
       expect([undefined, restarted.atMs]).toContain(healthyMs);

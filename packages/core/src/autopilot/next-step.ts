@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
-import type { MembersView } from '../members/members-view.ts';
+import type { LeaderClusterView } from '../members/members-view.ts';
 import { type MembershipChangeRules, getMembershipIndex, planMembershipChange } from '../members/plan-change.ts';
 import { isJointConfiguration } from '../raft/membership.ts';
 import type { MembershipStep } from '../raft/types.ts';
@@ -16,7 +16,7 @@ export interface AutopilotStep {
 }
 
 export interface AutopilotInput {
-  readonly view: MembersView;
+  readonly view: LeaderClusterView;
   readonly watch: HealthHistory;
   readonly rules: AutopilotRules;
   /** Safety rules that apply to every membership change. */

@@ -1,6 +1,11 @@
 import type { NodeId, Term } from '@lockstep/contract/ids';
 import { findMostUpToDateVoter } from '../driver/leadership.ts';
-import { clockPollIntervalMs, leaderClockSkewMsMax, clockReadingTtlMs, clockPollRoundTripMsMax } from '../limits.ts';
+import {
+  clockPollIntervalMs,
+  leaderClockSkewMsMax,
+  voterClockReadingTtlMs,
+  clockPollRoundTripMsMax,
+} from '../limits.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { isVoter, tallyVotes, type Voters } from '../raft/quorum.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -100,7 +105,7 @@ export class MemberClockTracker {
     const ahead = isVoter(this.#voters(), id) ? [this.#wallMs() - nowMs] : [];
     for (const node of this.#otherVoters()) {
       const reading = this.#readings.get(node);
-      if (reading !== undefined && nowMs - reading.readMs <= clockReadingTtlMs) ahead.push(reading.aheadMs);
+      if (reading !== undefined && nowMs - reading.readMs <= voterClockReadingTtlMs) ahead.push(reading.aheadMs);
     }
     ahead.sort((a, b) => a - b);
     return nowMs + (ahead[(ahead.length - 1) >> 1] ?? this.#wallMs() - nowMs);

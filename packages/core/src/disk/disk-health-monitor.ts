@@ -1,8 +1,12 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import { DiskStallDetector } from './disk-stall.ts';
-import { DurableTerm } from './durable-term.ts';
+import { PersistedTermTracker } from './durable-term.ts';
 import { findMostUpToDateVoter } from '../driver/leadership.ts';
-import { type PeerHighWaterMark, StatusReportExchange, type MemberStatusReport } from '../members/member-reports.ts';
+import {
+  type PeerTermAndCommitIndex,
+  StatusReportExchange,
+  type MemberStatusReport,
+} from '../members/member-reports.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
 import type { NodeStatusWithMetrics, NodeOptions } from '../node-options.ts';
 import type { NodeStatusReport } from '../peers/node-report.ts';
@@ -10,7 +14,7 @@ import type { PeerMessage } from '../peers/peers.ts';
 import { getVoters } from '../raft/core.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Message, PersistBatch } from '../raft/types.ts';
-import { DiskRollbackQuarantine, type DiskRollbackReportAuthenticity } from './quarantine.ts';
+import { DiskRollbackQuarantine, type DiskRollbackClaimVerdict } from './quarantine.ts';
 import type { RaftTimings } from '../clocks/timings.ts';
 import { DiskFullWriteGuard } from '../proposals/write-gate.ts';
 
@@ -20,7 +24,7 @@ export interface DiskHealthMonitorOptions {
   readonly timings: RaftTimings;
   readonly memberships: MembershipHistory;
   readonly send: (to: NodeId, message: PeerMessage) => void;
-  readonly verifyClaim: (claimant: NodeId) => DiskRollbackReportAuthenticity;
+  readonly verifyClaim: (claimant: NodeId) => DiskRollbackClaimVerdict;
   /** Stops this node from voting and acknowledging entries. */
   readonly stopParticipating: () => void;
 }
@@ -34,7 +38,7 @@ export class DiskHealthMonitor {
   readonly #stall: DiskStallDetector;
   readonly #reports: StatusReportExchange;
   readonly #gate: DiskFullWriteGuard;
-  readonly #durableTerm: DurableTerm;
+  readonly #durableTerm: PersistedTermTracker;
 
   constructor(options: DiskHealthMonitorOptions) {
     this.#options = options;
@@ -42,7 +46,7 @@ export class DiskHealthMonitor {
     const { id, clock, store, stored, log, memory } = node;
     this.quarantine = new DiskRollbackQuarantine({ ...node, ...options });
     this.#stall = new DiskStallDetector({ store, clock, timings, log });
-    this.#durableTerm = new DurableTerm(stored.hardState.term);
+    this.#durableTerm = new PersistedTermTracker(stored.hardState.term);
     this.#reports = new StatusReportExchange({
       id,
       clock,
@@ -134,7 +138,7 @@ export class DiskHealthMonitor {
     this.#reports.handleOutdated(from, needed);
   }
 
-  handleRollbackClaim(from: NodeId, known: PeerHighWaterMark): void {
+  handleRollbackClaim(from: NodeId, known: PeerTermAndCommitIndex): void {
     this.#reports.handleRollbackClaim(from, known);
   }
 

@@ -6,7 +6,7 @@ import {
   diskStallCooldownElectionTimeouts,
 } from '../limits.ts';
 import type { MemoryLogImage } from '../log/memory-log.fixture.ts';
-import type { PeerHighWaterMark, PeerHighWaterMarkStore } from '../members/member-reports.ts';
+import type { PeerTermAndCommitIndex, PeerTermAndCommitIndexStore } from '../members/member-reports.ts';
 import type { ProposeOutcome, ReadOutcome } from '../port.ts';
 import {
   buildDiskSpace,
@@ -308,9 +308,9 @@ describe('a disk that was rolled back', () => {
   });
 
   test('is detected from stored high-water marks after all peers restart', () => {
-    const stored = new Map<number, Map<number, PeerHighWaterMark>>();
-    const openMarkStore = (id: number): PeerHighWaterMarkStore => {
-      const highWaterMarks = stored.get(id) ?? new Map<number, PeerHighWaterMark>();
+    const stored = new Map<number, Map<number, PeerTermAndCommitIndex>>();
+    const openMarkStore = (id: number): PeerTermAndCommitIndexStore => {
+      const highWaterMarks = stored.get(id) ?? new Map<number, PeerTermAndCommitIndex>();
       stored.set(id, highWaterMarks);
       return {
         highWaterMarks: new Map(

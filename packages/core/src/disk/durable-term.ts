@@ -2,7 +2,7 @@ import type { Term } from '@lockstep/contract/ids';
 import type { PersistBatch } from '../raft/types.ts';
 
 /** Tracks the highest Raft term that is durable on disk. Status reports to peers must not contain a higher term. */
-export class DurableTerm {
+export class PersistedTermTracker {
   #term: Term;
   readonly #writing: { readonly sequence: number; readonly term: Term }[] = [];
 

@@ -9,11 +9,11 @@ import type { NodeOptions } from '../node-options.ts';
  * - `refuted`: the claim contradicts an earlier authenticated message from the same peer.
  * - `unproven`: neither applies.
  */
-export type DiskRollbackReportAuthenticity = 'proven' | 'unproven' | 'refuted';
+export type DiskRollbackClaimVerdict = 'proven' | 'unproven' | 'refuted';
 
 export interface DiskRollbackQuarantineOptions
   extends Pick<NodeOptions, 'clock' | 'log' | 'quarantine' | 'onQuarantine'> {
-  readonly verifyClaim: (claimant: NodeId) => DiskRollbackReportAuthenticity;
+  readonly verifyClaim: (claimant: NodeId) => DiskRollbackClaimVerdict;
   readonly stopParticipating: () => void;
 }
 

@@ -12,7 +12,7 @@ interface SentPosition {
  * Decides whether the leader can delay sending a new commit index to a follower. The index is sent immediately if a
  * client request on that follower is waiting for it. Otherwise it goes out with the next batch of messages.
  */
-export class CommitIndexUpdateTracker {
+export class CommitIndexSendPolicy {
   readonly #lastSent = new Map<NodeId, SentPosition>();
   /**
    * For each follower, the highest log index that must commit before the follower can respond to its waiting clients.

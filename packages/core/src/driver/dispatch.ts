@@ -8,7 +8,7 @@ import type { PeerMessage } from '../peers/peers.ts';
 import type { ProposalQueue } from '../proposals/proposals.ts';
 import type { Message } from '../raft/types.ts';
 import type { ReadIndexQueue } from '../proposals/reads.ts';
-import type { StateHealthMonitor } from '../state/state-health-monitor.ts';
+import type { StateCorruptionMonitor } from '../state/state-health-monitor.ts';
 
 /** Driver components that handle peer messages. */
 export interface PeerMessageHandlers {
@@ -21,7 +21,7 @@ export interface PeerMessageHandlers {
   readonly reads: ReadIndexQueue;
   readonly clocks: MemberClockTracker;
   readonly disk: DiskHealthMonitor;
-  readonly state: StateHealthMonitor;
+  readonly state: StateCorruptionMonitor;
   readonly leaderRequests: LeaderRequestService;
   readonly membership: AppliedMembershipTracker;
   readonly introductions: MemberListAnnouncer;

@@ -29,7 +29,7 @@ import { RoleTracker } from './role-tracker.ts';
 import { SnapshotInstaller } from '../snapshot/snapshot-install.ts';
 import { FollowerSnapshotProvider } from '../snapshot/snapshot-offers.ts';
 import { defaultRaftTimings, type RaftTimings } from '../clocks/timings.ts';
-import { StateHealthMonitor } from '../state/state-health-monitor.ts';
+import { StateCorruptionMonitor } from '../state/state-health-monitor.ts';
 import { RaftDriverLoop } from './driver-loop.ts';
 
 /** Connects the pure Raft core to the log, the peers and the state machine. Created by `startNode`. */
@@ -41,7 +41,7 @@ export class Driver {
   readonly reads: ReadIndexQueue;
   readonly compaction: LogCompactor;
   readonly leaderRequests: LeaderRequestService;
-  readonly state: StateHealthMonitor;
+  readonly state: StateCorruptionMonitor;
   readonly #options: NodeOptions;
   readonly #timings: RaftTimings;
   readonly #commits: GroupCommit;
@@ -116,7 +116,7 @@ export class Driver {
       heldAt: () => this.state.heldAt() ?? this.#offers.heldAt(),
       onCompacted: (snapshot) => this.#compacted(snapshot),
     });
-    this.state = new StateHealthMonitor({ ...parts, install: this.#install, floor: () => this.compaction.floor });
+    this.state = new StateCorruptionMonitor({ ...parts, install: this.#install, floor: () => this.compaction.floor });
     this.#receivers = this.#newReceivers();
     this.#peers = options.peers(this.#peerEvents());
   }

@@ -1,4 +1,4 @@
-import { electionTimeoutsBeforeDelayedCampaign } from '../limits.ts';
+import { unhealthyNodeCampaignDelayFactor } from '../limits.ts';
 
 /** Local conditions that determine whether a node may start an election. */
 export interface CampaignConditions {
@@ -44,6 +44,6 @@ export class CampaignPolicy {
     if (isDiskStalled || isInstalling || !isMember) return false;
     if (isDiskFit && (!isSealed || isLogEmpty)) return true;
     this.#leaderlessTimeouts++;
-    return this.#leaderlessTimeouts >= electionTimeoutsBeforeDelayedCampaign;
+    return this.#leaderlessTimeouts >= unhealthyNodeCampaignDelayFactor;
   }
 }

@@ -3,7 +3,7 @@ import type { ProposalQueue } from '../proposals/proposals.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { EntryApplier } from '../state/apply-feed.ts';
 import type { LogCompactor } from '../state/compaction.ts';
-import type { StateHealthMonitor } from '../state/state-health-monitor.ts';
+import type { StateCorruptionMonitor } from '../state/state-health-monitor.ts';
 import type { RaftDriverLoop } from './driver-loop.ts';
 
 /** Subset of the node status that is cheap enough to read on every loop iteration. */
@@ -27,7 +27,7 @@ interface CounterSources {
   readonly feed: Pick<EntryApplier, 'applied'>;
   readonly proposals: Pick<ProposalQueue, 'waitingCount' | 'forwardedTotal' | 'unknownCount'>;
   readonly compaction: Pick<LogCompactor, 'count'>;
-  readonly state: Pick<StateHealthMonitor, 'isRefetching' | 'refetchedCount'>;
+  readonly state: Pick<StateCorruptionMonitor, 'isRefetching' | 'refetchedCount'>;
 }
 
 /** Collects the counters of the driver's components. */

@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { AppendMessage, PeerMessage, PeerTransport } from '../peers/peers.ts';
-import { CommitIndexUpdateTracker } from './commit-update-tracker.ts';
+import { CommitIndexSendPolicy } from './commit-update-tracker.ts';
 import { RedundantHeartbeatFilter } from './heartbeat-filter.ts';
 import type { Message } from '../raft/types.ts';
 
@@ -19,7 +19,7 @@ export class PeerOutbox {
   /** Duplicate append acknowledgements, held back until the next batch of messages to each peer. */
   readonly #deferredAcks = new Map<NodeId, PeerMessage>();
   readonly #deferredCommits = new Map<NodeId, { readonly kind: 'raft'; readonly message: AppendMessage }>();
-  readonly #commitTracker = new CommitIndexUpdateTracker();
+  readonly #commitTracker = new CommitIndexSendPolicy();
   readonly #heartbeats = new RedundantHeartbeatFilter();
 
   add(to: NodeId, message: PeerMessage): void {

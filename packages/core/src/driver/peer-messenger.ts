@@ -4,7 +4,7 @@ import type { PeerMessage, PeerTransport } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Member, Message } from '../raft/types.ts';
 import { type PeerStatusLookup, EncryptedPeerChannel } from '../proposals/encrypted-channel.ts';
-import type { DiskRollbackReportAuthenticity } from '../disk/quarantine.ts';
+import type { DiskRollbackClaimVerdict } from '../disk/quarantine.ts';
 import { dispatchPeerMessage, type PeerMessageHandlers } from './dispatch.ts';
 import { ForgedMessageCounter } from './forgery-counter.ts';
 import { computeHighestAcceptedRaftTerm, findProtocolViolation } from './validate-raft-message.ts';
@@ -74,7 +74,7 @@ export class PeerMessenger {
    * Verifies a peer's claim that this node's disk was rolled back to an older copy. An unauthenticated claim is treated
    * as forged if it contradicts an earlier authenticated message from the same peer.
    */
-  verifyClaim(claimant: NodeId): DiskRollbackReportAuthenticity {
+  verifyClaim(claimant: NodeId): DiskRollbackClaimVerdict {
     if (this.hasProvenKeys(claimant)) return 'proven';
     if (!this.#sealed.hasVouched(claimant)) return 'unproven';
     this.forgeries.record(

@@ -8,7 +8,7 @@ import {
   defaultLogStorageTuning,
   openLogDatabase,
   readLogHeader,
-  requireMatchingLogIdentity,
+  requireLogBelongsToThisNode,
   addRecoveryHintIfCorrupt,
 } from './level-log.ts';
 import { logRecordBytesMax } from './limits.ts';
@@ -76,7 +76,7 @@ async function validateAndForce({
     marker = await SyncedLogStateFile.open(directory);
     const head = await readLogHeader(database);
     if (head === undefined) throw new LockstepError('not-initialized', `directory ${directory} holds no log`);
-    requireMatchingLogIdentity(head.meta.identity, { directory, node, ...options });
+    requireLogBelongsToThisNode(head.meta.identity, { directory, node, ...options });
     if (marker === undefined) throw createCorruptionError(`log in ${directory}`, 'its marker file is missing');
     const recovered = await recoverLog(database, { ...head, mark: marker.mark });
     const plan = await buildPlan(database, { recovered, node, initialMembers });

@@ -1,7 +1,7 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
-import { deletesPerBatchMax, syncedIndexSaveIntervalMs, logStoreQueueLengthMax } from './limits.ts';
+import { logRecordsDeletedPerBatchMax, syncedIndexSaveIntervalMs, logStoreQueueLengthMax } from './limits.ts';
 import type { LevelDbSpaceReclaimer } from './space-reclaimer.ts';
 import type { LogDatabase, RecoveredLog } from './log-recovery.ts';
 import {
@@ -242,9 +242,10 @@ export class LevelDbLogStore implements LogStore {
    */
   async #deleteNextBatch(): Promise<() => void> {
     const operations = this.#database.batch();
-    for (const start of this.#pendingDeletes.slice(0, deletesPerBatchMax)) operations.del(this.#key.encode(start));
+    for (const start of this.#pendingDeletes.slice(0, logRecordsDeletedPerBatchMax))
+      operations.del(this.#key.encode(start));
     await this.#commit(operations, true);
-    const last = this.#pendingDeletes.splice(0, deletesPerBatchMax).at(-1);
+    const last = this.#pendingDeletes.splice(0, logRecordsDeletedPerBatchMax).at(-1);
     if (this.#pendingDeletes.length > 0) this.#enqueue('maintenance', () => this.#deleteNextBatch());
     else if (last !== undefined) this.#reclaimer.reclaimThrough(last).catch((cause: unknown) => this.#poison(cause));
     return noop;

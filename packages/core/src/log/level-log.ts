@@ -123,7 +123,7 @@ async function validateAndOpen(options: LevelLogOptions): Promise<OpenedLog> {
   try {
     marker = await SyncedLogStateFile.open(directory);
     const header = (await readLogHeader(database)) ?? (await formatLog(database, { options, marker }));
-    requireMatchingLogIdentity(header.meta.identity, options);
+    requireLogBelongsToThisNode(header.meta.identity, options);
     const recovered = await recoverLog(database, { ...header, mark: marker?.mark ?? initialMarkerState });
     // Store the current format version before writing any new records. Otherwise, an older Lockstep release would
     // report the new records as corrupt.
@@ -230,7 +230,7 @@ function createInitialMarker(directory: string, stored: StoredLog): Promise<Sync
   return SyncedLogStateFile.create(directory, initialMarkerState);
 }
 
-export function requireMatchingLogIdentity(
+export function requireLogBelongsToThisNode(
   found: LogIdentity,
   options: Pick<LevelLogOptions, 'directory' | 'clusterId' | 'node'>,
 ): void {

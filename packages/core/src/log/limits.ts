@@ -41,7 +41,7 @@ export const levelDbBlockBytes = 4096;
 /**
  * Maximum records deleted per batch after a compaction. A batch takes about 2 ms, so writes are not delayed for long.
  */
-export const deletesPerBatchMax = 512;
+export const logRecordsDeletedPerBatchMax = 512;
 
 /** Disk space is reclaimed once deleted log records occupy this many bytes. */
 export const diskReclaimThresholdBytes: number = 256 * MiB;
@@ -65,7 +65,7 @@ export const levelDbTableBytesMax: number = 256 * MiB;
 /**
  * Maximum length of each node list (such as the voters) in a stored membership. A longer list is treated as corrupt.
  */
-export const storedMembersMax = 256;
+export const nodesPerStoredMemberListMax = 256;
 
 /** Maximum length of a stored snapshot ID. */
 export const snapshotIdBytesMax = 256;

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { decodeMemberList, encodeMemberList } from '../raft/roster-codec.ts';
 import type { HardState, Membership, MemberList, SnapshotMeta } from '../raft/types.ts';
-import { clusterIdBytesMax, snapshotIdBytesMax, storedMembersMax } from './limits.ts';
+import { clusterIdBytesMax, snapshotIdBytesMax, nodesPerStoredMemberListMax } from './limits.ts';
 
 /*
  * Log database format. Integers in values are little-endian, and u53 is a safe integer in 8 bytes. Each value starts
@@ -155,7 +155,7 @@ function parseMembership(value: unknown): Membership {
   const fields = parseObject(value, 'membership');
   const nodes = (name: string): readonly NodeId[] => {
     const list = fields[name];
-    if (!Array.isArray(list) || list.length > storedMembersMax)
+    if (!Array.isArray(list) || list.length > nodesPerStoredMemberListMax)
       throw createCorruptionError('log meta', `${name} is not an array or is too long`);
     return list.map((node: unknown) => NodeId(parseInteger(node, name)));
   };

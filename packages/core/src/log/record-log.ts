@@ -5,7 +5,7 @@ import { readPreviousRecordChecksum, decodeLogRecord, type LogEntryRecord, LogRe
 import { logBytesPerRead, logRecordsPerRead } from './limits.ts';
 import type { LogDatabase, RecoveredLog } from './log-recovery.ts';
 import { createCorruptionError, LogEntryKeyEncoder, decodeLogIndexFromKey } from './log-records.ts';
-import { LogRecordFirstIndexes } from './record-starts.ts';
+import { LogRecordStartIndexList } from './record-starts.ts';
 
 export type WriteBatch = ReturnType<LogDatabase['batch']>;
 
@@ -30,7 +30,7 @@ interface LogBase {
 export class PackedLogEntryStore {
   readonly #database: LogDatabase;
   readonly #size: RecordSizeLimits;
-  readonly #starts: LogRecordFirstIndexes;
+  readonly #starts: LogRecordStartIndexList;
   readonly #key = new LogEntryKeyEncoder();
   readonly #encoder = new LogRecordEncoder();
   #base: LogBase;
@@ -50,7 +50,7 @@ export class PackedLogEntryStore {
     const { stored, starts, lastTerm, lastChecksum } = options.recovered;
     this.#database = options.database;
     this.#size = options.size;
-    this.#starts = new LogRecordFirstIndexes(starts);
+    this.#starts = new LogRecordStartIndexList(starts);
     this.#base = { index: stored.snapshot.index, term: stored.snapshot.term, chain: options.chain };
     this.#lastIndex = stored.lastIndex;
     this.#lastTerm = lastTerm;

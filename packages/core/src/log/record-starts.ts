@@ -1,5 +1,5 @@
 /** A sorted list of the first entry index of each log record. */
-export class LogRecordFirstIndexes {
+export class LogRecordStartIndexList {
   readonly #starts: number[];
 
   constructor(starts: readonly number[]) {

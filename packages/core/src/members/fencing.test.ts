@@ -1,8 +1,8 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import type { PeerEvents, PeerTransport, NodeRejection } from '../peers/peers.ts';
+import type { PeerEvents, PeerTransport, RejectionByPeer } from '../peers/peers.ts';
 import { TestStateMachine, type TestNodes } from '../test-nodes.fixture.ts';
-import { serializeRejectionForMac } from './fencing.ts';
+import { encodeConnectionRefusalAsMacInput } from './fencing.ts';
 import { startTestCluster, getTestDiskId, writeAndWait } from './test-members.fixture.ts';
 
 const [n1, n2, n3] = [NodeId(1), NodeId(2), NodeId(3)];
@@ -16,8 +16,8 @@ function impersonate(nodes: TestNodes, events: Partial<PeerEvents> = {}): PeerTr
   return nodes.network.join(n3, { ...silent, ...events }, { read: () => undefined }, getTestDiskId(3)).peers;
 }
 
-const sign = (by: NodeId, to: NodeId, refusal: NodeRejection): Uint8Array | undefined =>
-  new TestStateMachine(by).memberSealer()?.mac(serializeRejectionForMac(by, to, refusal));
+const sign = (by: NodeId, to: NodeId, refusal: RejectionByPeer): Uint8Array | undefined =>
+  new TestStateMachine(by).memberSealer()?.mac(encodeConnectionRefusalAsMacInput(by, to, refusal));
 
 const claims: { readonly [membershipStatus: string]: (peers: PeerTransport) => void } = {
   removed: (peers) => peers.setPeers([], { epoch: 0, index: 99, removed }),

@@ -1,7 +1,7 @@
 import { timingSafeEqual } from 'node:crypto';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { NodeOptions } from '../node-options.ts';
-import type { NodeRejection } from '../peers/peers.ts';
+import type { RejectionByPeer } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
 import { findMemberById } from '../raft/roster.ts';
 import type { Membership } from '../raft/types.ts';
@@ -10,7 +10,7 @@ export interface NodeFencingOptions extends Pick<NodeOptions, 'id' | 'incarnatio
   readonly core: Pick<Raft, 'lastIndex'>;
   readonly membership: {
     readonly current: Membership;
-    readonly refused: (by: NodeId, refusal: NodeRejection) => void;
+    readonly refused: (by: NodeId, refusal: RejectionByPeer) => void;
     readonly dropUnprovenIntroduction: () => void;
   };
 }
@@ -27,7 +27,7 @@ export interface NodeFencingOptions extends Pick<NodeOptions, 'id' | 'incarnatio
 export class NodeFencing {
   readonly #options: NodeFencingOptions;
   /** The latest connection refusal from each peer that could not be verified because this node was sealed. */
-  readonly #pending = new Map<NodeId, { readonly refusal: NodeRejection; readonly proof: Uint8Array }>();
+  readonly #pending = new Map<NodeId, { readonly refusal: RejectionByPeer; readonly proof: Uint8Array }>();
   /** Refusals that were already logged, by peer and reason. This avoids a duplicate log line on every reconnect. */
   readonly #logged = new Set<string>();
 
@@ -39,7 +39,7 @@ export class NodeFencing {
    * Returns the MAC that authenticates this node's refusal of a connection from node `to`. Returns undefined if this
    * node is sealed, or if the committed membership does not justify the refusal.
    */
-  prove(to: NodeId, refusal: NodeRejection): Uint8Array | undefined {
+  prove(to: NodeId, refusal: RejectionByPeer): Uint8Array | undefined {
     const { id, machine, membership } = this.#options;
     if (refusal.kind === 'other-disk') {
       // Trust only the disk ID in the committed membership. Disk IDs learned directly from peers could come from an
@@ -47,14 +47,14 @@ export class NodeFencing {
       const committed = findMemberById(membership.current, to)?.incarnation ?? 0;
       if (committed === 0 || committed === refusal.incarnation) return undefined;
     }
-    return machine.memberSealer()?.mac(serializeRejectionForMac(id, to, refusal));
+    return machine.memberSealer()?.mac(encodeConnectionRefusalAsMacInput(id, to, refusal));
   }
 
   /**
    * Handles a peer's refusal of this node's connection, if its MAC (`proof`) is valid. A sealed node cannot check the
    * MAC and defers it to `verifyPending`.
    */
-  receive(by: NodeId, refusal: NodeRejection, proof: Uint8Array | undefined): void {
+  receive(by: NodeId, refusal: RejectionByPeer, proof: Uint8Array | undefined): void {
     const { id, incarnation = 0, machine, core, membership } = this.#options;
     const sealer = machine.memberSealer();
     // A sealed node with an empty log accepts, without proof, a peer's claim that its disk was replaced. It has no keys
@@ -67,7 +67,7 @@ export class NodeFencing {
       return this.#logUnproven(by, refusal, 'this node is sealed');
     }
     const expected = sealer.mac(
-      serializeRejectionForMac(by, id, refusal.kind === 'removed' ? refusal : { ...refusal, incarnation }),
+      encodeConnectionRefusalAsMacInput(by, id, refusal.kind === 'removed' ? refusal : { ...refusal, incarnation }),
     );
     if (proof.length === expected.length && timingSafeEqual(proof, expected)) membership.refused(by, refusal);
     else this.#logUnproven(by, refusal, 'the proof is invalid');
@@ -87,7 +87,7 @@ export class NodeFencing {
     }
   }
 
-  #logUnproven(by: NodeId, refusal: NodeRejection, reason: string): void {
+  #logUnproven(by: NodeId, refusal: RejectionByPeer, reason: string): void {
     const key = `${by} ${reason}`;
     if (this.#logged.has(key)) return;
     this.#logged.add(key);
@@ -96,7 +96,7 @@ export class NodeFencing {
 }
 
 /** Encodes a connection refusal as the input to its MAC. The encoding must be the same in all software versions. */
-export function serializeRejectionForMac(by: NodeId, to: NodeId, refusal: NodeRejection): Uint8Array {
+export function encodeConnectionRefusalAsMacInput(by: NodeId, to: NodeId, refusal: RejectionByPeer): Uint8Array {
   const details = refusal.kind === 'removed' ? [refusal.epoch, refusal.index] : [refusal.incarnation];
   return Buffer.from([refusal.kind, by, to, ...details].join(' '));
 }

@@ -1,7 +1,7 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import type { LogStore, StoredLog } from '../log/log-store.ts';
 import { MembershipHistory } from './membership-history.ts';
-import type { PeerAddress, PeerTransport, NodeRejection } from '../peers/peers.ts';
+import type { PeerAddress, PeerTransport, RejectionByPeer } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Membership, MemberList } from '../raft/types.ts';
 import { NodeFencing, type NodeFencingOptions } from './fencing.ts';
@@ -12,7 +12,7 @@ import {
   isBarredFromVoting,
   markExcludedByForcedRecovery,
   type MembershipStatus,
-  rejectionToMembershipStatus,
+  inferOwnStatusFromPeerRejection,
   getMembershipStatus,
 } from './membership-status.ts';
 
@@ -88,9 +88,9 @@ export class AppliedMembershipTracker {
    * Handles a notice from peer `by` that this node was removed or its disk was replaced. Updates the membership status
    * and steps down. The caller must verify the notice first.
    */
-  refused(by: NodeId, refusal: NodeRejection): void {
+  refused(by: NodeId, refusal: RejectionByPeer): void {
     const { id, core, log, store } = this.#options;
-    const membershipStatus = rejectionToMembershipStatus(refusal, this.current.roster);
+    const membershipStatus = inferOwnStatusFromPeerRejection(refusal, this.current.roster);
     if (membershipStatus === undefined || membershipStatus === this.#status || this.isFenced) return;
     this.#reportedStatus = membershipStatus;
     if (refusal.kind === 'removed') this.#reportedRemovalIndex = LogIndex(refusal.index);

@@ -10,7 +10,7 @@ import type { Clock } from '../clocks/timings.ts';
  * Highest durable term and commit index (`floor`) that a peer has reported. A peer that later falls below either value
  * was restored from an older copy of its disk.
  */
-export interface PeerHighWaterMark {
+export interface PeerTermAndCommitIndex {
   readonly term: number;
   readonly floor: number;
 }
@@ -19,11 +19,11 @@ export interface PeerHighWaterMark {
  * Persists the highest term and commit index that each peer has reported. Losing this data only weakens the detection
  * of disk rollbacks.
  */
-export interface PeerHighWaterMarkStore {
+export interface PeerTermAndCommitIndexStore {
   /** Highest term and commit index reported by each peer, as loaded at startup. */
-  readonly highWaterMarks: ReadonlyMap<NodeId, PeerHighWaterMark>;
+  readonly highWaterMarks: ReadonlyMap<NodeId, PeerTermAndCommitIndex>;
   /** Stores the highest term and commit index that a node has reported. The write may be delayed. */
-  readonly save: (node: NodeId, highWaterMark: PeerHighWaterMark) => void;
+  readonly save: (node: NodeId, highWaterMark: PeerTermAndCommitIndex) => void;
 }
 
 /** A node's status report, without the process id and sequence number that are added when it is sent. */
@@ -39,7 +39,7 @@ export interface StatusReportExchangeOptions {
   readonly own: () => MemberStatusReport;
   /** Random id of this process, generated at startup. */
   readonly run: number;
-  readonly memory: PeerHighWaterMarkStore | undefined;
+  readonly memory: PeerTermAndCommitIndexStore | undefined;
   /** Returns the fact version that every member must support, or 0 if it is unknown. */
   readonly needed: () => number;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
@@ -56,7 +56,7 @@ export interface StatusReportExchangeOptions {
 export class StatusReportExchange {
   readonly #options: StatusReportExchangeOptions;
   readonly #reports = new Map<NodeId, { readonly report: NodeStatusReport; readonly atMs: number }>();
-  readonly #highWaterMarks: Map<NodeId, PeerHighWaterMark>;
+  readonly #highWaterMarks: Map<NodeId, PeerTermAndCommitIndex>;
   /** Nodes whose term or log has fallen behind what they reported earlier, which indicates a disk rollback. */
   readonly #rolledBack = new Set<NodeId>();
   /** Nodes whose software is too old for the cluster. */
@@ -130,7 +130,7 @@ export class StatusReportExchange {
    * Checks a peer's claim that this node's disk was restored from an older copy. Calls `onRolledBack` if the local term
    * or log is behind the values that the peer recorded.
    */
-  handleRollbackClaim(from: NodeId, known: PeerHighWaterMark): void {
+  handleRollbackClaim(from: NodeId, known: PeerTermAndCommitIndex): void {
     const { term, lastIndex } = this.#options.own();
     if (lastIndex >= known.floor && term >= known.term) return;
     this.#options.onRolledBack(

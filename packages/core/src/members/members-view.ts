@@ -2,7 +2,7 @@ import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { Membership } from '../raft/types.ts';
 
 /** The leader's current view of the cluster. All membership decisions are based on it. */
-export interface MembersView {
+export interface LeaderClusterView {
   readonly leader: NodeId;
   readonly term: Term;
   readonly commit: LogIndex;
@@ -29,11 +29,11 @@ export interface MemberHealth {
   readonly isBehindLog: boolean;
 }
 
-export function findMemberHealth(view: MembersView, node: NodeId): MemberHealth | undefined {
+export function findMemberHealth(view: LeaderClusterView, node: NodeId): MemberHealth | undefined {
   return view.health.find((health) => health.node === node);
 }
 
 /** Returns the number of entries by which a member trails the leader. */
-export function getReplicationLag(view: MembersView, node: NodeId): number {
+export function getReplicationLag(view: LeaderClusterView, node: NodeId): number {
   return view.lastIndex - (findMemberHealth(view, node)?.match ?? 0);
 }

@@ -7,7 +7,7 @@ import type { Raft } from '../raft/raft.ts';
 import { decodeMembers } from '../raft/roster-codec.ts';
 import type { Entry, Membership, MembershipChange, ProposeResult } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
-import type { MembersView } from './members-view.ts';
+import type { LeaderClusterView } from './members-view.ts';
 import {
   getDefaultMembershipChangeRules,
   getMembershipIndex,
@@ -52,7 +52,7 @@ export class MembershipChanges {
   }
 
   /** Returns the current view of the cluster. Valid only on the leader. */
-  view(): MembersView {
+  view(): LeaderClusterView {
     const { core, membership, clock, lastContactAtMs, id } = this.#options;
     const { leader, term, commit, lastIndex, progress } = core.status();
     const nowMs = clock.nowMs();

@@ -2,7 +2,7 @@ import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { learnerLagForPromotionMax } from '../limits.ts';
 import { stepsPerMembershipChangeMax } from '../raft/limits.ts';
-import type { LeaderTransferOutcome, ApplicationRequestOutcome } from '../port.ts';
+import type { LeaderTransferOutcome, AppLayerRequestOutcome } from '../port.ts';
 import { TestNodes } from '../test-nodes.fixture.ts';
 import { defaultRaftTimings } from '../clocks/timings.ts';
 import {
@@ -193,7 +193,7 @@ describe('member information', () => {
     const nodes = startTestCluster(3);
     const leader = nodes.leader();
     for (const { node } of nodes.nodes) {
-      const outcomes: ApplicationRequestOutcome[] = [];
+      const outcomes: AppLayerRequestOutcome[] = [];
       node.callLeaderHost(Buffer.from('hello'), (outcome) => outcomes.push(outcome));
       nodes.until(() => outcomes.length > 0);
       expect(outcomes.map((one) => one.kind === 'host' && Buffer.from(one.data).toString())).toEqual([

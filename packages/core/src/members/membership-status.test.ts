@@ -4,7 +4,7 @@ import type { Membership, MemberList } from '../raft/types.ts';
 import {
   isBarredFromVoting,
   markExcludedByForcedRecovery,
-  rejectionToMembershipStatus,
+  inferOwnStatusFromPeerRejection,
   getMembershipStatus,
 } from './membership-status.ts';
 import { buildMember } from './test-members.fixture.ts';
@@ -36,14 +36,14 @@ test('derives a node’s status from the membership', () => {
 describe('a peer’s refusal', () => {
   test('is ignored from an earlier epoch, means removed in the same epoch and excluded in a later one', () => {
     const statuses = [1, 2, 3].map((epoch) =>
-      rejectionToMembershipStatus({ kind: 'removed', epoch, index: 9 }, roster),
+      inferOwnStatusFromPeerRejection({ kind: 'removed', epoch, index: 9 }, roster),
     );
     expect(statuses).toEqual([undefined, 'removed', 'excluded']);
-    expect(rejectionToMembershipStatus({ kind: 'removed', epoch: 0, index: 9 }, undefined)).toBe('removed');
+    expect(inferOwnStatusFromPeerRejection({ kind: 'removed', epoch: 0, index: 9 }, undefined)).toBe('removed');
   });
 
   test('fences a node with a different disk', () => {
-    expect(rejectionToMembershipStatus({ kind: 'other-disk', incarnation: 7 }, roster)).toBe('disk-mismatch');
+    expect(inferOwnStatusFromPeerRejection({ kind: 'other-disk', incarnation: 7 }, roster)).toBe('disk-mismatch');
     expect((['joining', 'member', 'removed', 'excluded', 'disk-mismatch'] as const).filter(isBarredFromVoting)).toEqual(
       ['excluded', 'disk-mismatch'],
     );
@@ -56,7 +56,7 @@ describe('a peer’s refusal', () => {
       voters: [1, 2],
       roster: { index: 5, epoch: 3, removed: [{ node: 2, pin: 'pin2' }, { node: 3 }] },
     });
-    expect(rejectionToMembershipStatus({ kind: 'removed', epoch: 2, index: 9 }, stored.roster)).toBeUndefined();
+    expect(inferOwnStatusFromPeerRejection({ kind: 'removed', epoch: 2, index: 9 }, stored.roster)).toBeUndefined();
   });
 
   test('persists on a node with an empty membership', () => {

@@ -1,5 +1,5 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import type { NodeRejection } from '../peers/peers.ts';
+import type { RejectionByPeer } from '../peers/peers.ts';
 import { listMemberIds } from '../raft/membership.ts';
 import { isRemovedMember } from '../raft/roster.ts';
 import { removedMemberRecordsMax } from '../raft/limits.ts';
@@ -27,8 +27,8 @@ export function getMembershipStatus(membership: Membership, node: NodeId): Membe
  * `epoch` counts forced recoveries. If the peer's epoch is higher, a recovery has excluded this node. If it is lower,
  * the peer is out of date and the result is undefined.
  */
-export function rejectionToMembershipStatus(
-  refusal: NodeRejection,
+export function inferOwnStatusFromPeerRejection(
+  refusal: RejectionByPeer,
   roster: MemberList | undefined,
 ): MembershipStatus | undefined {
   if (refusal.kind === 'other-disk') return 'disk-mismatch';

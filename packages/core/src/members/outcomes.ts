@@ -5,7 +5,7 @@ import type { RequestRefusalReason } from '../peers/peers.ts';
 import type {
   AutopilotQueryOutcome,
   LeaderTransferOutcome,
-  ApplicationRequestOutcome,
+  AppLayerRequestOutcome,
   MembersQueryOutcome,
   MembershipOutcome,
   ProposeOutcome,
@@ -33,7 +33,7 @@ export function toAutopilotQueryOutcome(response: LeaderRequestOutcome): Autopil
   return { kind: 'refused', reason: 'no-leader', text: 'the leader was lost before it answered' };
 }
 
-export function toApplicationRequestOutcome(response: LeaderRequestOutcome): ApplicationRequestOutcome {
+export function toAppLayerRequestOutcome(response: LeaderRequestOutcome): AppLayerRequestOutcome {
   return response.kind === 'host' || response.kind === 'refused' ? response : { kind: 'unknown' };
 }
 

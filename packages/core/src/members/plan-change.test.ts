@@ -1,7 +1,7 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import type { MembershipStep, MemberList } from '../raft/types.ts';
-import type { MembersView } from './members-view.ts';
+import type { LeaderClusterView } from './members-view.ts';
 import {
   type MembershipChangePlan,
   type MembershipChangeRules,
@@ -36,7 +36,7 @@ interface ClusterSpec {
 }
 
 /** Builds a view with node 1 as leader. */
-function buildView(spec: ClusterSpec): MembersView {
+function buildView(spec: ClusterSpec): LeaderClusterView {
   const { voters, learners = [], outgoing = [], dead = [], neverContacted = [], behind = {}, snapshotting = [] } = spec;
   const nodes = [...new Set([...voters, ...outgoing, ...learners])].sort((a, b) => a - b);
   const roster: MemberList = {

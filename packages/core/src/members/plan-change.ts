@@ -5,7 +5,7 @@ import { encodeMembers } from '../raft/roster-codec.ts';
 import { isRemovedMember } from '../raft/roster.ts';
 import type { Member, Membership, MembershipChange, MembershipStep } from '../raft/types.ts';
 import type { RaftTimings } from '../clocks/timings.ts';
-import { findMemberHealth, getReplicationLag, type MembersView } from './members-view.ts';
+import { findMemberHealth, getReplicationLag, type LeaderClusterView } from './members-view.ts';
 
 /** Reason for refusing a membership change. A refused change has no effect. */
 export type MembershipRefusalReason =
@@ -48,7 +48,7 @@ export interface MembershipChangeRules {
  * Quorum size and failure tolerance of a membership. For a joint configuration, they describe the voter set that
  * tolerates fewer failures.
  */
-export interface QuorumState {
+export interface QuorumHealth {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
   /** Number of voters in a majority. */
@@ -63,9 +63,9 @@ export interface QuorumState {
 
 export interface MembershipChangePlan {
   readonly membershipIndex: LogIndex;
-  readonly before: QuorumState;
+  readonly before: QuorumHealth;
   /** Quorum after the change. It is computed even if the change is refused. */
-  readonly after: QuorumState;
+  readonly after: QuorumHealth;
   /** Whether the change needs joint consensus, which takes two log entries. */
   readonly isJoint: boolean;
   /** Whether the leader must transfer leadership first. */
@@ -89,7 +89,7 @@ export function buildMembershipChange({ steps, members }: RequestedMembershipCha
  * changes with this pure function, and callers can use it for a dry run.
  */
 export function planMembershipChange(
-  view: MembersView,
+  view: LeaderClusterView,
   requested: RequestedMembershipChange,
   rules: MembershipChangeRules,
 ): MembershipChangePlan {
@@ -117,7 +117,7 @@ export function planMembershipChange(
 }
 
 /** Returns the quorum size and failure tolerance of the current membership. */
-export function getCurrentQuorum(view: MembersView, rules: MembershipChangeRules): QuorumState {
+export function getCurrentQuorum(view: LeaderClusterView, rules: MembershipChangeRules): QuorumHealth {
   return computeQuorumState(view, view.membership, rules);
 }
 
@@ -160,9 +160,13 @@ function applySteps(membership: Membership, steps: readonly MembershipStep[]): M
   };
 }
 
-function computeQuorumState(view: MembersView, membership: Membership, rules: MembershipChangeRules): QuorumState {
+function computeQuorumState(
+  view: LeaderClusterView,
+  membership: Membership,
+  rules: MembershipChangeRules,
+): QuorumHealth {
   const halves = [membership.voters, membership.votersOutgoing].filter((half, at) => at === 0 || half.length > 0);
-  const states = halves.map((voters): QuorumState => {
+  const states = halves.map((voters): QuorumHealth => {
     const quorum = Math.floor(voters.length / 2) + 1;
     const reachable = voters.filter((node) => isReachable(view, node, rules)).length;
     const failuresTolerated = Math.max(0, voters.length - quorum);
@@ -174,13 +178,13 @@ function computeQuorumState(view: MembersView, membership: Membership, rules: Me
   return worst;
 }
 
-function isReachable(view: MembersView, node: NodeId, rules: MembershipChangeRules): boolean {
+function isReachable(view: LeaderClusterView, node: NodeId, rules: MembershipChangeRules): boolean {
   if (node === view.leader) return true;
   const silentMs = findMemberHealth(view, node)?.silentMs;
   return silentMs !== undefined && silentMs <= rules.silentMsMax;
 }
 
-function isLeaderLeaving({ membership, leader }: MembersView, after: Membership): boolean {
+function isLeaderLeaving({ membership, leader }: LeaderClusterView, after: Membership): boolean {
   return membership.voters.includes(leader) && !after.voters.includes(leader);
 }
 
@@ -188,7 +192,7 @@ function isLeaderLeaving({ membership, leader }: MembersView, after: Membership)
  * Refuses a change that removes the leader unless another current voter remains to take over. A leader must not commit
  * its own removal: if it stopped before announcing the commit, the other nodes would wait forever for its vote.
  */
-function checkSuccessor(view: MembersView, after: Membership): readonly MembershipChangeRefusal[] {
+function checkSuccessor(view: LeaderClusterView, after: Membership): readonly MembershipChangeRefusal[] {
   const hasSuccessor = view.membership.voters.some((node) => after.voters.includes(node));
   if (after.voters.length === 0 || hasSuccessor || !isLeaderLeaving(view, after)) return [];
   const text = `node ${view.leader} is the leader and no current voter would remain to succeed it: promote the new voter in a separate change first`;
@@ -196,7 +200,7 @@ function checkSuccessor(view: MembersView, after: Membership): readonly Membersh
 }
 
 function checkPreconditions(
-  view: MembersView,
+  view: LeaderClusterView,
   { ifMembershipIndex }: MembershipChangeRules,
 ): MembershipChangeRefusal[] {
   const refusals: MembershipChangeRefusal[] = [];
@@ -218,7 +222,7 @@ function checkPreconditions(
 }
 
 function checkStep(
-  view: MembersView,
+  view: LeaderClusterView,
   { kind, node }: MembershipStep,
   rules: MembershipChangeRules,
 ): readonly MembershipChangeRefusal[] {
@@ -238,7 +242,7 @@ function checkStep(
 }
 
 function checkPromotion(
-  view: MembersView,
+  view: LeaderClusterView,
   node: NodeId,
   rules: MembershipChangeRules,
 ): readonly MembershipChangeRefusal[] {
@@ -251,7 +255,7 @@ function checkPromotion(
 }
 
 function checkQuorum(
-  { before, after }: { readonly before: QuorumState; readonly after: QuorumState },
+  { before, after }: { readonly before: QuorumHealth; readonly after: QuorumHealth },
   { votersMin }: MembershipChangeRules,
 ): readonly MembershipChangeRefusal[] {
   const count = after.voters.length;

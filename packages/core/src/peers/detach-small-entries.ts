@@ -1,6 +1,6 @@
 import type { Entry } from '../raft/types.ts';
 import type { FrameReader } from './frame-reader.ts';
-import { entryCopyFrameFractionMax } from './limits.ts';
+import { smallEntryCopyThresholdRatio } from './limits.ts';
 
 /**
  * Copies the entries into one new buffer if they fill only a small part of the frame, so that the frame can be garbage
@@ -12,7 +12,7 @@ export function copySmallEntriesFromFrame(
   entries: readonly Entry[],
 ): readonly Entry[] {
   const { frame, offset } = reader;
-  if (entries.length === 0 || offset - start >= frame.buffer.byteLength * entryCopyFrameFractionMax) return entries;
+  if (entries.length === 0 || offset - start >= frame.buffer.byteLength * smallEntryCopyThresholdRatio) return entries;
   const copy = frame.slice(start, offset);
   const base = frame.byteOffset + start;
   return entries.map((entry) => {

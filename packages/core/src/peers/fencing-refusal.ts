@@ -1,15 +1,15 @@
 import { Metadata } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { NodeRejection } from './peers.ts';
+import type { RejectionByPeer } from './peers.ts';
 
 /**
  * Thrown when a connecting node was removed from the cluster or its disk was replaced. `refusal` holds the reason to
  * send to that node.
  */
-export class NodeRejectedError extends LockstepError {
-  readonly refusal: NodeRejection;
+export class RejectedByPeerError extends LockstepError {
+  readonly refusal: RejectionByPeer;
 
-  constructor(refusal: NodeRejection, message: string) {
+  constructor(refusal: RejectionByPeer, message: string) {
     super('denied', message);
     this.refusal = refusal;
   }
@@ -21,7 +21,7 @@ const indexKey = 'lockstep-membership-index';
 const incarnationKey = 'lockstep-incarnation';
 const proofKey = 'lockstep-proof-bin';
 
-export function rejectionToGrpcMetadata(refusal: NodeRejection, proof: Uint8Array | undefined): Metadata {
+export function peerRejectionToGrpcMetadata(refusal: RejectionByPeer, proof: Uint8Array | undefined): Metadata {
   const metadata = new Metadata();
   metadata.set(kindKey, refusal.kind);
   if (refusal.kind === 'removed') {
@@ -36,7 +36,7 @@ export function rejectionToGrpcMetadata(refusal: NodeRejection, proof: Uint8Arra
  * Reads from gRPC metadata that the peer refused this node because it was removed or its disk was replaced. Returns
  * undefined if the call ended for another reason.
  */
-export function parseNodeRejection(metadata: Metadata | undefined): NodeRejection | undefined {
+export function parseRejectionByPeer(metadata: Metadata | undefined): RejectionByPeer | undefined {
   const [kind] = metadata?.get(kindKey) ?? [];
   if (kind === 'other-disk') return { kind, incarnation: readNumber(metadata, incarnationKey) ?? 0 };
   const epoch = readNumber(metadata, epochKey);

@@ -28,7 +28,7 @@ import { encodeMessages } from './peer-codec.ts';
 import type { PeerLogEvent } from './peer-log.ts';
 import { passThroughBuffer, pullSnapshotMethodPath, receiveMethodPath, toBuffer } from './peer-method.ts';
 import { computeKeyPin } from './peer-pin.ts';
-import type { PeerAddress, PeerMessage, NodeRejection } from './peers.ts';
+import type { PeerAddress, PeerMessage, RejectionByPeer } from './peers.ts';
 import type { SnapshotSource } from './snapshot-transfer.ts';
 import { generateTestCertificates, hasOpenssl, type TestTls } from './test-certificates.fixture.ts';
 
@@ -42,7 +42,7 @@ interface TestNode extends GrpcPeers {
   readonly disconnected: NodeId[];
   readonly incarnations: Map<NodeId, number>;
   /** Connection refusals that this node received because it was removed or its disk was replaced. */
-  readonly fencingRefusals: { by: NodeId; refusal: NodeRejection; proof: Uint8Array | undefined }[];
+  readonly fencingRefusals: { by: NodeId; refusal: RejectionByPeer; proof: Uint8Array | undefined }[];
   readonly log: PeerLogEvent[];
 }
 

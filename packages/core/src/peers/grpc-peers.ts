@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
 import { PeerHandshakeValidator, buildHelloFrame, type PeerIdentity } from './handshake.ts';
-import { removedPeerGraceMs, handshakeTimeoutMs } from './limits.ts';
+import { removedPeerDisconnectDelayMs, handshakeTimeoutMs } from './limits.ts';
 import { createPeerDialer, type PeerDialer } from './peer-dialer.ts';
 import { type PeerLog, RefusedConnectionLogger } from './peer-log.ts';
 import { type AuthenticatedPeerCall, openPeerServer, type PeerServer, refuseCall } from './peer-server.ts';
@@ -12,7 +12,7 @@ import { ReceivingStream } from './receiving-stream.ts';
 import { type FrameStream, SendingStream } from './sending-stream.ts';
 import { pullSnapshotFromPeer, serveSnapshot } from './snapshot-call.ts';
 import type { SnapshotPullHandlers, SnapshotDownloader, SnapshotSource } from './snapshot-transfer.ts';
-import { NodeRejectedError } from './fencing-refusal.ts';
+import { RejectedByPeerError } from './fencing-refusal.ts';
 
 export interface GrpcPeersOptions {
   readonly self: PeerIdentity;
@@ -125,7 +125,7 @@ class PeerConnections {
     if (!this.#removedNodes.removed.some((removed) => removed.node === node))
       throw new LockstepError('denied', `node ${node} is not a member of this cluster`);
     const { epoch, index } = this.#removedNodes;
-    throw new NodeRejectedError(
+    throw new RejectedByPeerError(
       { kind: 'removed', epoch, index },
       `node ${node} was removed from this cluster: it must join under a new id`,
     );
@@ -182,7 +182,7 @@ class PeerConnections {
       reason: error instanceof Error ? error.message : String(error),
     });
     const { proveRefusal } = this.#options.events;
-    refuseCall(call, error, error instanceof NodeRejectedError ? proveRefusal?.(node, error.refusal) : undefined);
+    refuseCall(call, error, error instanceof RejectedByPeerError ? proveRefusal?.(node, error.refusal) : undefined);
   }
 
   pull(
@@ -231,7 +231,7 @@ class PeerConnections {
     this.#sending.get(node)?.close(reason);
     setTimeout(() => {
       if (!this.#members.has(node)) this.server?.disconnect(node);
-    }, removedPeerGraceMs).unref();
+    }, removedPeerDisconnectDelayMs).unref();
   }
 
   /**

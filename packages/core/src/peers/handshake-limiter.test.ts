@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import {
   eventLoopBusyThreshold,
   handshakesPerWindowMax,
-  handshakesWhenBusyMax,
+  handshakesPerWindowWhenBusyMax,
   handshakeRateLimitWindowMs,
-  rateLimitExemptionTtlMs,
+  handshakeLimitExemptionTtlMs,
   rateLimitExemptNetworksMax,
 } from './limits.ts';
 import { HandshakeLimiter } from './handshake-limiter.ts';
@@ -15,9 +15,12 @@ test('lowers the per-network limit while the node is busy', () => {
   const limiter = new HandshakeLimiter({ nowMs: () => nowMs, utilization: () => utilization });
   const countAdmitted = (network: string): number =>
     Array.from({ length: handshakesPerWindowMax + 5 }, () => limiter.tryAdmit(network)).filter(Boolean).length;
-  expect([countAdmitted('a'), countAdmitted('b')]).toEqual([handshakesWhenBusyMax, handshakesWhenBusyMax]);
+  expect([countAdmitted('a'), countAdmitted('b')]).toEqual([
+    handshakesPerWindowWhenBusyMax,
+    handshakesPerWindowWhenBusyMax,
+  ]);
   nowMs += handshakeRateLimitWindowMs;
-  expect(countAdmitted('a')).toBe(handshakesWhenBusyMax);
+  expect(countAdmitted('a')).toBe(handshakesPerWindowWhenBusyMax);
   nowMs += handshakeRateLimitWindowMs;
   utilization = eventLoopBusyThreshold;
   expect(countAdmitted('a')).toBe(handshakesPerWindowMax);
@@ -31,10 +34,10 @@ test('exempts a bounded number of recently authenticated networks', () => {
   limiter.exempt('office');
   expect([countAdmitted('office'), countAdmitted('elsewhere')]).toEqual([
     handshakesPerWindowMax + 5,
-    handshakesWhenBusyMax,
+    handshakesPerWindowWhenBusyMax,
   ]);
-  nowMs += rateLimitExemptionTtlMs;
-  expect(countAdmitted('office')).toBe(handshakesWhenBusyMax);
+  nowMs += handshakeLimitExemptionTtlMs;
+  expect(countAdmitted('office')).toBe(handshakesPerWindowWhenBusyMax);
   limiter.exempt('office');
   for (let n = 0; n < rateLimitExemptNetworksMax; n++) limiter.exempt(`network ${n}`);
   expect(countAdmitted('office')).toBe(0);

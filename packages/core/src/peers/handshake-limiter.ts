@@ -2,9 +2,9 @@ import { performance } from 'node:perf_hooks';
 import {
   eventLoopBusyThreshold,
   handshakesPerWindowMax,
-  handshakesWhenBusyMax,
+  handshakesPerWindowWhenBusyMax,
   handshakeRateLimitWindowMs,
-  rateLimitExemptionTtlMs,
+  handshakeLimitExemptionTtlMs,
   rateLimitExemptNetworksMax,
 } from './limits.ts';
 
@@ -42,14 +42,14 @@ export class HandshakeLimiter {
     }
     const attempts = (this.#attempts.get(network) ?? 0) + 1;
     this.#attempts.set(network, attempts);
-    const limit = this.#isBusy ? handshakesWhenBusyMax : handshakesPerWindowMax;
+    const limit = this.#isBusy ? handshakesPerWindowWhenBusyMax : handshakesPerWindowMax;
     return attempts <= limit || (this.#exemptUntilMs.get(network) ?? 0) > nowMs;
   }
 
   /** Temporarily exempts a network after one of its clients authenticates. */
   exempt(network: string): void {
     this.#exemptUntilMs.delete(network);
-    this.#exemptUntilMs.set(network, this.#loop.nowMs() + rateLimitExemptionTtlMs);
+    this.#exemptUntilMs.set(network, this.#loop.nowMs() + handshakeLimitExemptionTtlMs);
     const [oldest] = this.#exemptUntilMs.keys();
     if (this.#exemptUntilMs.size > rateLimitExemptNetworksMax && oldest !== undefined)
       this.#exemptUntilMs.delete(oldest);

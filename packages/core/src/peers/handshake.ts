@@ -3,7 +3,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { peerProtocolVersionMax, peerProtocolVersionMin } from './limits.ts';
 import { decodeHello, encodeHello, type PeerHello } from './hello.ts';
 import type { PeerAddress } from './peers.ts';
-import { NodeRejectedError } from './fencing-refusal.ts';
+import { RejectedByPeerError } from './fencing-refusal.ts';
 
 /** Identity that this node presents to its peers. */
 export interface PeerIdentity {
@@ -61,7 +61,7 @@ export class PeerHandshakeValidator {
     }
     const known = incarnation ?? this.#incarnations.get(node);
     if (known !== undefined && known !== hello.incarnation) {
-      throw new NodeRejectedError(
+      throw new RejectedByPeerError(
         { kind: 'other-disk', incarnation: hello.incarnation },
         `node ${node} came back with another disk: it must join under a new id`,
       );

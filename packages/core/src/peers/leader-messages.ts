@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { AutopilotReport } from '../autopilot/autopilot-state.ts';
-import type { MembersView } from '../members/members-view.ts';
+import type { LeaderClusterView } from '../members/members-view.ts';
 import type { MembershipRefusalReason } from '../members/plan-change.ts';
 import type { MembershipChange } from '../raft/types.ts';
 
@@ -33,8 +33,8 @@ export type LeaderResponse =
   | { readonly kind: 'changed'; readonly index: number }
   | { readonly kind: 'appended'; readonly index: number; readonly term: number }
   | { readonly kind: 'transferred'; readonly to: NodeId; readonly term: number }
-  | { readonly kind: 'members'; readonly view: MembersView }
-  | { readonly kind: 'autopilot'; readonly view: MembersView; readonly condition: AutopilotReport }
+  | { readonly kind: 'members'; readonly view: LeaderClusterView }
+  | { readonly kind: 'autopilot'; readonly view: LeaderClusterView; readonly condition: AutopilotReport }
   | { readonly kind: 'host'; readonly data: Uint8Array }
   /** The request had no effect. `text` is a lower-case explanation. */
   | { readonly kind: 'refused'; readonly reason: LeaderRefusalReason; readonly text: string };

@@ -1,7 +1,7 @@
 import { decodeMembershipChange, encodeMembershipChange } from '../raft/membership-codec.ts';
 import { decodeMemberList, encodeMemberList } from '../raft/roster-codec.ts';
 import type { AutopilotReport } from '../autopilot/autopilot-state.ts';
-import type { MembersView } from '../members/members-view.ts';
+import type { LeaderClusterView } from '../members/members-view.ts';
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import type { LeaderRefusalReason, LeaderResponse, LeaderRequest } from './leader-messages.ts';
@@ -166,7 +166,7 @@ export function readLeaderResponse(reader: FrameReader): LeaderResponse {
   }
 }
 
-function writeView(writer: FrameWriter, view: MembersView): void {
+function writeView(writer: FrameWriter, view: LeaderClusterView): void {
   writer.u53('leader', view.leader);
   writer.u53('term', view.term);
   writer.u53('commit', view.commit);
@@ -187,7 +187,7 @@ function writeView(writer: FrameWriter, view: MembersView): void {
   }
 }
 
-function readView(reader: FrameReader): MembersView {
+function readView(reader: FrameReader): LeaderClusterView {
   const leader = reader.node('leader');
   const term = reader.term('term');
   const commit = reader.index('commit');

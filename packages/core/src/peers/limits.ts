@@ -38,7 +38,7 @@ export const encodedClusterIdBytesMax = 64;
  * Log entries are copied out of a received buffer if they occupy less than this fraction of it. Otherwise a few small
  * cached entries would keep a large buffer in memory.
  */
-export const entryCopyFrameFractionMax = 0.25;
+export const smallEntryCopyThresholdRatio = 0.25;
 
 /** Oldest supported peer protocol version. Earlier versions let an attacker write data with only a stolen TLS key. */
 export const peerProtocolVersionMin = 3;
@@ -87,10 +87,10 @@ export const handshakesPerWindowMax = 300;
  * Maximum TLS handshakes per source network in one rate-limit window while the node is busy. This many handshakes take
  * about a third of the window's CPU time.
  */
-export const handshakesWhenBusyMax = 50;
+export const handshakesPerWindowWhenBusyMax = 50;
 
 /** How long a source network is exempt from the TLS handshake rate limit after one of its clients authenticates. */
-export const rateLimitExemptionTtlMs = 120_000;
+export const handshakeLimitExemptionTtlMs = 120_000;
 
 /** Maximum networks exempt from the handshake limit. Each uses about 100 bytes. */
 export const rateLimitExemptNetworksMax = 10_000;
@@ -99,7 +99,7 @@ export const rateLimitExemptNetworksMax = 10_000;
 export const handshakeTimeoutMs = 3000;
 
 /** Delay before a removed node's connections are closed, so that its final response is delivered. */
-export const removedPeerGraceMs = 1000;
+export const removedPeerDisconnectDelayMs = 1000;
 
 /**
  * HTTP/2 flow-control window of the gRPC client, which is the side that receives peer messages. The server's window is
@@ -116,7 +116,7 @@ export const reconnectDelayMsMin = 50;
 export const reconnectDelayMsMax = 2000;
 
 /** Maximum number of refused connections logged per second, so that unauthenticated clients cannot flood the log. */
-export const refusalsLoggedPerSecondMax = 10;
+export const refusedConnectionLogsPerSecondMax = 10;
 
 /**
  * Maximum size of a state digest. A digest holds a 256-bit hash and a key version, which need about half of this limit.

@@ -1,9 +1,9 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { packFrames, requireMatchingSender } from './pack-frames.ts';
+import { packFrames, requireMessagesMatchConnection } from './pack-frames.ts';
 import { snapshotChunkBytesMax } from './limits.ts';
 import { decodeMessages, encodeMessages } from './peer-codec.ts';
-import type { RemovedNodes, PeerAddress, PeerEvents, PeerMessage, PeerTransport, NodeRejection } from './peers.ts';
+import type { RemovedNodes, PeerAddress, PeerEvents, PeerMessage, PeerTransport, RejectionByPeer } from './peers.ts';
 import {
   toSnapshotChunk,
   decodeSnapshotChunk,
@@ -164,7 +164,7 @@ export class MemoryNetwork {
         if (isStaleSender(sender, target) || !this.#isAdmitted(sender, target)) return;
         target.latestRuns.set(sender.node, sender.run);
         const decoded = decodeMessages(frame);
-        requireMatchingSender(decoded, { from: sender.node, to });
+        requireMessagesMatchConnection(decoded, { from: sender.node, to });
         target.events.onMessages(sender.node, decoded);
       });
     }
@@ -195,7 +195,7 @@ export class MemoryNetwork {
     return true;
   }
 
-  #refuse(refused: Member, by: Member, refusal: NodeRejection): void {
+  #refuse(refused: Member, by: Member, refusal: RejectionByPeer): void {
     const delivery = { from: by.node, kind: 'refusal' as const, frame: '' };
     const proof = by.events.proveRefusal?.(refused.node, refusal);
     this.#deliverTo(refused, delivery, () => refused.events.onRefused?.(by.node, refusal, proof));

@@ -41,7 +41,7 @@ export function packFrames(
 }
 
 /** Throws `denied` if a message's sender or recipient does not match the connection. */
-export function requireMatchingSender(
+export function requireMessagesMatchConnection(
   messages: readonly PeerMessage[],
   link: { readonly from: NodeId; readonly to: NodeId },
 ): void {

@@ -3,9 +3,9 @@ import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { AutopilotReport } from '../autopilot/autopilot-state.ts';
-import type { MembersView } from '../members/members-view.ts';
+import type { LeaderClusterView } from '../members/members-view.ts';
 import type { Entry, Membership, Message, SnapshotMeta } from '../raft/types.ts';
-import { packFrames, requireMatchingSender } from './pack-frames.ts';
+import { packFrames, requireMessagesMatchConnection } from './pack-frames.ts';
 import type { LeaderResponse, LeaderRequest } from './leader-messages.ts';
 import {
   entriesPerAppendMax,
@@ -159,7 +159,7 @@ const request: fc.Arbitrary<LeaderRequest> = fc.oneof(
   fc.record({ kind: fc.constantFrom('host' as const, 'member' as const), data: bytes }),
   fc.constant({ kind: 'autopilot' as const }),
 );
-const view: fc.Arbitrary<MembersView> = fc.record({
+const view: fc.Arbitrary<LeaderClusterView> = fc.record({
   leader: nodeId,
   term,
   commit: index,
@@ -527,15 +527,19 @@ describe('a frame', () => {
 
   test('is denied if the sender or recipient is wrong', () => {
     const link = { from: NodeId(1), to: NodeId(2) };
-    requireMatchingSender(
+    requireMessagesMatchConnection(
       [heartbeat(), { kind: 'proposed', id: 1, outcome: { kind: 'refused', reason: 'busy' } }],
       link,
     );
-    expect(() => requireMatchingSender([heartbeat(3)], link)).toThrow('node 1 sent a message in the name of node 3');
-    expect(() => requireMatchingSender([heartbeat(1, 3)], link)).toThrow('node 1 sent a message for node 3 to node 2');
+    expect(() => requireMessagesMatchConnection([heartbeat(3)], link)).toThrow(
+      'node 1 sent a message in the name of node 3',
+    );
+    expect(() => requireMessagesMatchConnection([heartbeat(1, 3)], link)).toThrow(
+      'node 1 sent a message for node 3 to node 2',
+    );
     for (const kind of ['propose', 'read-index', 'leader-request'] as const) {
       const message = { kind, from: NodeId(3), id: 1, transactions: [], ask: { kind: 'members' } as const };
-      expect(() => requireMatchingSender([message], link)).toThrow('in the name of node 3');
+      expect(() => requireMessagesMatchConnection([message], link)).toThrow('in the name of node 3');
     }
   });
 });

@@ -1,5 +1,5 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { refusalsLoggedPerSecondMax } from './limits.ts';
+import { refusedConnectionLogsPerSecondMax } from './limits.ts';
 
 /** Log event of the peer transport. In a `refused` event, `node` is set if the certificate identified a known node. */
 export type PeerLogEvent =
@@ -41,7 +41,7 @@ export class RefusedConnectionLogger {
       this.#windowStartMs = nowMs;
       this.#loggedInWindow = 0;
     }
-    if (this.#loggedInWindow >= refusalsLoggedPerSecondMax) {
+    if (this.#loggedInWindow >= refusedConnectionLogsPerSecondMax) {
       this.#unlogged++;
       return;
     }

@@ -2,7 +2,7 @@ import { createServer, type Server as TlsServer, type TLSSocket } from 'node:tls
 import { Metadata, Server, ServerCredentials, type ServerWritableStream, status } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { BoundedConnections, getNetworkPrefix, formatRemoteAddress } from '@lockstep/net/bounded-connections';
+import { BoundedConnectionSet, getNetworkPrefix, formatRemoteAddress } from '@lockstep/net/bounded-connections';
 import { withErrorHandler } from './with-error-handler.ts';
 import { catchGrpcStreamErrors } from './catch-stream-errors.ts';
 import {
@@ -24,7 +24,7 @@ import { passThroughBuffer, pullSnapshotMethodPath, receiveMethodPath, toBuffer 
 import { getPresentedKeyPin } from './peer-pin.ts';
 import type { PeerTls } from './pinned-credentials.ts';
 import type { FrameStream, OutgoingFrame } from './sending-stream.ts';
-import { rejectionToGrpcMetadata, NodeRejectedError } from './fencing-refusal.ts';
+import { peerRejectionToGrpcMetadata, RejectedByPeerError } from './fencing-refusal.ts';
 
 /** A call from a node whose certificate was checked. */
 export interface AuthenticatedPeerCall<Call> {
@@ -56,8 +56,8 @@ export async function openPeerServer(options: PeerServerOptions): Promise<PeerSe
   const grpc = createGrpcServer(options);
   catchGrpcStreamErrors(grpc);
   const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure());
-  const unauthenticated = new BoundedConnections<string>(unauthenticatedPeerConnectionsMax);
-  const members = new BoundedConnections<NodeId>(peerConnectionsMax);
+  const unauthenticated = new BoundedConnectionSet<string>(unauthenticatedPeerConnectionsMax);
+  const members = new BoundedConnectionSet<NodeId>(peerConnectionsMax);
   const tlsServer = createServer({
     cert: options.tls.certPem,
     key: options.tls.keyPem,
@@ -114,7 +114,7 @@ export async function openPeerServer(options: PeerServerOptions): Promise<PeerSe
 }
 
 /** Rate-limits new connections and tracks them as unauthenticated until they present a pinned key. */
-function limitHandshakes(server: TlsServer, unauthenticated: BoundedConnections<string>): HandshakeLimiter {
+function limitHandshakes(server: TlsServer, unauthenticated: BoundedConnectionSet<string>): HandshakeLimiter {
   const limiter = new HandshakeLimiter();
   filterConnections(server, (socket) => {
     const network = getNetworkPrefix(socket);
@@ -196,7 +196,8 @@ const refuseFault = (fault: unknown, call: AnyCall): void => refuseCall(call, fa
  */
 export function refuseCall(call: AnyCall, error: unknown, proof?: Uint8Array): void {
   const code = error instanceof LockstepError ? (grpcCodes.get(error.code) ?? status.INTERNAL) : status.INTERNAL;
-  const metadata = error instanceof NodeRejectedError ? rejectionToGrpcMetadata(error.refusal, proof) : new Metadata();
+  const metadata =
+    error instanceof RejectedByPeerError ? peerRejectionToGrpcMetadata(error.refusal, proof) : new Metadata();
   call.emit('error', { code, details: error instanceof LockstepError ? error.message : 'internal error', metadata });
 }
 

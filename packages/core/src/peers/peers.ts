@@ -102,9 +102,9 @@ export interface PeerEvents {
   /** Called when a peer presents its disk ID. */
   readonly onIncarnation?: (node: NodeId, incarnation: number) => void;
   /** Called when a peer rejects this node as removed or as having a different disk. */
-  readonly onRefused?: (by: NodeId, refusal: NodeRejection, proof: Uint8Array | undefined) => void;
+  readonly onRefused?: (by: NodeId, refusal: RejectionByPeer, proof: Uint8Array | undefined) => void;
   /** Returns the MAC that authenticates this node's refusal of a connection, or undefined if it cannot compute one. */
-  readonly proveRefusal?: (to: NodeId, refusal: NodeRejection) => Uint8Array | undefined;
+  readonly proveRefusal?: (to: NodeId, refusal: RejectionByPeer) => Uint8Array | undefined;
 }
 
 export interface PeerAddress {
@@ -125,7 +125,7 @@ export interface RemovedNodes {
 }
 
 /** A peer's claim that this node was removed or that its disk was replaced. */
-export type NodeRejection =
+export type RejectionByPeer =
   | { readonly kind: 'removed'; readonly epoch: number; readonly index: number }
   /**
    * The node's disk was replaced. `incarnation` is the refused disk's ID, or 0 if the peer's version is too old to send

@@ -1,6 +1,6 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import type { NodeId } from '@lockstep/contract/ids';
-import { requireMatchingSender } from './pack-frames.ts';
+import { requireMessagesMatchConnection } from './pack-frames.ts';
 import { buildHelloFrame, type PeerIdentity } from './handshake.ts';
 import { handshakeTimeoutMs, reconnectDelayMsMax, reconnectDelayMsMin } from './limits.ts';
 import { decodeMessages } from './peer-codec.ts';
@@ -8,7 +8,7 @@ import type { PeerDialer } from './peer-dialer.ts';
 import type { PeerLog } from './peer-log.ts';
 import { passThroughBuffer, receiveMethodPath, toBuffer } from './peer-method.ts';
 import type { PeerAddress, PeerEvents } from './peers.ts';
-import { readMacFromGrpcMetadata, parseNodeRejection } from './fencing-refusal.ts';
+import { readMacFromGrpcMetadata, parseRejectionByPeer } from './fencing-refusal.ts';
 
 export interface ReceivingStreamOptions {
   readonly self: PeerIdentity;
@@ -89,7 +89,7 @@ export class ReceivingStream {
         return;
       }
       messages = decodeMessages(frame);
-      requireMatchingSender(messages, { from: this.#node, to: self.node });
+      requireMessagesMatchConnection(messages, { from: this.#node, to: self.node });
     } catch (error) {
       // The peer violated the protocol, so wait for the maximum delay before reconnecting.
       this.#attempts = Number.MAX_SAFE_INTEGER;
@@ -100,7 +100,7 @@ export class ReceivingStream {
   }
 
   #handleError(attempt: Attempt, error: ServiceError): void {
-    const refusal = parseNodeRejection(error.metadata);
+    const refusal = parseRejectionByPeer(error.metadata);
     if (refusal !== undefined) {
       // The refusal is permanent, so wait for the maximum delay before reconnecting.
       this.#attempts = Number.MAX_SAFE_INTEGER;

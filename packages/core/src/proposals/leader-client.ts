@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { pendingAdminRequestsMax, nodeRemovalConfirmationTimeoutMs, transactionBytesMax } from '../limits.ts';
 import type { LeaderRefusalReason, LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
 import type { PeerMessage } from '../peers/peers.ts';
-import type { MemberApplicationRequest } from '../port.ts';
+import type { AppLayerRequestToMember } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
@@ -77,7 +77,7 @@ export class LeaderClient {
   }
 
   /** Sends an opaque request to another member, without retrying. Calls `done` exactly once. */
-  requestMember({ to, data, timeoutMs }: MemberApplicationRequest, done: Done): void {
+  requestMember({ to, data, timeoutMs }: AppLayerRequestToMember, done: Done): void {
     if (this.#isClosed) return done({ kind: 'unknown' });
     if (data.length > transactionBytesMax)
       return done({ kind: 'refused', reason: 'too-large', text: 'the request to the member is too large' });

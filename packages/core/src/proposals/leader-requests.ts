@@ -11,7 +11,7 @@ import {
   toMembershipOutcome,
   toProposeOutcome,
   toLeaderTransferOutcome,
-  toApplicationRequestOutcome,
+  toAppLayerRequestOutcome,
   toMembersQueryOutcome,
 } from '../members/outcomes.ts';
 import { buildMembershipChange } from '../members/plan-change.ts';
@@ -79,9 +79,9 @@ export class LeaderRequestService {
       autopilot: (done) =>
         this.calls.request({ kind: 'autopilot' }, (response) => done(toAutopilotQueryOutcome(response))),
       callLeaderHost: (data, done) =>
-        this.calls.request({ kind: 'host', data }, (response) => done(toApplicationRequestOutcome(response))),
+        this.calls.request({ kind: 'host', data }, (response) => done(toAppLayerRequestOutcome(response))),
       callMember: (request, done) =>
-        this.calls.requestMember(request, (response) => done(toApplicationRequestOutcome(response))),
+        this.calls.requestMember(request, (response) => done(toAppLayerRequestOutcome(response))),
       proposeControl: (data, done) => this.#proposeControl(data, done),
     };
   }

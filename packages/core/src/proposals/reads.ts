@@ -5,7 +5,7 @@ import type { RaftLogTimestampSource } from '../clocks/log-time.ts';
 import type { PeerMessage, RequestRefusalReason } from '../peers/peers.ts';
 import type { ReadOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { ConfirmedRead } from '../raft/types.ts';
+import type { ReadIndexResult } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
 type PeerOutcome = Extract<PeerMessage, { kind: 'read-index-reply' }>['outcome'];
@@ -85,7 +85,7 @@ export class ReadIndexQueue {
   }
 
   /** Completes a batch of reads whose read index a quorum has confirmed. */
-  confirmed({ id, index }: ConfirmedRead): void {
+  confirmed({ id, index }: ReadIndexResult): void {
     const round = this.#takeRound(id);
     if (round?.with !== 'core') return;
     const timeMs = this.#options.time.now();

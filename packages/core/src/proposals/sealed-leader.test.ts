@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { electionTimeoutsBeforeDelayedCampaign } from '../limits.ts';
+import { unhealthyNodeCampaignDelayFactor } from '../limits.ts';
 import type { ProposeOutcome, ReadOutcome } from '../port.ts';
 import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 import { defaultRaftTimings } from '../clocks/timings.ts';
@@ -53,8 +53,8 @@ function electSealedLeader(): { readonly nodes: TestNodes; readonly leader: Test
 
 test('a sealed voter campaigns only after three leaderless timeouts', () => {
   const { leaderlessMs } = electSealedLeader();
-  expect(electionTimeoutsBeforeDelayedCampaign).toBe(3);
-  expect(leaderlessMs).toBeGreaterThan(electionTimeoutsBeforeDelayedCampaign * electionMs);
+  expect(unhealthyNodeCampaignDelayFactor).toBe(3);
+  expect(leaderlessMs).toBeGreaterThan(unhealthyNodeCampaignDelayFactor * electionMs);
 });
 
 test('a sealed leader commits its no-op and refuses transactions', () => {

@@ -191,7 +191,7 @@ export function getInflightLimits(core: RaftState): InflightLimits {
  * Returns true if leases are enabled and a leader of any term may still hold one. The node must not vote until an
  * election timeout has passed.
  */
-export function isVoteBlockedByLease(core: RaftState): boolean {
+export function isVoteBlockedByLeaderLease(core: RaftState): boolean {
   return core.lease !== undefined && core.leaderElapsed < core.electionTicks;
 }
 

@@ -1,5 +1,5 @@
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
-import { type RaftState, getInflightLimits, isVoteBlockedByLease, isPromotable, noNodeId } from './core.ts';
+import { type RaftState, getInflightLimits, isVoteBlockedByLeaderLease, isPromotable, noNodeId } from './core.ts';
 import { buildProgressMap } from './progress.ts';
 import { type VoteResult, tallyVotes } from './quorum.ts';
 import { updateLeaderMatchIndex, appendAsLeader } from './replication.ts';
@@ -20,7 +20,7 @@ export type CampaignKind = 'pre-vote' | 'vote' | 'transfer';
  */
 export function campaign(core: RaftState, kind: CampaignKind): void {
   if (core.role === 'leader' || !isPromotable(core) || hasUnappliedMembership(core) || !core.isElectable()) return;
-  if (kind !== 'transfer' && isVoteBlockedByLease(core)) return;
+  if (kind !== 'transfer' && isVoteBlockedByLeaderLease(core)) return;
   if (kind === 'pre-vote') {
     becomePreCandidate(core);
     // Pre-votes are not binding, so the node counts its own without persisting it.

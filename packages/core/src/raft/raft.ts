@@ -1,5 +1,5 @@
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
-import { type RaftState, createRaftState, isVoteBlockedByLease, noNodeId, type RaftOptions } from './core.ts';
+import { type RaftState, createRaftState, isVoteBlockedByLeaderLease, noNodeId, type RaftOptions } from './core.ts';
 import { campaign, checkQuorum, handleVote, handleVoteReply, handleSelfVotePersisted } from './election.ts';
 import { handleAppend, handleHeartbeat, handleSnapshot } from './follower.ts';
 import { hasReady, handleEntriesFetchedForApply, takeReady } from './ready.ts';
@@ -94,7 +94,11 @@ export class Raft {
   step(message: Message): void {
     const core = this.#core;
     if (message.to !== core.id || message.from === core.id || message.term === 0) return;
-    if ((message.type === 'vote' || message.type === 'pre-vote') && !message.transfer && isVoteBlockedByLease(core))
+    if (
+      (message.type === 'vote' || message.type === 'pre-vote') &&
+      !message.transfer &&
+      isVoteBlockedByLeaderLease(core)
+    )
       return;
     if (message.term > core.term && !handleHigherTerm(core, message)) return;
     if (message.term < core.term) {

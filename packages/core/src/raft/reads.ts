@@ -1,7 +1,7 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import type { LeaderLease } from './lease.ts';
 import { computeQuorumIndex, type Voters } from './quorum.ts';
-import type { ConfirmedRead } from './types.ts';
+import type { ReadIndexResult } from './types.ts';
 
 /** A batch of reads that is confirmed once a quorum acknowledges the heartbeat with sequence number `position`. */
 interface ReadRound {
@@ -27,7 +27,7 @@ export class ReadIndexTracker {
   #waitingCount = 0;
   #position = 0;
   #acks = new Map<NodeId, LogIndex>();
-  #confirmed: ConfirmedRead[] = [];
+  #confirmed: ReadIndexResult[] = [];
   #dropped: number[] = [];
 
   constructor(waitingMax: number, lease?: LeaderLease) {
@@ -121,7 +121,7 @@ export class ReadIndexTracker {
     this.#lease?.reset();
   }
 
-  takeConfirmed(): readonly ConfirmedRead[] {
+  takeConfirmed(): readonly ReadIndexResult[] {
     if (this.#confirmed.length === 0) return none;
     const confirmed = this.#confirmed;
     this.#confirmed = [];

@@ -165,7 +165,7 @@ export interface PersistBatch {
   readonly mustSync: boolean;
 }
 
-export interface ConfirmedRead {
+export interface ReadIndexResult {
   /** The id that the caller passed to `readIndex`. */
   readonly id: number;
   /** Index that must be applied before the read is served. */
@@ -197,7 +197,7 @@ export interface Ready {
   readonly messagesAfterPersist: readonly Message[];
   /** Entries to apply, in order. They are committed and locally durable, and each is returned once. */
   readonly committed: readonly Entry[];
-  readonly reads: readonly ConfirmedRead[];
+  readonly reads: readonly ReadIndexResult[];
   /**
    * IDs of reads that cannot be confirmed, for example after a change of leader or term. The caller should retry them.
    */

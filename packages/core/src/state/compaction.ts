@@ -3,7 +3,7 @@ import type { EntryApplier } from './apply-feed.ts';
 import {
   logCompactionIntervalBytes,
   logCompactionIntervalEntries,
-  entriesBetweenLogSizeSamples,
+  logSizeSampleIntervalEntries,
   logBytesRetainedAfterCompaction,
   logEntriesRetainedAfterCompaction,
 } from '../limits.ts';
@@ -81,7 +81,7 @@ export class LogCompactor {
 
   applied(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      if (entry.index % entriesBetweenLogSizeSamples === 0)
+      if (entry.index % logSizeSampleIntervalEntries === 0)
         this.#sizes.push({ index: entry.index, bytesBefore: this.#bytesTotal });
       this.#bytesTotal += entry.data.length;
       this.#bytes += entry.data.length;

@@ -1,5 +1,5 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { stateDigestsPerPeerMax } from '../limits.ts';
+import { stateDigestsKeptPerPeerMax } from '../limits.ts';
 import type { StateDigestAtIndex } from '../peers/node-report.ts';
 import type { StateMachine } from '../port.ts';
 import type { Membership } from '../raft/types.ts';
@@ -30,7 +30,7 @@ export class StateDigestChecker {
     const known = this.#checkpoints.get(from) ?? [];
     if (known.at(-1)?.index === checkpoint.index) return;
     known.push(checkpoint);
-    if (known.length > stateDigestsPerPeerMax) known.shift();
+    if (known.length > stateDigestsKeptPerPeerMax) known.shift();
     this.#checkpoints.set(from, known);
   }
 

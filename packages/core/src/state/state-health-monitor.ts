@@ -8,7 +8,7 @@ import { CorruptStateRecovery, type CorruptStateRecoveryOptions } from './state-
  * Compares the local state with peers, replaces it if it is corrupt, and serves snapshots to peers with a corrupt
  * state.
  */
-export class StateHealthMonitor {
+export class StateCorruptionMonitor {
   readonly #refetch: CorruptStateRecovery;
   readonly #comparison: StateDigestChecker;
 

@@ -19,17 +19,17 @@ import { createPluginUnavailableError, awaitPluginCall } from '../await-plugin.t
 import { type PluginMessage, readMessages, sendMessage } from './messages.ts';
 
 /** Destination of a plugin's stdout and stderr. Nodes use `ignore`, because the output may contain passwords. */
-export type PluginOutput = 'ignore' | 'inherit';
+export type PluginOutputDestination = 'ignore' | 'inherit';
 
 /** Runs a script plugin in a child process, which is started on demand and restarted after a crash. */
 export class PluginProcess {
   readonly #file: PluginFile;
-  readonly #output: PluginOutput;
+  readonly #output: PluginOutputDestination;
   #running: Promise<RunningPlugin> | undefined;
   #restartDelay: Promise<void> = Promise.resolve();
   #isClosed = false;
 
-  constructor(file: PluginFile, output: PluginOutput) {
+  constructor(file: PluginFile, output: PluginOutputDestination) {
     this.#file = file;
     this.#output = output;
   }
@@ -108,7 +108,7 @@ class RunningPlugin {
 
   constructor(
     { name, path }: PluginFile,
-    { source, output }: { readonly source: string; readonly output: PluginOutput },
+    { source, output }: { readonly source: string; readonly output: PluginOutputDestination },
     onEnd: () => void,
   ) {
     this.#name = name;
@@ -189,7 +189,7 @@ class RunningPlugin {
  * Spawns a plugin process with network access but no environment, child processes or threads. It can read only the
  * Lockstep packages that it needs.
  */
-function startProcess(output: PluginOutput): ChildProcess {
+function startProcess(output: PluginOutputDestination): ChildProcess {
   const packageRoot = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
   const contract = dirname(dirname(createRequire(import.meta.url).resolve('@lockstep/contract/errors')));
   const options = [

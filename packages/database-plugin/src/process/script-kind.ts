@@ -7,12 +7,12 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { ConnectionDetails, Credential, Database, DatabaseKind, StatementLogger } from '../database.ts';
 import { errorMessageLengthMax } from '../limits.ts';
 import { LoginRefused } from '../login-refused.ts';
-import { type PluginOutput, PluginProcess } from './plugin-process.ts';
+import { type PluginOutputDestination, PluginProcess } from './plugin-process.ts';
 
 /** Opens a plugin written with `defineDatabasePlugin`. */
 export function openScriptPlugin(
   file: PluginFile,
-  output: PluginOutput,
+  output: PluginOutputDestination,
 ): DatabaseKind & { readonly close: () => Promise<void> } {
   const plugin = new PluginProcess(file, output);
   return {

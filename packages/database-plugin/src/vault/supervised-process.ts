@@ -56,7 +56,7 @@ export class SupervisedProcess {
     this.firstLine = readFirstLine(child.stdout, this.ended);
     // Avoid an unhandled rejection. The exit is also reported through `ended`.
     this.firstLine.catch(() => undefined);
-    const meter = new OutputFloodDetector(() => this.kill());
+    const meter = new PluginOutputLimitMonitor(() => this.kill());
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (piece: string) => meter.count(piece.length));
     child.once('close', () => meter.stop());
   }
@@ -94,7 +94,7 @@ async function readFirstLine(stream: Readable, ended: Promise<string>): Promise<
 }
 
 /** Calls `onFlood` if a plugin prints more than `pluginOutputBytesPerWindowMax` bytes within `pluginOutputWindowMs`. */
-export class OutputFloodDetector {
+export class PluginOutputLimitMonitor {
   readonly #timer: NodeJS.Timeout;
   readonly #onFlood: () => void;
   #length = 0;

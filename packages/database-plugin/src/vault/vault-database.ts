@@ -8,7 +8,7 @@ import type {
   Credential,
   Database,
   DropUserParams,
-  ExtendUserParams,
+  ExtendUserExpiryParams,
   CreateUserParams,
   StatementLogger,
 } from '../database.ts';
@@ -81,7 +81,7 @@ export class VaultPluginDatabase implements Database {
     );
   }
 
-  async extendUser({ username, expiresMs, statements }: ExtendUserParams, signal: AbortSignal): Promise<void> {
+  async extendUser({ username, expiresMs, statements }: ExtendUserExpiryParams, signal: AbortSignal): Promise<void> {
     this.#logCall('UpdateUser', username, statements);
     const change = { at: toTimestamp(expiresMs), statements: { commands: statements } };
     const others = { password: undefined, publicKey: undefined, credentialType: credentialTypeCodes.password };

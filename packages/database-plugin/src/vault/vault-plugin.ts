@@ -5,7 +5,7 @@ import {
   processesPerPluginMax,
   pluginRestartDelayMs,
   pluginRestartDelayMsMax,
-  restartBackoffResetAfterMs,
+  pluginStableUptimeMs,
 } from '../limits.ts';
 import { createPluginUnavailableError } from '../await-plugin.ts';
 import { startVaultPluginProcess, type VaultPluginProcess } from './vault-process.ts';
@@ -96,7 +96,7 @@ export class VaultPlugin {
       this.#processes.delete(process);
       if (this.#next === next) this.#next = undefined;
       if (process.isStopping) return;
-      if (performance.now() - startedMs > restartBackoffResetAfterMs) this.#crashCount = 0;
+      if (performance.now() - startedMs > pluginStableUptimeMs) this.#crashCount = 0;
       this.#recordCrash();
     });
     return process;

@@ -7,7 +7,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { redact } from '@lockstep/contract/redact';
 import {
   concurrentPluginCallsMax,
-  pluginExitWaitMs,
+  pluginExitStatusTimeoutMs,
   unresponsivePluginTimeoutMs,
   pluginStartTimeoutMs,
 } from '../limits.ts';
@@ -17,7 +17,7 @@ import { PluginCallError, PluginGrpcClient } from './plugin-client.ts';
 import { type PluginHandshake, buildHandshakeEnvironment, parseHandshake } from './handshake.ts';
 import { healthCheckMethod, type GrpcMethod, multiplexingSupportMethod, shutdownMethod } from './messages.ts';
 import { generateClientIdentity } from './client-identity.ts';
-import { OutputFloodDetector, SupervisedProcess } from './supervised-process.ts';
+import { PluginOutputLimitMonitor, SupervisedProcess } from './supervised-process.ts';
 
 /** One running process of a Vault plugin. */
 export class VaultPluginProcess {
@@ -90,7 +90,7 @@ export class VaultPluginProcess {
     } catch (error) {
       // If the connection broke, wait briefly for the process's exit status, which gives a more useful error.
       if (!(error instanceof PluginCallError) || error.status !== status.UNAVAILABLE) throw error;
-      const exitDescription = await Promise.race([this.ended, pause(pluginExitWaitMs)]);
+      const exitDescription = await Promise.race([this.ended, pause(pluginExitStatusTimeoutMs)]);
       throw createPluginUnavailableError(this.#name, exitDescription ?? `can't be reached: ${error.message}`);
     }
   }
@@ -172,7 +172,7 @@ async function awaitHandshake(program: SupervisedProcess, folder: string): Promi
 }
 
 function drainOutput(program: SupervisedProcess, client: PluginGrpcClient): void {
-  const meter = new OutputFloodDetector(() => program.kill());
+  const meter = new PluginOutputLimitMonitor(() => program.kill());
   client.drainOutput((length) => meter.count(length));
   void program.ended.then(() => meter.stop());
 }

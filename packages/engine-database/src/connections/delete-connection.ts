@@ -1,14 +1,14 @@
 import { type Call, type Decision, observe } from '@lockstep/contract/engine';
 import type { DatabaseFact } from '../facts.generated.ts';
 import { deletedConnectionStoragePrefix } from '../keys.ts';
-import { deletedConnectionGraceMs } from '../limits.ts';
+import { deletedConnectionExtraRetentionMs } from '../limits.ts';
 import { findConnection } from './find-connection.ts';
 
 /** Deletes a connection. Its settings are retained until its last lease is revoked, so that no account is left behind. */
 export function deleteConnection(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
   if (findConnection(call.state, name) === undefined) return { reply: {} };
   const retainUntilMs =
-    call.factVersion >= 4 ? call.now + call.mount.maxLeaseTtlSeconds * 1_000 + deletedConnectionGraceMs : 0;
+    call.factVersion >= 4 ? call.now + call.mount.maxLeaseTtlSeconds * 1_000 + deletedConnectionExtraRetentionMs : 0;
   return { facts: [{ type: 'connectionDeleted', name, retainUntilMs }], reply: {} };
 }
 

@@ -7,7 +7,7 @@ import { connectionStorageKey, deletedConnectionStoragePrefix } from '../keys.ts
 
 const parse = memoizeParser((bytes) => connectionCodec.decode(bytes));
 
-export interface ConnectionLookup {
+export interface ConnectionWithExpectation {
   readonly connection: Connection;
   readonly unchanged: Expectation;
 }
@@ -15,7 +15,7 @@ export interface ConnectionLookup {
 export function findConnection(
   state: Pick<ReadableState, 'get' | 'version'>,
   name: string,
-): ConnectionLookup | undefined {
+): ConnectionWithExpectation | undefined {
   const { value, unchanged } = observe(state, connectionStorageKey(name));
   return value === undefined ? undefined : { connection: parse(value), unchanged };
 }
@@ -27,7 +27,10 @@ export function findDeletedConnection(state: Pick<ReadableState, 'get'>, name: s
 }
 
 /** Returns the connection, or throws `failed-precondition` with Vault's message if it does not exist. */
-export function requireConnection(state: Pick<ReadableState, 'get' | 'version'>, name: string): ConnectionLookup {
+export function requireConnection(
+  state: Pick<ReadableState, 'get' | 'version'>,
+  name: string,
+): ConnectionWithExpectation {
   const found = findConnection(state, name);
   if (found !== undefined) return found;
   throw new LockstepError('failed-precondition', `failed to find entry for connection with name: "${name}"`);
@@ -37,7 +40,7 @@ export function requireConnection(state: Pick<ReadableState, 'get' | 'version'>,
 export function requireConnectionForRole(
   call: Call,
   role: { readonly name: string; readonly connection: string },
-): ConnectionLookup {
+): ConnectionWithExpectation {
   const found = requireConnection(call.state, role.connection);
   if (!allowsRole(found.connection, role.name))
     throw new LockstepError(

@@ -7,7 +7,7 @@ import type { Database } from '@lockstep/database-plugin/database';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { resolvePasswordPolicy } from '../credentials/password-policy.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
-import { passwordRestoreAttemptsMax } from '../limits.ts';
+import { overwrittenPasswordRestoreAttemptsMax } from '../limits.ts';
 import { isConnectionUri } from '../postgresql/connection-string.ts';
 import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { readBooleanSetting, readStringSetting } from './detail-fields.ts';
@@ -118,7 +118,7 @@ async function restoreNewerPassword(
   written: Uint8Array,
 ): Promise<Decision<DatabaseFact>> {
   let password = written;
-  for (let attempt = 0; attempt < passwordRestoreAttemptsMax; attempt++) {
+  for (let attempt = 0; attempt < overwrittenPasswordRestoreAttemptsMax; attempt++) {
     const stored = findConnection(call.state, connection.name)?.connection;
     const newest = stored?.details === connection.details ? (stored.nextPassword ?? stored.password) : undefined;
     const stale = { ...connection, password };

@@ -5,7 +5,7 @@ import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireDatabaseKind, getDefaultPluginVersion } from '../databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
-import { connectionStorageKey, hmacSecretStorageKey, leaseCountStorageKey } from '../keys.ts';
+import { connectionStorageKey, usernameHmacSecretStorageKey, leaseCountStorageKey } from '../keys.ts';
 import { connectionDetailsLengthMax, usernameHmacKeyBytes, connectionUrlLengthMax } from '../limits.ts';
 import { checkUsernameTemplate } from '../credentials/username.ts';
 import { type connectionFields, commonConnectionFieldNames } from './connection-fields.ts';
@@ -71,7 +71,7 @@ export async function writeConnection(
   if (hasAutomaticRotation(plan)) requireRotatableRootPassword(changed);
   checkUsernameTemplate(readStringSetting(details, 'username_template'));
   await validateConnection(call, changed, fields.verify_connection);
-  const hasMarkKey = call.state.get(hmacSecretStorageKey) !== undefined;
+  const hasMarkKey = call.state.get(usernameHmacSecretStorageKey) !== undefined;
   return {
     facts: [...(hasMarkKey ? [] : [generateMarkKeyFact(call)]), { type: 'connectionWritten', ...changed }],
     expects: [found?.unchanged ?? { kind: 'absent', key: connectionStorageKey(fields.name) }],

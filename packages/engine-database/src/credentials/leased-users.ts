@@ -1,4 +1,4 @@
-import type { Call, Decision, IssuedCredential } from '@lockstep/contract/engine';
+import type { Call, Decision, IssuedLeaseOrToken } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { calculateTtl } from '@lockstep/contract/ttl';
 import {
@@ -11,16 +11,16 @@ import { withDatabase } from '../connections/open-databases.ts';
 import { type DatabaseFact, leasedUserCodec } from '../facts.generated.ts';
 import {
   accountExpiryGracePeriodMs,
-  oneTimeOrphanSweepIntervalMsMin,
+  extraOrphanedAccountScanIntervalMsMin,
   accountCreationDurationMsMax,
 } from '../limits.ts';
 import { findRole } from '../roles/find-role.ts';
-import { resolveUsername } from './resolve-username.ts';
+import { resolveDatabaseUsername } from './resolve-username.ts';
 
 /** Renews a lease. Extends the account in the database first, so that it never expires before its lease. */
 export async function renewLeasedUser(
   call: Call,
-  lease: IssuedCredential & { readonly incrementSeconds: number },
+  lease: IssuedLeaseOrToken & { readonly incrementSeconds: number },
 ): Promise<Decision<DatabaseFact>> {
   const {
     connection: connectionName,
@@ -38,7 +38,7 @@ export async function renewLeasedUser(
     ageSeconds: Math.ceil((call.now - lease.issuedMs) / 1_000),
   });
   if (seconds === 0) throw new LockstepError('invalid-input', 'past the max TTL, cannot renew');
-  const username = resolveUsername(call.state, leasedUsername);
+  const username = resolveDatabaseUsername(call.state, leasedUsername);
   const expiresMs = Math.max(lease.expiresMs, call.now + seconds * 1_000) + accountExpiryGracePeriodMs;
   await withDatabase(call, connection, (database) =>
     database.extendUser({ username, expiresMs, statements: role.renewStatements }, call.signal),
@@ -52,7 +52,7 @@ export async function renewLeasedUser(
  * failing revocation by editing the role. Falls back to the statements stored in the lease if the role or connection
  * was deleted, or if the role may no longer use the connection.
  */
-export async function dropLeasedUser(call: Call, lease: IssuedCredential): Promise<Decision<DatabaseFact>> {
+export async function dropLeasedUser(call: Call, lease: IssuedLeaseOrToken): Promise<Decision<DatabaseFact>> {
   const leased = leasedUserCodec.decode(lease.payload);
   const { connection: name, username, hosts } = leased;
   const role = findRole(call.state, leased.role)?.role;
@@ -61,7 +61,7 @@ export async function dropLeasedUser(call: Call, lease: IssuedCredential): Promi
   const isCurrent = role?.connection === name && deleted === undefined && allowsRole(connection, role.name);
   const { revocationStatements: statements } = isCurrent ? role : leased;
   await withDatabase(call, connection, (database) =>
-    database.dropUser({ username: resolveUsername(call.state, username), hosts, statements }, call.signal),
+    database.dropUser({ username: resolveDatabaseUsername(call.state, username), hosts, statements }, call.signal),
   );
   return {
     facts: [{ type: 'userDropped', username, connection: name, sweepAtMs: getExtraSweepMs(call, lease) }],
@@ -73,9 +73,9 @@ export async function dropLeasedUser(call: Call, lease: IssuedCredential): Promi
  * Returns when to run an additional scan for accounts that have no lease, or 0 if none is needed. If a lease is revoked
  * soon after it is issued, a delayed statement may still create its account afterwards.
  */
-function getExtraSweepMs({ now }: Call, { issuedMs }: IssuedCredential): number {
+function getExtraSweepMs({ now }: Call, { issuedMs }: IssuedLeaseOrToken): number {
   const settledMs = issuedMs + accountCreationDurationMsMax;
   return settledMs <= now
     ? 0
-    : Math.ceil(settledMs / oneTimeOrphanSweepIntervalMsMin) * oneTimeOrphanSweepIntervalMsMin;
+    : Math.ceil(settledMs / extraOrphanedAccountScanIntervalMsMin) * extraOrphanedAccountScanIntervalMsMin;
 }

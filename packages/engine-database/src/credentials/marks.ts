@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
-import { orphanSweepUsernameLengthMax } from '../limits.ts';
+import { orphanedAccountNameLengthMax } from '../limits.ts';
 
 /**
  * Length of the tag in a generated username: random characters followed by their truncated HMAC. The tag identifies the
@@ -25,7 +25,7 @@ export function generateHmacTaggedName(key: Uint8Array, random: (size: number) =
  * Ignores case, because username templates may change it.
  */
 export function usernameHasValidHmacTag(key: Uint8Array, username: string): boolean {
-  if (username.length > orphanSweepUsernameLengthMax) return false;
+  if (username.length > orphanedAccountNameLengthMax) return false;
   const runs = username.match(/[A-Za-z0-9]{20,}/g) ?? [];
   return runs.some((run) =>
     Array.from({ length: run.length - usernameHmacTagLength + 1 }, (_, offset) =>

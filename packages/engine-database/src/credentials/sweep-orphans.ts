@@ -5,8 +5,8 @@ import { findConnection } from '../connections/find-connection.ts';
 import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
-import { hmacSecretStorageKey, leasedUserStorageKey } from '../keys.ts';
-import { usernamesCheckedPerBatchMax, orphanedAccountsPerSweepMax } from '../limits.ts';
+import { usernameHmacSecretStorageKey, leasedUserStorageKey } from '../keys.ts';
+import { orphanedAccountScanBatchSize, orphanedAccountsPerScanMax } from '../limits.ts';
 import { usernameHasValidHmacTag } from './marks.ts';
 
 /**
@@ -27,11 +27,11 @@ export function sweepOrphanedAccounts(call: Call, name: string): Decision<Databa
 
 async function findOrphans(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const connection = findConnection(call.state, name)?.connection;
-  const key = call.state.get(hmacSecretStorageKey);
+  const key = call.state.get(usernameHmacSecretStorageKey);
   if (connection === undefined || key === undefined) return { reply: {} };
   const usernames = await withDatabase(call, connection, async (database) => await database.listUsers?.(call.signal));
   const owned = await filterMarked(usernames ?? [], key);
-  const orphans = owned.filter((username) => !isLeased(call.state, username)).slice(0, orphanedAccountsPerSweepMax);
+  const orphans = owned.filter((username) => !isLeased(call.state, username)).slice(0, orphanedAccountsPerScanMax);
   if (orphans.length === 0) return { reply: {} };
   return {
     // Commit a fact before dropping any account, so that this node has applied all earlier leases. `dropOrphans` then
@@ -49,7 +49,7 @@ async function findOrphans(call: Call, name: string): Promise<Decision<DatabaseF
 async function filterMarked(usernames: readonly string[], key: Uint8Array): Promise<readonly string[]> {
   const owned: string[] = [];
   for (const [index, username] of usernames.entries()) {
-    if (index % usernamesCheckedPerBatchMax === 0) await setImmediate();
+    if (index % orphanedAccountScanBatchSize === 0) await setImmediate();
     if (usernameHasValidHmacTag(key, username)) owned.push(username);
   }
   return owned;

@@ -3,7 +3,7 @@ import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { database } from '../engine.ts';
 import { leasedUserCodec } from '../facts.generated.ts';
-import { hmacSecretStorageKey } from '../keys.ts';
+import { usernameHmacSecretStorageKey } from '../keys.ts';
 import { mysql } from '../mysql/mysql.ts';
 import { postgresql } from '../postgresql/postgresql.ts';
 import { redis } from '../redis/redis.ts';
@@ -58,7 +58,7 @@ test.each([postgresql, mysql, redis])(
     const { lease } = await engine.decide('read', `creds/${role}`);
     const { username } = leasedUserCodec.decode(lease?.payload ?? Buffer.alloc(0));
     expect(
-      usernameHasValidHmacTag(engine.call().state.get(hmacSecretStorageKey) ?? expect.unreachable(), username),
+      usernameHasValidHmacTag(engine.call().state.get(usernameHmacSecretStorageKey) ?? expect.unreachable(), username),
       username,
     ).toBe(true);
   },

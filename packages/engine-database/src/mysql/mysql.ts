@@ -6,14 +6,19 @@ import type {
   Database,
   DatabaseKind,
   DropUserParams,
-  ExtendUserParams,
+  ExtendUserExpiryParams,
   CreateUserParams,
   StatementLogger,
 } from '@lockstep/database-plugin/database';
 import { markTrustAnchors, normalizePem } from '@lockstep/net/tls-options';
 import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
-import { bindStatement, quoteLiteral, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
+import {
+  bindStatement,
+  quoteLiteral,
+  splitStatements,
+  type StatementPlaceholderValues,
+} from '../statements/bind-statement.ts';
 import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import {
   dropAccounts,
@@ -103,7 +108,7 @@ class MysqlDatabase implements Database {
   }
 
   /** Runs the renew statements, if any. MySQL accounts do not expire by default. */
-  async extendUser({ username, expiresMs, statements }: ExtendUserParams, signal: AbortSignal): Promise<void> {
+  async extendUser({ username, expiresMs, statements }: ExtendUserExpiryParams, signal: AbortSignal): Promise<void> {
     if (statements.length === 0) return;
     const values = { ...buildUsernameValues(username), expiration: formatTimestamp(expiresMs) };
     await this.#run(signal, { statements, credential: undefined, values });
@@ -169,7 +174,7 @@ class MysqlDatabase implements Database {
     options: {
       readonly statements: readonly string[];
       readonly credential: Credential | undefined;
-      readonly values: StatementValues;
+      readonly values: StatementPlaceholderValues;
     },
   ): Promise<void> {
     const { credential } = options;
@@ -194,7 +199,7 @@ function revealPassword(credential: Credential): string {
   throw new LockstepError('failed-precondition', 'only passwords of MySQL accounts can be changed');
 }
 
-function buildUsernameValues(username: string): StatementValues {
+function buildUsernameValues(username: string): StatementPlaceholderValues {
   return { name: username, username };
 }
 

@@ -1,7 +1,11 @@
 import { setTimeout } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { DatabaseError } from 'pg';
-import { accountLockTimeoutMs, sessionExitPollIntervalMs, sessionExitPollsMax } from '../limits.ts';
+import {
+  disableAccountLockTimeoutMs,
+  sessionTerminationCheckIntervalMs,
+  sessionTerminationChecksMax,
+} from '../limits.ts';
 import { quoteIdentifier } from '../statements/bind-statement.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { queryCatalog } from './query-catalog.ts';
@@ -44,9 +48,9 @@ export async function disableRole(session: SqlSession, username: string): Promis
 
 /** Terminates a role's sessions and waits for them to exit, which releases their locks and temporary tables. */
 async function terminateSessions(session: SqlSession, username: string): Promise<void> {
-  for (let poll = 0; poll < sessionExitPollsMax; poll++) {
+  for (let poll = 0; poll < sessionTerminationChecksMax; poll++) {
     if ((await ignoreIfForbidden(queryCatalog(session, terminateSessionsSql, username))).length === 0) return;
-    await setTimeout(sessionExitPollIntervalMs);
+    await setTimeout(sessionTerminationCheckIntervalMs);
   }
   throw new LockstepError('unavailable', `the sessions of "${username}" were terminated but have not exited yet`);
 }
@@ -61,7 +65,7 @@ async function ignoreIfForbidden(query: ReturnType<SqlSession['query']>): Return
   }
 }
 
-const lockTimeoutSql = `SET LOCAL lock_timeout = ${accountLockTimeoutMs}`;
+const lockTimeoutSql = `SET LOCAL lock_timeout = ${disableAccountLockTimeoutMs}`;
 const findRoleSql = `
   SELECT pg_catalog.pg_has_role(r.oid, 'USAGE') AS has_privileges,
     pg_catalog.current_setting('server_version_num')::int >= 160000 AS has_inherit_option,

@@ -31,7 +31,7 @@ export async function dropRole(sessions: PostgresqlSessionPool, username: string
  * Returns whether any PostgreSQL role's name contains the username, ignoring case. An exact match is not enough,
  * because custom statements can extend the name or change its case.
  */
-export async function hasRoleContainingUsername(session: SqlSession, username: string): Promise<boolean> {
+export async function anyRoleNameContainsUsername(session: SqlSession, username: string): Promise<boolean> {
   const sql = 'SELECT 1 FROM pg_catalog.pg_roles WHERE strpos(lower(rolname), lower($1)) > 0 LIMIT 1';
   return (await queryCatalog(session, sql, username)).length > 0;
 }

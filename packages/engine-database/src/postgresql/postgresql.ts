@@ -7,16 +7,16 @@ import type {
   Database,
   DatabaseKind,
   DropUserParams,
-  ExtendUserParams,
+  ExtendUserExpiryParams,
   CreateUserParams,
   StatementLogger,
 } from '@lockstep/database-plugin/database';
 import { checkTlsCertificates, checkTlsClientChain, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
-import { bindStatement, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
+import { bindStatement, splitStatements, type StatementPlaceholderValues } from '../statements/bind-statement.ts';
 import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import { disableRole } from './disable-role.ts';
-import { dropRole, hasRoleContainingUsername } from './drop-role.ts';
+import { dropRole, anyRoleNameContainsUsername } from './drop-role.ts';
 import { queryCatalog } from './query-catalog.ts';
 import { runTransaction } from './run-transaction.ts';
 import { computeScramVerifier } from './scram-verifier.ts';
@@ -84,7 +84,7 @@ class PostgresqlDatabase implements Database {
     await this.#run(signal, { statements: effective, credential, values: buildUsernameValues(username) });
   }
 
-  async extendUser({ username, expiresMs, statements }: ExtendUserParams, signal: AbortSignal): Promise<void> {
+  async extendUser({ username, expiresMs, statements }: ExtendUserExpiryParams, signal: AbortSignal): Promise<void> {
     const effective = statements.length > 0 ? statements : [`ALTER ROLE "{{name}}" VALID UNTIL '{{expiration}}'`];
     const values = { ...buildUsernameValues(username), expiration: formatTimestamp(expiresMs) };
     await this.#run(signal, { statements: effective, credential: undefined, values });
@@ -99,7 +99,7 @@ class PostgresqlDatabase implements Database {
       // Ignore the error if the account does not exist, because there is then nothing to drop.
       if (
         !isRejectedByDatabase(error) ||
-        (await this.#sessions.use(signal, (client) => hasRoleContainingUsername(client, username)))
+        (await this.#sessions.use(signal, (client) => anyRoleNameContainsUsername(client, username)))
       )
         throw error;
     }
@@ -128,7 +128,7 @@ class PostgresqlDatabase implements Database {
     options: {
       readonly statements: readonly string[];
       readonly credential: Credential | undefined;
-      readonly values: StatementValues;
+      readonly values: StatementPlaceholderValues;
     },
   ): Promise<void> {
     const { credential } = options;
@@ -166,7 +166,7 @@ function parsePasswordEncoding(value: string): PasswordEncoding {
   throw fieldError('password_authentication', 'must be password or scram-sha-256');
 }
 
-function buildUsernameValues(username: string): StatementValues {
+function buildUsernameValues(username: string): StatementPlaceholderValues {
   return { name: username, username };
 }
 

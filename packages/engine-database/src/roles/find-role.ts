@@ -9,34 +9,37 @@ const parseStaticRole = memoizeParser((bytes) => staticRoleCodec.decode(bytes));
 
 type StateReader = Pick<ReadableState, 'get' | 'version'>;
 
-export interface RoleLookup<R> {
+export interface RoleWithExpectation<R> {
   readonly role: R;
   readonly unchanged: Expectation;
 }
 
-export function findRole(state: StateReader, name: string): RoleLookup<Role> | undefined {
+export function findRole(state: StateReader, name: string): RoleWithExpectation<Role> | undefined {
   const { value, unchanged } = observe(state, roleStorageKey(name));
   return value === undefined ? undefined : { role: parseRole(value), unchanged };
 }
 
-export function findStaticRole(state: StateReader, name: string): RoleLookup<StaticRole> | undefined {
+export function findStaticRole(state: StateReader, name: string): RoleWithExpectation<StaticRole> | undefined {
   const { value, unchanged } = observe(state, staticRoleStorageKey(name));
   return value === undefined ? undefined : { role: parseStaticRole(value), unchanged };
 }
 
 /** Returns the role for a credential request, or throws `invalid-input` with Vault's message. */
-export function requireRoleForCredentialRequest<R>(found: RoleLookup<R> | undefined, name: string): RoleLookup<R> {
+export function requireRoleForCredentialRequest<R>(
+  found: RoleWithExpectation<R> | undefined,
+  name: string,
+): RoleWithExpectation<R> {
   if (found !== undefined) return found;
   throw new LockstepError('invalid-input', `unknown role: ${name}`);
 }
 
 /** Returns the role, or throws `not-found` with an empty message, as Vault does. */
-export function requireRoleOrThrowNotFound<R>(found: RoleLookup<R> | undefined): RoleLookup<R> {
+export function requireRoleOrThrowNotFound<R>(found: RoleWithExpectation<R> | undefined): RoleWithExpectation<R> {
   if (found !== undefined) return found;
   throw new LockstepError('not-found', '');
 }
 
 /** Throws `invalid-input` if the name is taken. A dynamic and a static role cannot share a name. */
-export function requireUniqueRoleName(existing: RoleLookup<unknown> | undefined): void {
+export function requireUniqueRoleName(existing: RoleWithExpectation<unknown> | undefined): void {
   if (existing !== undefined) throw new LockstepError('invalid-input', 'Role and Static Role names must be unique');
 }

@@ -4,7 +4,7 @@ import { decodeStatements } from './decode-statements.ts';
 import { type SqlDialect, type SqlSegment, splitSqlSegments } from './sql-segments.ts';
 
 /** Values for statement placeholders, keyed by placeholder name. */
-export interface StatementValues {
+export interface StatementPlaceholderValues {
   readonly [name: string]: string;
 }
 
@@ -14,7 +14,7 @@ export interface StatementValues {
  *
  * @throws {LockstepError} `failed-precondition` if a value needs escaping in a position that does not allow it.
  */
-export function bindStatement(statement: string, values: StatementValues, dialect: SqlDialect): string {
+export function bindStatement(statement: string, values: StatementPlaceholderValues, dialect: SqlDialect): string {
   const segments = splitSqlSegments(statement, dialect);
   const keywords = segments
     .filter(({ kind }) => kind === 'bare')
@@ -26,7 +26,7 @@ export function bindStatement(statement: string, values: StatementValues, dialec
 }
 
 interface Binding {
-  readonly values: StatementValues;
+  readonly values: StatementPlaceholderValues;
   readonly dialect: SqlDialect;
   /** Whether the statement is a PL/pgSQL `DO` block without dynamic SQL, so that its body is parsed only once. */
   readonly isStaticBlock: boolean;
@@ -66,7 +66,7 @@ interface Placeholder {
 
 function substitute(
   text: string,
-  values: StatementValues,
+  values: StatementPlaceholderValues,
   escape: (value: string, placeholder: Placeholder) => string,
 ): string {
   return text.replace(/\{\{\s*(\w+)\s*\}\}/g, (match: string, name: string, start: number) => {
@@ -115,7 +115,7 @@ function bindBody(body: string, binding: Binding): string {
  * correct for every level of parsing, so the values must not need any. A quoted value must contain no quotes, and an
  * unquoted value must be a single word.
  */
-function bindNested(text: string, values: StatementValues): string {
+function bindNested(text: string, values: StatementPlaceholderValues): string {
   const callsFormat = /\bformat\s*\(/i.test(text);
   const hasDollarQuotes = /\$[\w\P{ASCII}]*\$/u.test(text);
   const isComment = text.startsWith('/*');

@@ -1,11 +1,11 @@
-import { listEscapedForms } from '@lockstep/contract/redact';
+import { listEscapedFormsOfSecret } from '@lockstep/contract/redact';
 
 /**
  * Masks generated passwords in a message. Also masks truncated passwords, because database errors may quote only part
  * of a statement. For stored secrets, use `redact`.
  */
 export function redactStatementSecrets(message: string, secrets: readonly string[]): string {
-  const prefixes = new Set(secrets.flatMap(listEscapedForms).flatMap(listPrefixes));
+  const prefixes = new Set(secrets.flatMap(listEscapedFormsOfSecret).flatMap(listPrefixes));
   // Replace longer prefixes first. A shorter match would leave the rest of the secret visible.
   return [...prefixes]
     .toSorted((one, other) => other.length - one.length)

@@ -10,7 +10,7 @@ import { finishStaticRoleRotation, generateNextCredential } from './rotate.ts';
 import { testLogin } from './login-check.ts';
 
 /** Creates a static role. Rotates the account's password, or stores the given one if the rotation is skipped. */
-export async function importAccount(
+export async function createStaticRoleForAccount(
   call: Call,
   role: StaticRole,
   fields: { readonly skip_import_rotation: boolean | undefined; readonly password: string },

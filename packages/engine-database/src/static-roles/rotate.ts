@@ -6,7 +6,7 @@ import { prefixErrorMessage, withDatabase } from '../connections/open-databases.
 import { generateCredential } from '../credentials/generate-credential.ts';
 import { requireDatabaseKind } from '../databases.ts';
 import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
-import { passwordRestoreAttemptsMax } from '../limits.ts';
+import { overwrittenPasswordRestoreAttemptsMax } from '../limits.ts';
 import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { findStaticRole } from '../roles/find-role.ts';
 import { setCredential } from './set-credential.ts';
@@ -130,7 +130,7 @@ export async function finishStaticRoleRotation(call: Call, name: string): Promis
  */
 async function restoreNewerCredential(call: Call, name: string, written: StaticCredential): Promise<void> {
   let { rotation } = written;
-  for (let attempt = 0; attempt < passwordRestoreAttemptsMax; attempt++) {
+  for (let attempt = 0; attempt < overwrittenPasswordRestoreAttemptsMax; attempt++) {
     const role = findStaticRole(call.state, name)?.role;
     const newest = [role?.next, role?.current].find((credential) => credential?.username === written.username);
     if (role === undefined || newest === undefined || newest.rotation === rotation) return;

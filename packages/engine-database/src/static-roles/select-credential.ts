@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { findConnection } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { StaticCredential, StaticRole } from '../facts.generated.ts';
-import { pendingPasswordTestTimeoutMs } from '../limits.ts';
+import { staticRoleLoginTestTimeoutMs } from '../limits.ts';
 import { testLogin } from './login-check.ts';
 
 /**
@@ -34,7 +34,7 @@ export async function selectWorkingStaticCredential(
 async function findWorkingCredential(call: Call, role: StaticRole): Promise<StaticCredential | undefined> {
   const connection = findConnection(call.state, role.connection)?.connection;
   if (connection === undefined || role.credentialType !== 'password') return undefined;
-  const signal = AbortSignal.timeout(pendingPasswordTestTimeoutMs);
+  const signal = AbortSignal.timeout(staticRoleLoginTestTimeoutMs);
   return await withDatabase(call, connection, async (database) => {
     for (const credential of [role.current, role.next])
       if ((await testLogin(database, credential, signal)) === 'accepted') return credential;

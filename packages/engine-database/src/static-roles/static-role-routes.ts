@@ -30,7 +30,7 @@ import {
 } from '../rotations/rotation-plan.ts';
 import { credentialFields } from '../roles/role-routes.ts';
 import { createStatementsField } from '../statements/statement-fields.ts';
-import { importAccount } from './import-account.ts';
+import { createStaticRoleForAccount } from './import-account.ts';
 import { finishStaticRoleRotation, rotateStaticRoleNow } from './rotate.ts';
 import { selectWorkingStaticCredential } from './select-credential.ts';
 
@@ -81,7 +81,8 @@ async function writeStaticRole(
     );
   if (role.connection !== before?.connection || role.secondUsername !== before.secondUsername)
     await requireUnmanagedAccounts(call, role);
-  if (found === undefined) return await importAccount(call, { ...role, next: undefined, rotateAtMs: 0 }, fields);
+  if (found === undefined)
+    return await createStaticRoleForAccount(call, { ...role, next: undefined, rotateAtMs: 0 }, fields);
   if (fields.password !== '') throw fieldError('password', 'can be set only when the role is created');
   const { current } = role;
   // If the role moves to another connection, set its current credential there too, because that may be a different

@@ -1,6 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { matchesGlob } from '@lockstep/contract/glob';
-import { templateRandomLengthMax } from '../limits.ts';
+import { templateRandomStringLengthMax } from '../limits.ts';
 import { formatGoTime } from './go-time.ts';
 import { formatPrintf } from './printf.ts';
 import {
@@ -46,7 +46,7 @@ type TemplateFunction = readonly [
 
 const functions: { readonly [name: string]: TemplateFunction } = {
   // Functions of Vault and OpenBao.
-  random: [1, 1, ([length], { randomString }) => randomString(parseLength(length, templateRandomLengthMax))],
+  random: [1, 1, ([length], { randomString }) => randomString(parseLength(length, templateRandomStringLengthMax))],
   truncate: [2, 2, ([length, text]) => requireString(text).slice(0, parseLength(length))],
   truncate_sha256: [2, 2, ([length, text]) => truncateWithHash(requireString(text), parseLength(length))],
   uppercase: defineStringFunction((text) => toByteString(fromByteString(text).toUpperCase())),

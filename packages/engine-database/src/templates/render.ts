@@ -1,4 +1,4 @@
-import { templateDepthMax, templateStepsMax } from '../limits.ts';
+import { templateDepthMax, templateEvaluationStepsMax } from '../limits.ts';
 import { callFunction, type TemplateFunctionContext } from './functions.ts';
 import {
   type TemplateControlFlowNode,
@@ -64,7 +64,8 @@ function createScope(run: Run, value: Value, depth: number): Scope {
 
 function countStep(run: Run): void {
   run.steps++;
-  if (run.steps > templateStepsMax) throwTemplateError(`rendering takes more than ${templateStepsMax} steps`);
+  if (run.steps > templateEvaluationStepsMax)
+    throwTemplateError(`rendering takes more than ${templateEvaluationStepsMax} steps`);
 }
 
 function renderNodes(nodes: readonly TemplateNode[], scope: Scope): LoopJump {

@@ -5,7 +5,7 @@ import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { decodeStoredId } from '../apply.ts';
 import { type AcmeResponse, type AcmeRequest, type StoredAcmeAccount, requireUsableAccount } from './acme-request.ts';
-import { generateNetworkTaggedAccountId, emptyAcmeEviction, reserveAccountCapacity } from './capacity.ts';
+import { generateAccountIdWithSubnetHash, noAcmeRecordEviction, reserveAccountCapacity } from './capacity.ts';
 import type { AcmeDirectory } from './directory.ts';
 import {
   type AcmeKey,
@@ -41,8 +41,8 @@ export async function createAccount(request: AcmeRequest): Promise<AcmeResponse>
     binding: await verifyExternalAccountBinding(request, jwk),
   };
   const isAnonymous = account.binding === '';
-  const id = isAnonymous ? generateNetworkTaggedAccountId(call, directory.config) : generateUuid(call.random);
-  const eviction = isAnonymous ? await reserveAccountCapacity(call, id) : emptyAcmeEviction;
+  const id = isAnonymous ? generateAccountIdWithSubnetHash(call, directory.config) : generateUuid(call.random);
+  const eviction = isAnonymous ? await reserveAccountCapacity(call, id) : noAcmeRecordEviction;
   return {
     status: 201,
     headers: { Location: accountUrl(directory, id) },

@@ -17,7 +17,7 @@ export interface AcmeRecordEviction {
   readonly facts: readonly AcmeFact[];
   readonly expects: readonly Expectation[];
 }
-export const emptyAcmeEviction: AcmeRecordEviction = { facts: [], expects: [] };
+export const noAcmeRecordEviction: AcmeRecordEviction = { facts: [], expects: [] };
 
 const networkTagLength = 8;
 const networkTag = (id: string): string => id.slice(0, networkTagLength);
@@ -26,7 +26,7 @@ const networkTag = (id: string): string => id.slice(0, networkTagLength);
  * Generates an account UUID whose first eight characters are an HMAC of the client's IPv4 address or IPv6 /64. Accounts
  * can then be counted per network from their IDs alone.
  */
-export function generateNetworkTaggedAccountId(call: Call, { nonceKey }: AcmeConfig): string {
+export function generateAccountIdWithSubnetHash(call: Call, { nonceKey }: AcmeConfig): string {
   const network = unmapIpv4(parseIpAddress(call.from?.address ?? '') ?? new Uint8Array(0)).subarray(0, 8);
   const tag = networkTag(createHmac('sha256', nonceKey).update('account network').update(network).digest('hex'));
   return `${tag}${generateUuid(call.random).slice(networkTagLength)}`;
@@ -42,7 +42,7 @@ export async function reserveOrderCapacity(call: Call, accountId: string): Promi
   const getOwner = (entry: string): string => entry.slice(0, entry.indexOf('/'));
   if (entries.filter((entry) => entry.startsWith(`${accountId}/`)).length >= ordersPerAccountMax)
     throw new AcmeProblem('rateLimited', `there are ${ordersPerAccountMax} orders of this account already`);
-  if (entries.length < ordersPerMountMax) return emptyAcmeEviction;
+  if (entries.length < ordersPerMountMax) return noAcmeRecordEviction;
   const network = findLargestGroup(rotateRandomly(call, entries), networkTag, networkTag(accountId));
   const [evicted] = rotateRandomly(call, findLargestGroup(network, getOwner, accountId));
   if (evicted === undefined || getOwner(evicted) === accountId)
@@ -58,7 +58,7 @@ export async function reserveOrderCapacity(call: Call, accountId: string): Promi
 export async function reserveAccountCapacity(call: Call, accountId: string): Promise<AcmeRecordEviction> {
   const { state } = call;
   const ids = await listIds(call, accountPrefix, accountsPerMountMax);
-  if (ids.length < accountsPerMountMax) return emptyAcmeEviction;
+  if (ids.length < accountsPerMountMax) return noAcmeRecordEviction;
   const candidates = rotateRandomly(call, findLargestGroup(ids, networkTag, networkTag(accountId)));
   const evicted = candidates.slice(0, accountEvictionCandidatesMax).find((id) => {
     const stored = state.get(accountStorageKey(id));

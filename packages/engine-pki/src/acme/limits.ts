@@ -52,4 +52,4 @@ export const jwsPartLengthMax = 65_536;
 /** Maximum unused external account bindings per mount. */
 export const externalAccountBindingsMax = 10_000;
 /** Interval at which clients should poll for renewal information (RFC 9773 §4.3). */
-export const renewalPollIntervalSeconds: number = 6 * 3600;
+export const renewalInfoPollIntervalSeconds: number = 6 * 3600;

@@ -9,7 +9,7 @@ import { certificateCodec } from '../facts.generated.ts';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import type { AcmeResponse } from './acme-request.ts';
 import type { AcmeDirectory } from './directory.ts';
-import { renewalPollIntervalSeconds } from './limits.ts';
+import { renewalInfoPollIntervalSeconds } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 
 export interface RenewalPathParams {
@@ -36,7 +36,7 @@ export function readRenewalInfo(
       ? { start: notAfterMs - lifetimeMs / 3, end: notAfterMs - lifetimeMs / 4 }
       : { start: record.revokedAtMs - 1000, end: record.revokedAtMs };
   return {
-    headers: { 'Retry-After': String(renewalPollIntervalSeconds) },
+    headers: { 'Retry-After': String(renewalInfoPollIntervalSeconds) },
     body: { suggestedWindow: { start: formatIsoTime(window.start), end: formatIsoTime(window.end) } },
   };
 }

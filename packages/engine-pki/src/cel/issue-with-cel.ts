@@ -12,7 +12,7 @@ import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import {
   type LeafRequest,
   decideLeafIssuance,
-  revokeSupersededCertificates,
+  revokeCertificatesOfEarlierAttempt,
   parseKeyType,
 } from '../certificates/issue-certificate.ts';
 import {
@@ -47,7 +47,7 @@ export async function issueWithCelRole(call: Call, values: CelIssueValues): Prom
     resolveKeySpec(parseKeyType(output.key_type ?? ''), Number(output.key_bits ?? 0)),
   );
   const decision = await issueFromOutput(call, values, output, { publicKey: key.publicKey, key });
-  return { ...decision, facts: [...revokeSupersededCertificates(call), ...(decision.facts ?? [])] };
+  return { ...decision, facts: [...revokeCertificatesOfEarlierAttempt(call), ...(decision.facts ?? [])] };
 }
 
 export async function signWithCelRole(call: Call, values: CelIssueValues): Promise<Decision<PkiFact>> {

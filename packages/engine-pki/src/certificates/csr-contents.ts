@@ -1,7 +1,7 @@
 // Copies extensions from a CSR, and reports the parts of a signing request that a certificate omits.
 import { type Der, decodeOid } from '@lockstep/x509/der';
 import { getExtensionValue, markCritical } from '@lockstep/x509/extensions';
-import { listMissingAttributes } from '@lockstep/x509/format-name';
+import { listMissingSubjectAttributes } from '@lockstep/x509/format-name';
 import { formatIpAddress } from '@lockstep/x509/general-names';
 import * as oids from '@lockstep/x509/oids';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
@@ -35,7 +35,7 @@ export function copyCsrExtensions(csr: VerifiedCsr, excluded: readonly Buffer[])
  *
  * @param replaced - OIDs of the extensions that the endpoint is documented to replace. They cause no warning.
  */
-export function getOmittedCsrFieldWarnings(
+export function getWarningsForDroppedCsrFields(
   csr: VerifiedCsr,
   certificate: Uint8Array,
   replaced: readonly Buffer[],
@@ -46,7 +46,7 @@ export function getOmittedCsrFieldWarnings(
     .filter(({ id }) => !oids.subjectKeyIdentifier.equals(id) && !replaced.some((one) => one.equals(id)))
     .filter((one) => values.get(decodeOid(one.id))?.equals(getExtensionValue(one)) !== true);
   const omitted = [
-    ...listMissingAttributes(csr.subject, issued.subject),
+    ...listMissingSubjectAttributes(csr.subject, issued.subject),
     ...extensions.map(({ id }) => `extension ${decodeOid(id)}`),
     ...(csr.hasUnsupportedNames && replaced.includes(oids.subjectAltName)
       ? ['alternative names of unsupported types']
@@ -63,7 +63,11 @@ export function getOmittedCsrFieldWarnings(
  *
  * @param reason - Explanation for the client. By default, it refers to the role's settings.
  */
-export function getIgnoredNameWarnings(requested: RequestedNames, selected: Names, reason?: string): readonly string[] {
+export function getWarningsForIgnoredNames(
+  requested: RequestedNames,
+  selected: Names,
+  reason?: string,
+): readonly string[] {
   const warnings: string[] = [];
   if ((requested.commonName ?? '') !== '' && requested.commonName !== selected.commonName)
     warnings.push(

@@ -1,7 +1,7 @@
 import type { EngineGauge } from '@lockstep/contract/engine-gauge';
 import { readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
-import { expiringCountStorageKey, expiryCounterPrefix } from '../keys.ts';
+import { expiringCountStorageKey, expiringCertificateCountPrefix } from '../keys.ts';
 import { expiryMetricWindowHoursMax } from '../limits.ts';
 
 const windows: readonly (readonly [name: string, hours: number])[] = [
@@ -21,13 +21,13 @@ export async function countExpiringCertificates(
 ): Promise<{ readonly [within: string]: number }> {
   const now = Math.floor(nowMs / 3600_000);
   const keys = await state.keys({
-    prefix: expiryCounterPrefix,
+    prefix: expiringCertificateCountPrefix,
     from: expiringCountStorageKey(nowMs / 1000),
     limit: expiryMetricWindowHoursMax,
   });
   const counts = Object.fromEntries(windows.map(([name]) => [name, 0]));
   for (const key of keys) {
-    const ahead = Number(key.slice(expiryCounterPrefix.length)) - now;
+    const ahead = Number(key.slice(expiringCertificateCountPrefix.length)) - now;
     const count = readCounter(state.get(key));
     for (const [name, hours] of windows) if (ahead < hours) counts[name] = (counts[name] ?? 0) + count;
   }

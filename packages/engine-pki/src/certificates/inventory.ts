@@ -13,9 +13,9 @@ import {
   encodeSortableExpiry,
   encodeNameForIndex,
   certificateIndexKey,
-  issuerRoleIndexPrefix,
+  certificatesByIssuerAndRolePrefix,
   certificateIndexPrefix,
-  nameIndexPrefix,
+  certificatesByNameIndexPrefix,
   parseCertificateIndexKey,
 } from '../keys.ts';
 import { certificateIndexPageSize, resourceNameLengthMax, uriLengthMax } from '../limits.ts';
@@ -146,17 +146,19 @@ async function* scanKeys(state: ReadableState, prefix: string, from: string): As
 /** Scans the name index. A certificate with several matching names is yielded only for the first of them. */
 async function* scanByName(state: ReadableState, query: SearchQuery, last: Cursor | undefined): AsyncGenerator<string> {
   const prefixes = query.includesSubdomains
-    ? [`${nameIndexPrefix}${query.name}/`, `${nameIndexPrefix}${query.name}.`]
-    : [`${nameIndexPrefix}${query.name}/`];
+    ? [`${certificatesByNameIndexPrefix}${query.name}/`, `${certificatesByNameIndexPrefix}${query.name}.`]
+    : [`${certificatesByNameIndexPrefix}${query.name}/`];
   const at =
-    last === undefined ? undefined : `${nameIndexPrefix}${findFirstMatchingName(last, query) ?? ''}/${last.serial}`;
+    last === undefined
+      ? undefined
+      : `${certificatesByNameIndexPrefix}${findFirstMatchingName(last, query) ?? ''}/${last.serial}`;
   for (const prefix of prefixes.toSorted()) {
     if (at !== undefined && at > prefix && !at.startsWith(prefix)) continue;
     const from = at?.startsWith(prefix) === true ? `${at}\0` : prefix;
     for await (const key of scanKeys(state, prefix, from)) {
       const { serial } = parseCertificateIndexKey(key);
       const record = query.includesSubdomains ? findCertificate(state, serial) : undefined;
-      const folded = key.slice(nameIndexPrefix.length, key.lastIndexOf('/'));
+      const folded = key.slice(certificatesByNameIndexPrefix.length, key.lastIndexOf('/'));
       if (record === undefined || findFirstMatchingName(record, query) === folded) yield serial;
     }
   }
@@ -181,8 +183,8 @@ async function* scanByIssuerAndRole(
     const [key] = await state.keys({ prefix, from, limit: 1 });
     if (key === undefined) return;
     const [, issuerId = '', role = ''] = key.split('/');
-    const group = issuerRoleIndexPrefix(issuerId, role);
-    const begin = `${issuerRoleIndexPrefix(issuerId, query.role ?? role)}${encodeSortableExpiry(query.after)}`;
+    const group = certificatesByIssuerAndRolePrefix(issuerId, role);
+    const begin = `${certificatesByIssuerAndRolePrefix(issuerId, query.role ?? role)}${encodeSortableExpiry(query.after)}`;
     if (query.role !== undefined && role !== query.role) {
       // Skip ahead to the requested role's index entries. If the scan is already past that role, skip to the next
       // issuer.

@@ -1,6 +1,6 @@
-import type { Call, Decision, Expectation, IssuedCredential, LeaseGrant } from '@lockstep/contract/engine';
+import type { Call, Decision, Expectation, IssuedLeaseOrToken, LeaseGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
+import { matchesGlob, requireGlobCostWithinLimit } from '@lockstep/contract/glob';
 import { formatIpAddress } from '@lockstep/x509/general-names';
 import { generateKey, type KeyPair, type KeySpec, resolveKeySpec } from '@lockstep/x509/generate-key';
 import type { KeyType, PublicKey } from '@lockstep/x509/public-key';
@@ -29,7 +29,7 @@ import { buildRevocationFact } from '../revocation/revoke-certificate.ts';
 import { type ResolvedRole, requireRole } from '../roles/role-profile.ts';
 import { resolveNameRules } from '../roles/templates.ts';
 import { computeLeafValidity, type Validity } from './validity.ts';
-import { getOmittedCsrFieldWarnings } from './csr-contents.ts';
+import { getWarningsForDroppedCsrFields } from './csr-contents.ts';
 
 /**
  * Generates a key and issues a certificate for it. The private key appears only in the reply. A retry with the same
@@ -50,7 +50,7 @@ export async function issueCertificate(call: Call, values: IssueParams): Promise
     warnings,
   };
   const decision = await decideLeafIssuance(call, role, values, request);
-  return { ...decision, facts: [...revokeSupersededCertificates(call), ...(decision.facts ?? [])] };
+  return { ...decision, facts: [...revokeCertificatesOfEarlierAttempt(call), ...(decision.facts ?? [])] };
 }
 
 /** Returns the role's key type and size. If the role allows any type, uses the request's, which defaults to P-256. */
@@ -71,7 +71,7 @@ export function parseKeyType(name: string): KeyType {
 }
 
 /** Returns facts that revoke the certificates issued by an earlier attempt of this request. */
-export function revokeSupersededCertificates(call: Call): readonly PkiFact[] {
+export function revokeCertificatesOfEarlierAttempt(call: Call): readonly PkiFact[] {
   return (call.supersedes ?? []).flatMap((result) => {
     const serial = result?.['issued'];
     return typeof serial === 'string' ? (buildRevocationFact(call.state, serial) ?? []) : [];
@@ -133,7 +133,7 @@ export async function decideLeafIssuance(
     serial: serialBytes,
   });
   const omissions =
-    request.csr === undefined ? [] : getOmittedCsrFieldWarnings(request.csr, certificate, roleControlledExtensions);
+    request.csr === undefined ? [] : getWarningsForDroppedCsrFields(request.csr, certificate, roleControlledExtensions);
   return buildIssuanceDecision(
     {
       certificate,
@@ -195,7 +195,7 @@ function buildLease({ serial, validity }: SignedLeaf): LeaseGrant {
 }
 
 /** Revokes the certificate of a revoked lease. Does nothing if the certificate has expired. */
-export function revokeLeasedCertificate(call: Call, { payload }: IssuedCredential): Promise<Decision<PkiFact>> {
+export function revokeLeasedCertificate(call: Call, { payload }: IssuedLeaseOrToken): Promise<Decision<PkiFact>> {
   const fact = buildRevocationFact(call.state, Buffer.from(payload).toString('hex'));
   const isUnexpired = fact !== undefined && fact.notAfterSeconds * 1000 > call.now;
   return Promise.resolve({ facts: isUnexpired ? [fact] : [], reply: {} });
@@ -219,7 +219,7 @@ function checkSubject(
     throw new LockstepError('invalid-input', `serial_number ${serialNumber} not allowed by this role`, {
       field: 'serial_number',
     });
-  checkGlobCost('user_ids', { patterns: role.allowed_user_ids, texts: request.userIds });
+  requireGlobCostWithinLimit('user_ids', { patterns: role.allowed_user_ids, texts: request.userIds });
   for (const id of request.userIds) {
     if (!role.allowed_user_ids.some((pattern) => matchesGlob(pattern, id)))
       throw new LockstepError('invalid-input', `user_id ${id} is not allowed by this role`, { field: 'user_ids' });

@@ -6,7 +6,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { PkiFact } from '../facts.generated.ts';
 import { certificatesPerBatchMax } from '../limits.ts';
-import { issueCertificate, revokeSupersededCertificates } from './issue-certificate.ts';
+import { issueCertificate, revokeCertificatesOfEarlierAttempt } from './issue-certificate.ts';
 import { type IssuerPathParams, issueFields, rolePathFields, type RolePathParams, signFields } from './issue-fields.ts';
 import { signCsr } from './sign-csr.ts';
 
@@ -33,7 +33,7 @@ export const batchIssuanceFields: { readonly [K in keyof BatchIssuanceParams]: F
 };
 
 /** Issues a certificate for each item. A rejected item gets an error in its result and does not affect the others. */
-export async function issueMany(
+export async function issueCertificateBatch(
   call: Call,
   values: BatchIssuanceParams & IssuerPathParams,
 ): Promise<Decision<PkiFact>> {
@@ -43,10 +43,13 @@ export async function issueMany(
   const decision = await runBatch(values, issueFields, async (fields) => {
     return await issueCertificate(itemCall, { ...fields, ...pickIssuerRef(values) });
   });
-  return { ...decision, facts: [...revokeSupersededCertificates(call), ...(decision.facts ?? [])] };
+  return { ...decision, facts: [...revokeCertificatesOfEarlierAttempt(call), ...(decision.facts ?? [])] };
 }
 
-export async function signMany(call: Call, values: BatchIssuanceParams & IssuerPathParams): Promise<Decision<PkiFact>> {
+export async function signCsrBatch(
+  call: Call,
+  values: BatchIssuanceParams & IssuerPathParams,
+): Promise<Decision<PkiFact>> {
   return await runBatch(values, signFields, (fields) => signCsr(call, { ...fields, ...pickIssuerRef(values) }));
 }
 

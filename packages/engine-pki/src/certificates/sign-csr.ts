@@ -8,7 +8,7 @@ import { parseRequestedNames, type SignParams } from './issue-fields.ts';
 import type { RequestedNames } from '../roles/name-rules.ts';
 import type { PkiFact, Role } from '../facts.generated.ts';
 import { requireRole } from '../roles/role-profile.ts';
-import { findOtherNamesMissingFromCsr, getIgnoredNameWarnings } from './csr-contents.ts';
+import { findOtherNamesMissingFromCsr, getWarningsForIgnoredNames } from './csr-contents.ts';
 
 /** Signs a CSR. The role determines whether names come from the CSR or from the request fields. */
 export async function signCsr(call: Call, values: SignParams): Promise<Decision<PkiFact>> {
@@ -25,7 +25,7 @@ export async function signCsr(call: Call, values: SignParams): Promise<Decision<
     csr,
     publicKey: csr.publicKey,
     key: undefined,
-    warnings: getIgnoredNameWarnings(requested, names),
+    warnings: getWarningsForIgnoredNames(requested, names),
   });
 }
 

@@ -37,8 +37,8 @@ import { canonicalizeKeyUsage } from '../canonical-forms.ts';
 import {
   copyCsrExtensions,
   findOtherNamesMissingFromCsr,
-  getIgnoredNameWarnings,
-  getOmittedCsrFieldWarnings,
+  getWarningsForIgnoredNames,
+  getWarningsForDroppedCsrFields,
 } from './csr-contents.ts';
 
 export interface SignVerbatimParams extends CertificateNameParams, SubjectParams, ValidityParams, OutputFormatParams {
@@ -138,8 +138,8 @@ const constraintsIgnored = 'specified CSR contained a Basic Constraints extensio
 function getWarnings(csr: VerifiedCsr, values: SignVerbatimParams, certificate: Buffer): readonly string[] {
   return [
     ...(csr.extensions.some(({ id }) => oids.basicConstraints.equals(id)) ? [constraintsIgnored] : []),
-    ...getOmittedCsrFieldWarnings(csr, certificate, [oids.basicConstraints]),
-    ...getIgnoredNameWarnings(parseRequestedNames(values), csr, 'sign-verbatim takes names from the CSR'),
+    ...getWarningsForDroppedCsrFields(csr, certificate, [oids.basicConstraints]),
+    ...getWarningsForIgnoredNames(parseRequestedNames(values), csr, 'sign-verbatim takes names from the CSR'),
   ];
 }
 

@@ -3,7 +3,7 @@ import { formatGoDuration } from '@lockstep/contract/duration';
 import type { Call } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, fieldError, LockstepError } from '@lockstep/contract/errors';
 import { formatIsoTime } from '../iso-time.ts';
-import { certificateTimeMsMax } from '../limits.ts';
+import { latestX509TimestampMs } from '../limits.ts';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 import type { Role } from '../facts.generated.ts';
 import type { ValidityParams } from './issue-fields.ts';
@@ -155,7 +155,7 @@ function computeNotAfter(
   const allowed = Math.min(seconds, maxSeconds);
   const isCapped = (hasTtl || isDefaultChosen) && allowed < seconds;
   return {
-    notAfterMs: Math.min(floorToSecond(call.now) + allowed * 1000, certificateTimeMsMax),
+    notAfterMs: Math.min(floorToSecond(call.now) + allowed * 1000, latestX509TimestampMs),
     warnings: isCapped
       ? [
           `TTL "${formatGoDuration(seconds)}" is longer than permitted maxTTL "${formatGoDuration(maxSeconds)}", so maxTTL is being used`,
@@ -221,7 +221,7 @@ export function parseTime(field: string, text: string): number {
   const local = found === null ? Number.NaN : Date.parse(`${found[1]}Z`);
   const ms = found === null ? Number.NaN : Date.parse(`${found[1]}${found[2]}`);
   const isValid = !Number.isNaN(ms) && new Date(local).toISOString().slice(0, 19) === found?.[1];
-  if (!isValid || ms > certificateTimeMsMax || ms < 0)
+  if (!isValid || ms > latestX509TimestampMs || ms < 0)
     throw fieldError(field, 'must be a time such as 2030-01-31T00:00:00Z');
   return ms;
 }

@@ -8,14 +8,14 @@ import { formatIsoTime } from '../iso-time.ts';
 import {
   encodeSortableExpiry,
   expiryScanStorageKey,
-  issuerRoleIndexPrefix,
+  certificatesByIssuerAndRolePrefix,
   certificateIndexPrefix,
   issuerPrefix,
   parseCertificateIndexKey,
 } from '../keys.ts';
 import {
   expiryScanIntervalMs,
-  expiryScanBatchIntervalMs,
+  pauseBetweenExpiryScanBatchesMs,
   expiryScanBatchSizeMax,
   issuerExpiryReminderIntervalMs,
   issuersPerMountMax,
@@ -37,7 +37,7 @@ export async function scanExpiringCertificates({ state, now }: Call): Promise<De
   const areIssuersDue = scan.issuerNoticeSeconds > 0 && scan.issuersDueMs <= now;
   const issuers = areIssuersDue ? await buildIssuerExpiryEvents(state, now, scan.issuerNoticeSeconds) : [];
   const issuersDueMs = areIssuersDue ? now + issuerExpiryReminderIntervalMs : scan.issuersDueMs;
-  const dueMs = now + (cursor === '' ? expiryScanIntervalMs : expiryScanBatchIntervalMs);
+  const dueMs = now + (cursor === '' ? expiryScanIntervalMs : pauseBetweenExpiryScanBatchesMs);
   return {
     facts: [{ type: 'expiryScanChanged', ...scan, cursor, issuersDueMs, dueMs }],
     events: [...issuers, ...serials.flatMap((serial) => buildExpiryEvents(state, serial))],
@@ -72,7 +72,7 @@ async function readNextSerials(
     const [key] = await state.keys({ prefix: certificateIndexPrefix, from: cursor, limit: 1 });
     if (key === undefined) return { serials, cursor: '' };
     const [, issuerId = '', role = ''] = key.split('/');
-    const group = issuerRoleIndexPrefix(issuerId, role);
+    const group = certificatesByIssuerAndRolePrefix(issuerId, role);
     const { serial, notAfterSeconds } = parseCertificateIndexKey(key);
     const isWanted = scan.roles.length === 0 || scan.roles.includes(role);
     // "0" follows "/" in ASCII, so this cursor skips the remaining certificates of this issuer and role.

@@ -8,7 +8,7 @@ import { resourceNameLengthMax } from '../limits.ts';
 import { requireRole } from '../roles/role-profile.ts';
 import { findIssuer } from './load-issuer.ts';
 
-export const issuerPreconditionFields: { readonly issuer_ref: FieldSpec<string> } = {
+export const expectedIssuerRefFields: { readonly issuer_ref: FieldSpec<string> } = {
   issuer_ref: textField({
     default: 'default',
     max: resourceNameLengthMax,
@@ -20,7 +20,7 @@ export const issuerPreconditionFields: { readonly issuer_ref: FieldSpec<string> 
  * Wraps a handler to check `issuer_ref` in the request body. The request is rejected if it names an issuer other than
  * the one in use: the role's issuer or the default issuer.
  */
-export function withIssuerPrecondition<V extends IssuerPathParams & Partial<RolePathParams>, R>(
+export function withIssuerRefMismatchCheck<V extends IssuerPathParams & Partial<RolePathParams>, R>(
   handle: (call: Call, values: V) => R,
 ): (call: Call, values: V) => R {
   return (call, values) => {

@@ -70,12 +70,12 @@ export async function listIssuers(call: Call, page: PageRequest): Promise<Decisi
 }
 
 export function readIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
-  return { reply: { data: formatIssuer(requireExistingIssuer(call, issuer_ref)) } };
+  return { reply: { data: formatIssuer(requireIssuerOrThrowNotFound(call, issuer_ref)) } };
 }
 
 /** Returns an issuer's public fields. Requires no token. */
 export function readIssuerJson(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
-  const { id, issuer } = requireExistingIssuer(call, issuer_ref);
+  const { id, issuer } = requireIssuerOrThrowNotFound(call, issuer_ref);
   return {
     reply: {
       data: {
@@ -89,21 +89,21 @@ export function readIssuerJson(call: Call, { issuer_ref }: Required<IssuerPathPa
 }
 
 export function readIssuerDer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
-  return { reply: buildDerReply(requireExistingIssuer(call, issuer_ref).issuer.record.certificate) };
+  return { reply: buildDerReply(requireIssuerOrThrowNotFound(call, issuer_ref).issuer.record.certificate) };
 }
 
 export function readIssuerPem(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
-  return { reply: buildPemReply([requireExistingIssuer(call, issuer_ref).issuer.record.certificate]) };
+  return { reply: buildPemReply([requireIssuerOrThrowNotFound(call, issuer_ref).issuer.record.certificate]) };
 }
 
 /** Returns an issuer and its chain as a PKCS #7 bundle, for use at a caIssuers URL (RFC 5280 §4.2.2.1). */
 export function readIssuerP7c(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
-  const { issuer } = requireExistingIssuer(call, issuer_ref);
+  const { issuer } = requireIssuerOrThrowNotFound(call, issuer_ref);
   const body = writePkcs7Bundle(issuer.chain.map(({ der }) => der));
   return { reply: { raw: { contentType: 'application/pkcs7-mime', body } } };
 }
 
-export function requireExistingIssuer(call: Call, ref: string): ResolvedIssuer {
+export function requireIssuerOrThrowNotFound(call: Call, ref: string): ResolvedIssuer {
   const found = findIssuer(call.state, ref);
   if (found === undefined) throw new LockstepError('not-found', '');
   return found;

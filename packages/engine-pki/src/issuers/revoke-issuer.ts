@@ -6,11 +6,11 @@ import { issuerStorageKey } from '../keys.ts';
 import type { Issuer, PkiFact } from '../facts.generated.ts';
 import { loadIssuersAndKeys, findParentIssuers } from './issuer-chains.ts';
 import { findIssuer, parseIssuerRecord } from './load-issuer.ts';
-import { requireExistingIssuer, formatIssuer } from './read-issuers.ts';
+import { requireIssuerOrThrowNotFound, formatIssuer } from './read-issuers.ts';
 
 /** Revokes an issuer permanently. It stops issuing, and appears in its parent's CRL if the parent is in this mount. */
 export async function revokeIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Promise<Decision<PkiFact>> {
-  const { id, issuer } = requireExistingIssuer(call, issuer_ref);
+  const { id, issuer } = requireIssuerOrThrowNotFound(call, issuer_ref);
   const { record, certificate } = issuer;
   if (record.revokedAtMs !== undefined) return { reply: { data: formatIssuer({ id, issuer }) } };
   const expect = expectUnchanged(call.state, issuerStorageKey(id));

@@ -14,7 +14,11 @@ import { formatSerial, generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
-import { copyCsrExtensions, getIgnoredNameWarnings, getOmittedCsrFieldWarnings } from '../certificates/csr-contents.ts';
+import {
+  copyCsrExtensions,
+  getWarningsForIgnoredNames,
+  getWarningsForDroppedCsrFields,
+} from '../certificates/csr-contents.ts';
 import { type OutputFormatParams, type IssuerPathParams, parseRequestedNames } from '../certificates/issue-fields.ts';
 import { computeIntermediateValidity } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
@@ -147,8 +151,10 @@ function buildExtensions(csr: VerifiedCsr, values: SignIntermediateParams, caNam
 
 function getCsrWarnings(csr: VerifiedCsr, values: SignIntermediateParams, certificate: Buffer): readonly string[] {
   return [
-    ...getOmittedCsrFieldWarnings(csr, certificate, values.use_csr_values ? [oids.subjectAltName] : []),
-    ...(values.use_csr_values ? getIgnoredNameWarnings(parseRequestedNames(values), csr, 'use_csr_values is set') : []),
+    ...getWarningsForDroppedCsrFields(csr, certificate, values.use_csr_values ? [oids.subjectAltName] : []),
+    ...(values.use_csr_values
+      ? getWarningsForIgnoredNames(parseRequestedNames(values), csr, 'use_csr_values is set')
+      : []),
   ];
 }
 

@@ -10,7 +10,7 @@ import { mergeUrls, urlTemplatingField, type IssuerUrlParams, urlFields } from '
 import { loadIssuersAndKeys, buildIssuerChain } from './issuer-chains.ts';
 import { reserveIssuerName } from './ca-certificate.ts';
 import { findIssuer, parseIssuerRecord, getIssuerSigningKey } from './load-issuer.ts';
-import { requireExistingIssuer, formatIssuer } from './read-issuers.ts';
+import { requireIssuerOrThrowNotFound, formatIssuer } from './read-issuers.ts';
 
 export interface IssuerUpdate extends IssuerUrlParams {
   readonly issuer_name: string | undefined;
@@ -58,7 +58,7 @@ export async function patchIssuer(
   call: Call,
   values: IssuerUpdate & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {
-  return await decideIssuerUpdate(call, values, requireExistingIssuer(call, values.issuer_ref).issuer.record);
+  return await decideIssuerUpdate(call, values, requireIssuerOrThrowNotFound(call, values.issuer_ref).issuer.record);
 }
 
 async function decideIssuerUpdate(
@@ -66,7 +66,7 @@ async function decideIssuerUpdate(
   values: IssuerUpdate & Required<IssuerPathParams>,
   before: Settings,
 ): Promise<Decision<PkiFact>> {
-  const { id, issuer } = requireExistingIssuer(call, values.issuer_ref);
+  const { id, issuer } = requireIssuerOrThrowNotFound(call, values.issuer_ref);
   const expects: Expectation[] = [expectUnchanged(call.state, issuerStorageKey(id))];
   const name = values.issuer_name ?? before.name;
   if (name !== issuer.record.name) expects.push(...reserveIssuerName(call.state, name));

@@ -9,7 +9,7 @@ import {
   revocationScanStartKey,
   issuerRevocationsPrefix,
 } from '../keys.ts';
-import { crlEntriesMax, crlPageSize, crlCachePruneEntriesMin } from '../limits.ts';
+import { crlEntriesMax, crlPageSize, crlCacheEntriesBeforePruning } from '../limits.ts';
 
 /**
  * Caches an issuer's encoded CRL entries, so that a CRL request loads only new revocations. Sequence numbers prevent
@@ -126,7 +126,7 @@ export class CrlEntryCache {
    * least half of the cache.
    */
   compactExpired(seconds: number): void {
-    if (this.#firstNotAfter >= seconds || this.#entries.length < crlCachePruneEntriesMin) return;
+    if (this.#firstNotAfter >= seconds || this.#entries.length < crlCacheEntriesBeforePruning) return;
     const isKept = ({ notAfterSeconds }: Entry): boolean => notAfterSeconds >= seconds;
     const keptCount = this.#entries.reduce((sum, entry) => sum + Number(isKept(entry)), 0);
     if (keptCount * 2 > this.#entries.length) return;

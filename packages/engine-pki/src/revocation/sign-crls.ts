@@ -12,12 +12,12 @@ import { getCertificatePublicKey } from '@lockstep/x509/parse-certificate';
 import { decodePem, encodePem } from '@lockstep/x509/pem';
 import { parseSerial } from '@lockstep/x509/serials';
 import { findSignatureAlgorithm, verifySignature } from '@lockstep/x509/sign-der';
-import { requireExistingIssuer } from '../issuers/read-issuers.ts';
+import { requireIssuerOrThrowNotFound } from '../issuers/read-issuers.ts';
 import { type ResolvedIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { parseTime } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
-import { crlExpirySecondsDefault, mergedCrlBytesMax, mergedCrlsMax, signedCrlEntriesMax } from '../limits.ts';
+import { crlExpirySecondsDefault, mergedCrlBytesMax, crlsPerResignRequestMax, signedCrlEntriesMax } from '../limits.ts';
 import { getCrlAndOcspSignatureAlgorithm } from './revocation-algorithm.ts';
 
 interface CrlValues {
@@ -57,7 +57,7 @@ export interface ResignCrlsParams extends CrlValues {
 }
 export const resignCrlsFields: { readonly [K in keyof ResignCrlsParams]: FieldSpec<ResignCrlsParams[K]> } = {
   ...crlFields,
-  crls: stringListField('PEM-encoded CRLs signed by this issuer', mergedCrlsMax),
+  crls: stringListField('PEM-encoded CRLs signed by this issuer', crlsPerResignRequestMax),
 };
 
 /** Merges CRLs and signs the result. A duplicate entry keeps its earliest revocation time. */
@@ -65,7 +65,7 @@ export async function resignCrls(
   call: Call,
   values: ResignCrlsParams & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {
-  const found = requireExistingIssuer(call, values.issuer_ref);
+  const found = requireIssuerOrThrowNotFound(call, values.issuer_ref);
   const entries = new Map<string, CrlEntry>();
   for (const listed of await mapYielding(values.crls, (text) => parseVerifiedEntries(text, found))) {
     for (const entry of listed) {
@@ -128,7 +128,7 @@ export async function signRevocationList(
   call: Call,
   values: SignCrlParams & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {
-  const found = requireExistingIssuer(call, values.issuer_ref);
+  const found = requireIssuerOrThrowNotFound(call, values.issuer_ref);
   const entries = await mapYielding(values.revoked_certs.entries(), ([index, entry]) => {
     const { serial_number: serial, revocation_time: at } = entry;
     const label = (field: string): string => `${field} from entry ${index}`;

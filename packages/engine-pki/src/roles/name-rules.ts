@@ -1,6 +1,6 @@
 // Validates canonicalized names against a role, applying Vault's rules in Vault's order.
 import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
-import { matchesGlob, checkGlobCost } from '@lockstep/contract/glob';
+import { matchesGlob, requireGlobCostWithinLimit } from '@lockstep/contract/glob';
 import { tryEncodeOid } from '@lockstep/x509/der';
 import {
   isIpInNetwork,
@@ -99,7 +99,7 @@ export function checkNames(requested: RequestedNames, rules: NameRules): Validat
     namesPerCertificateMax
   )
     rejectTooManyNames();
-  checkGlobCost('alt_names', { patterns: rules.domains, texts: requested.names });
+  requireGlobCostWithinLimit('alt_names', { patterns: rules.domains, texts: requested.names });
   for (const name of requested.names) add(checkField('alt_names', () => checkSan(name, rules)));
   const alternatives = {
     dns,
@@ -247,7 +247,7 @@ function checkIps(ips: readonly Uint8Array[], { role, networks }: NameRules): re
 function checkUris(uris: readonly string[], { role }: NameRules): readonly string[] {
   if (uris.length > 0 && role.allowed_uri_sans.length === 0)
     throw new LockstepError('invalid-input', 'URI Subject Alternative Names are not allowed in this role');
-  checkGlobCost('uri_sans', { patterns: role.allowed_uri_sans, texts: uris });
+  requireGlobCostWithinLimit('uri_sans', { patterns: role.allowed_uri_sans, texts: uris });
   for (const uri of uris) {
     if (uri.length > uriLengthMax || !/^[\x21-\x7e]+$/.test(uri) || !URL.canParse(uri))
       throw new LockstepError(
@@ -261,7 +261,10 @@ function checkUris(uris: readonly string[], { role }: NameRules): readonly strin
 }
 
 function checkOtherNames(others: readonly OtherName[], { role }: NameRules): readonly OtherName[] {
-  checkGlobCost('other_sans', { patterns: role.allowed_other_sans, texts: others.map(({ value }) => value) });
+  requireGlobCostWithinLimit('other_sans', {
+    patterns: role.allowed_other_sans,
+    texts: others.map(({ value }) => value),
+  });
   for (const { oid, value } of others) {
     const isAllowed = role.allowed_other_sans.some((allowed) => {
       if (allowed === '*') return true;

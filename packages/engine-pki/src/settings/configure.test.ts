@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { pki } from '../engine.ts';
-import { certificateUrlsPerKindMax } from '../limits.ts';
+import { urlsPerCertificateFieldMax } from '../limits.ts';
 import {
   issue,
   parseIssuedCertificate,
@@ -46,8 +46,8 @@ describe('configuration rejects', () => {
     [
       'too many URLs',
       'config/urls',
-      { ocsp_servers: Array.from({ length: certificateUrlsPerKindMax + 1 }, () => 'http://a/') },
-      `ocsp_servers must have at most ${certificateUrlsPerKindMax} elements`,
+      { ocsp_servers: Array.from({ length: urlsPerCertificateFieldMax + 1 }, () => 'http://a/') },
+      `ocsp_servers must have at most ${urlsPerCertificateFieldMax} elements`,
     ],
     [
       'an unknown template in a URL',

@@ -1,7 +1,7 @@
 // Issuer, CRL and OCSP URLs embedded in certificates.
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, listField } from '@lockstep/contract/fields';
-import { uriLengthMax, certificateUrlsPerKindMax } from '../limits.ts';
+import { uriLengthMax, urlsPerCertificateFieldMax } from '../limits.ts';
 import type { ClusterAddress, StoredUrls } from '../facts.generated.ts';
 
 export interface IssuerUrlParams {
@@ -44,8 +44,8 @@ export function mergeUrls(before: StoredUrls, values: IssuerUrlParams, isTemplat
 }
 
 function checkUrls(field: string, urls: readonly string[]): void {
-  if (urls.length > certificateUrlsPerKindMax)
-    throw new LockstepError('invalid-input', `${field} must have at most ${certificateUrlsPerKindMax} elements`);
+  if (urls.length > urlsPerCertificateFieldMax)
+    throw new LockstepError('invalid-input', `${field} must have at most ${urlsPerCertificateFieldMax} elements`);
   for (const url of urls) {
     if (url.length > uriLengthMax || !/^(https?|ldaps?):\/\/[\x21-\x7e]+$/i.test(url) || !URL.canParse(url))
       throw new LockstepError('invalid-input', `${field} must hold http, https or ldap URLs in ASCII`);

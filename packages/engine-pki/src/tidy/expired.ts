@@ -13,7 +13,7 @@ import {
 } from '../keys.ts';
 import { crlTimeGranularitySeconds, tidyRangeReadsPerStepMax } from '../limits.ts';
 import { certificateCodec, type PkiFact, type TidyOptions } from '../facts.generated.ts';
-import { findUnusedAccounts } from './unused-accounts.ts';
+import { findUnusedAcmeAccounts } from './unused-accounts.ts';
 
 export interface ExpiredRecordsPage {
   /** Serial numbers of expired certificates that were not revoked. */
@@ -31,7 +31,7 @@ export interface ExpiredRecordsPage {
  */
 export async function scanExpiredRecords(call: Call, from: string, work: TidyOptions): Promise<ExpiredRecordsPage> {
   if (from.startsWith(accountPrefix))
-    return { expired: [], revoked: [], ...(await findUnusedAccounts(call, from, work)) };
+    return { expired: [], revoked: [], ...(await findUnusedAcmeAccounts(call, from, work)) };
   const expired: string[] = [];
   const revoked: string[] = [];
   const nextPhase = work.acme ? accountPrefix : undefined;

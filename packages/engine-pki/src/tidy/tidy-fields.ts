@@ -81,7 +81,7 @@ export function mergeTidyOptions(before: TidyOptions, values: TidyParams): TidyO
   };
 }
 
-export const hasTidyOperation = (work: TidyOptions): boolean =>
+export const isAnyTidyOperationEnabled = (work: TidyOptions): boolean =>
   work.certificates || work.revokedCertificates || work.expiredIssuers || work.acme;
 
 /** Vault's hint for a request that enables no tidy operation. */

@@ -18,7 +18,7 @@ import {
 } from '../facts.generated.ts';
 import { deleteExpiredIssuers, scanExpiredRecords } from './expired.ts';
 import {
-  hasTidyOperation,
+  isAnyTidyOperationEnabled,
   missingTidyOperationHint,
   type TidyParams,
   tidyFields,
@@ -33,7 +33,7 @@ export function startTidy(call: Call, values: TidyParams): Decision<PkiFact> {
     warnings: [warning],
     http: { status: 202, headers: {} },
   });
-  if (!hasTidyOperation(work))
+  if (!isAnyTidyOperationEnabled(work))
     return {
       reply: acceptedReply(`Manual tidy requested but no tidy operations were set. ${missingTidyOperationHint}`),
     };
@@ -168,7 +168,7 @@ export function writeAutoTidy(call: Call, values: AutoTidyParams): Decision<PkiF
   };
   if (settings.intervalSeconds < tidyIntervalSecondsMin)
     throw new LockstepError('invalid-input', `interval_duration must be at least ${tidyIntervalSecondsMin}s`);
-  if (settings.isEnabled && !hasTidyOperation(work))
+  if (settings.isEnabled && !isAnyTidyOperationEnabled(work))
     throw new LockstepError(
       'invalid-input',
       `Auto-tidy enabled but no tidy operations were requested. ${missingTidyOperationHint}`,

@@ -8,7 +8,7 @@ import { acmeAccountCodec, type TidyOptions } from '../facts.generated.ts';
  * Scans one page of ACME accounts and returns the unused ones. An account is unused if it has no orders and has had no
  * valid certificate in the last `acmeSafetySeconds`.
  */
-export async function findUnusedAccounts(
+export async function findUnusedAcmeAccounts(
   { state, now }: Pick<Call, 'state' | 'now'>,
   from: string,
   { pageSize, acmeSafetySeconds }: Pick<TidyOptions, 'pageSize' | 'acmeSafetySeconds'>,

@@ -1,5 +1,5 @@
 import type { WritableState } from '@lockstep/contract/state';
-import { auditChainsPerNodeMax } from '../limits.ts';
+import { auditHashChainsPerNodeMax } from '../limits.ts';
 import {
   auditDevicesKey,
   auditedHeadersKey,
@@ -32,7 +32,7 @@ export function applyAuditFact(state: WritableState, fact: AuditFact): undefined
       const heads = fact.heads.reduce(mergeHead, readAuditChainHeads(state, fact.node));
       state.put(
         auditChainHeadsStorageKey(fact.node),
-        storedHeadsCodec.encode({ heads: heads.slice(-auditChainsPerNodeMax) }),
+        storedHeadsCodec.encode({ heads: heads.slice(-auditHashChainsPerNodeMax) }),
       );
       return undefined;
     }

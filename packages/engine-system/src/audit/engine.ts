@@ -11,7 +11,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
-import { auditedHeadersMax, nodesPerAuditResponseMax } from '../limits.ts';
+import { auditedHeadersMax, nodesPerAuditHeadsResponseMax } from '../limits.ts';
 import { applyAuditFact } from './apply.ts';
 import { type AuditFact, auditFacts } from './facts.generated.ts';
 import { auditedHeadersKey, auditChainHeadsPrefix, readAuditedHeaders, readAuditChainHeads } from './records.ts';
@@ -35,7 +35,7 @@ export const auditEngine: Engine = defineEngine<AuditFact>({
       needsSudo: true,
       fields: {},
       handle: async ({ state }) => {
-        const keys = await state.keys({ prefix: auditChainHeadsPrefix, limit: nodesPerAuditResponseMax });
+        const keys = await state.keys({ prefix: auditChainHeadsPrefix, limit: nodesPerAuditHeadsResponseMax });
         const heads = keys.flatMap((key) => {
           const node = key.slice(auditChainHeadsPrefix.length);
           return readAuditChainHeads(state, Number(node)).map(({ device, run, sequence, hash, timeMs, nodeName }) => {

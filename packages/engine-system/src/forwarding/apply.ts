@@ -3,7 +3,7 @@ import type { WritableState } from '@lockstep/contract/state';
 import { appendToWriteJournal, deleteWriteJournal, startWriteJournal } from './journal.ts';
 import {
   forwardedMountsKey,
-  resumeWritesJobKey,
+  resumeMountWritesJobKey,
   isMountForwarded,
   sourceVaultStorageKey,
   readForwardedMounts,
@@ -17,17 +17,17 @@ export function applyForwardingFact(state: WritableState, fact: ForwardingFact):
       return undefined;
     case 'oldVaultRemoved':
       for (const { path } of readForwardedMounts(state)) {
-        state.wake(resumeWritesJobKey(path), undefined);
+        state.wake(resumeMountWritesJobKey(path), undefined);
         deleteWriteJournal(state, path);
       }
       state.delete(sourceVaultStorageKey);
       state.delete(forwardedMountsKey);
       return undefined;
     case 'mountForwarded':
-      state.wake(resumeWritesJobKey(fact.path), fact.heldUntilMs === 0 ? undefined : fact.heldUntilMs);
+      state.wake(resumeMountWritesJobKey(fact.path), fact.heldUntilMs === 0 ? undefined : fact.heldUntilMs);
       return putMounts(state, [...listOtherMounts(state, fact.path), toForwardedMount(fact)]);
     case 'mountMoved':
-      state.wake(resumeWritesJobKey(fact.path), undefined);
+      state.wake(resumeMountWritesJobKey(fact.path), undefined);
       deleteWriteJournal(state, fact.path);
       return putMounts(state, listOtherMounts(state, fact.path));
     case 'journalStarted':

@@ -6,12 +6,12 @@ export const sourceVaultStorageKey = 'old-vault';
 export const forwardedMountsKey = 'mounts';
 
 /** A migration can pause writes to a mount. Returns the key of the scheduled job that resumes them. */
-export function resumeWritesJobKey(path: string): string {
+export function resumeMountWritesJobKey(path: string): string {
   return `hold/${path}`;
 }
 
-/** Extracts the mount path from a key built by `resumeWritesJobKey`. Returns undefined for any other key. */
-export function parseResumeWritesJobKey(dueKey: string): string | undefined {
+/** Extracts the mount path from a key built by `resumeMountWritesJobKey`. Returns undefined for any other key. */
+export function parseResumeMountWritesJobKey(dueKey: string): string | undefined {
   return dueKey.startsWith('hold/') ? dueKey.slice('hold/'.length) : undefined;
 }
 

@@ -32,7 +32,7 @@ export function readRateLimitExemptPaths(state: Pick<ReadableState, 'get'>): rea
  * Returns the most specific quota of the given kind for a request, if any. A quota for a login role wins over other
  * quotas. Otherwise the longest path wins. The `role` callback runs only if needed.
  */
-export function findMatchingQuota(
+export function findQuotaForRequest(
   state: Pick<ReadableState, 'get'>,
   { kind, path, role }: Pick<Quota, 'kind' | 'path'> & { readonly role: () => string },
 ): Quota | undefined {

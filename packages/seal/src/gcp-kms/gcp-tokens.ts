@@ -4,7 +4,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import type * as GoogleAuth from 'google-auth-library';
 import { requestJson, requireStringField } from '../request-json.ts';
-import { tokenRefreshMarginMs } from '../limits.ts';
+import { cloudTokenRefreshMarginMs } from '../limits.ts';
 import { loadOptionalPackage } from '../optional-package.ts';
 
 /** Google Cloud credentials: a service account key, or the account attached to the instance or pod. */
@@ -48,7 +48,10 @@ export class GcpTokenSource {
     const response = await this.#fetchToken(signal);
     const token = Secret.fromText(requireStringField(response, 'access_token', this.#name));
     const seconds = Number(response['expires_in']);
-    this.#cached = { token, untilMs: nowMs + (Number.isFinite(seconds) ? seconds * 1000 : 0) - tokenRefreshMarginMs };
+    this.#cached = {
+      token,
+      untilMs: nowMs + (Number.isFinite(seconds) ? seconds * 1000 : 0) - cloudTokenRefreshMarginMs,
+    };
     return token;
   }
 

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { generateSymmetricKey } from '../keyring.ts';
 import { createPooledRandom } from '../random.ts';
-import { ShareCollection } from './share-collection.ts';
+import { UnsealShareCollector } from './share-collection.ts';
 import { parseShare, shareBytes, encodeShare, formatShare } from './share.ts';
 import { combineShares, splitKey } from './split-key.ts';
 
@@ -105,7 +105,7 @@ describe('collecting shares', () => {
   it('tracks progress under one nonce and returns the key at the threshold', () => {
     const key = generateSymmetricKey(random);
     const texts = splitToHex({ key, shares: 5, threshold: 3 });
-    const collection = new ShareCollection({ threshold: 3, setId }, random);
+    const collection = new UnsealShareCollector({ threshold: 3, setId }, random);
     expect(collection.progress).toEqual({ given: 0, needed: 3, nonce: '' });
     const first = collection.submit(texts[0]!);
     expect(first).toMatchObject({ kind: 'collecting', given: 1, needed: 3 });
@@ -122,7 +122,7 @@ describe('collecting shares', () => {
     const [text] = splitToHex({ key: generateSymmetricKey(random), shares: 2, threshold: 2 });
     const forged = Buffer.from(text!, 'hex').subarray(0, 33);
     forged[0] = (forged[0] ?? 0) ^ 1;
-    const collection = new ShareCollection({ threshold: 2, setId }, random);
+    const collection = new UnsealShareCollector({ threshold: 2, setId }, random);
     collection.submit(text!);
     expect(() => collection.submit(formatShare(encodeShare(forged, setId)).hex)).toThrow(/contradicts another/);
     expect(collection.progress.given).toBe(1);
@@ -130,7 +130,7 @@ describe('collecting shares', () => {
 
   it('starts a new attempt after a reset', () => {
     const texts = splitToHex({ key: generateSymmetricKey(random), shares: 3, threshold: 3 });
-    const collection = new ShareCollection({ threshold: 3, setId }, random);
+    const collection = new UnsealShareCollector({ threshold: 3, setId }, random);
     collection.submit(texts[0]!);
     const { nonce } = collection.progress;
     collection.reset();

@@ -21,7 +21,7 @@ export type ShareSubmissionResult =
   | { readonly kind: 'complete'; readonly key: Secret };
 
 /** Collects key shares for one unseal attempt at a time. */
-export class ShareCollection {
+export class UnsealShareCollector {
   readonly #shareSet: Pick<WrappedRootKey, 'threshold' | 'setId'>;
   readonly #random: Random;
   readonly #shares = new Map<number, Share>();

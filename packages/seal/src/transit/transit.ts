@@ -3,7 +3,7 @@ import { SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { requestJson, requireStringField } from '../request-json.ts';
 import type { KeyManagementService } from '../envelope-seal.ts';
-import { tokenRenewalTimeoutMs } from '../limits.ts';
+import { transitTokenRenewalTimeoutMs } from '../limits.ts';
 
 /**
  * Settings of Vault's `seal "transit"` block, which uses a transit key in another Lockstep, Vault or OpenBao cluster.
@@ -63,7 +63,7 @@ export function createTransitKeyService(settings: TransitSettings): KeyManagemen
         signal,
       );
       const key = new Secret(Buffer.from(requireStringField(response, 'plaintext', name), 'base64'));
-      await renewToken(AbortSignal.any([signal, AbortSignal.timeout(tokenRenewalTimeoutMs)]));
+      await renewToken(AbortSignal.any([signal, AbortSignal.timeout(transitTokenRenewalTimeoutMs)]));
       return key;
     },
   };

@@ -1,18 +1,18 @@
 import { MountId } from '@lockstep/contract/ids';
 import { findMountById } from '@lockstep/engine-system/mount-table';
-import { disabledMountKey } from '@lockstep/engine-system/keys';
+import { mountPendingDeletionStorageKey } from '@lockstep/engine-system/keys';
 import { jobDeferredCodec, type HostFact } from './facts.generated.ts';
 import { externalCallsAllowedStorageKey } from './external-calls.ts';
 import { jobRetryStorageKey, setJobRunTime, getJobRunTime } from '@lockstep/storage/schedule-index';
 import { deleteIdempotencyRecord } from './idempotency.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
-import type { EntryWriter } from '@lockstep/storage/state-db';
+import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
 
 /**
  * Applies a fact recorded by the server itself instead of an engine. Such a fact may modify any mount, for example to
  * delete a disabled mount's storage keys.
  */
-export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
+export function applyHostFact(writer: LogEntryWriteBuffer, fact: HostFact): undefined {
   switch (fact.type) {
     case 'idempotencyRecordsExpired':
       for (const dueKey of fact.dueKeys) deleteIdempotencyRecord(writer, dueKey);
@@ -25,7 +25,7 @@ export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
       return undefined;
     }
     case 'mountPurged':
-      writer.mount(rootNamespaceMounts.system).delete(disabledMountKey(fact.mount));
+      writer.mount(rootNamespaceMounts.system).delete(mountPendingDeletionStorageKey(fact.mount));
       return undefined;
     case 'jobCompleted': {
       const host = writer.mount(internalMountId);

@@ -8,17 +8,17 @@ import { applyHostFact } from './apply-host-fact.ts';
 import { isExpectationMet } from './expectations.ts';
 import { type EventRecord, hostFacts } from './facts.generated.ts';
 import { writeIdempotencyRecord } from './idempotency.ts';
-import { resolveEventMetadata } from './event-history.ts';
+import { fillEventMetadataFromWriteResult } from './event-history.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { OutdatedBuildError } from './outdated-build.ts';
-import type { EntryWriter } from '@lockstep/storage/state-db';
+import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
 import type { TransactionExpectation, Transaction } from './transaction.ts';
 
-export type FactResult = JsonObject | undefined;
+export type FactApplyResult = JsonObject | undefined;
 
 /** The result of applying a transaction. It is identical on every node. */
 export type TransactionResult =
-  | { readonly kind: 'applied'; readonly results: readonly FactResult[]; readonly events?: readonly EventRecord[] }
+  | { readonly kind: 'applied'; readonly results: readonly FactApplyResult[]; readonly events?: readonly EventRecord[] }
   /** The transaction had no effect because its precondition, `expect`, was no longer true. */
   | {
       readonly kind: 'conflict';
@@ -31,10 +31,10 @@ export type TransactionResult =
   | { readonly kind: 'failed'; readonly mount: MountId; readonly cause: unknown };
 
 /** Returns the engine of a mount. Sees mount changes made earlier in the same log entry. */
-export type EngineResolver = (writer: EntryWriter, mount: MountId) => Pick<Engine, 'apply'> | undefined;
+export type EngineResolver = (writer: LogEntryWriteBuffer, mount: MountId) => Pick<Engine, 'apply'> | undefined;
 
 /** The log index and time at which a transaction is applied. */
-export interface ApplyContext extends Omit<FactApplyContext, 'factVersion'> {
+export interface TransactionApplyContext extends Omit<FactApplyContext, 'factVersion'> {
   /** Log index of the last snapshot restore, or 0 if there was none. */
   readonly restoredIndex: number;
 }
@@ -46,9 +46,9 @@ export interface ApplyContext extends Omit<FactApplyContext, 'factVersion'> {
  * diverge from that of newer nodes.
  */
 export function applyTransaction(
-  writer: EntryWriter,
+  writer: LogEntryWriteBuffer,
   transaction: Transaction,
-  context: ApplyContext,
+  context: TransactionApplyContext,
   resolveEngine: EngineResolver,
 ): TransactionResult {
   const { restoredIndex, ...at } = context;
@@ -64,7 +64,7 @@ export function applyTransaction(
   );
   if (unmet !== undefined) return { kind: 'conflict', expect: unmet };
   writer.begin();
-  const results: FactResult[] = [];
+  const results: FactApplyResult[] = [];
   const events: EventRecord[] = [];
   for (const record of transaction.facts) {
     requireSupportedFactVersion(record.factVersion, record.mount);
@@ -115,14 +115,14 @@ export function requireSupportedFactVersion(factVersion: number, mount: MountId)
  * Returns an object with an engine's `apply` interface for the server's own facts, which may write to several mounts.
  */
 function createHostEngine(
-  writer: EntryWriter,
-  output: { readonly results: readonly FactResult[]; readonly events: EventRecord[] },
+  writer: LogEntryWriteBuffer,
+  output: { readonly results: readonly FactApplyResult[]; readonly events: EventRecord[] },
 ): Pick<Engine, 'apply'> {
   return {
     apply: (_state, bytes) => {
       const fact = hostFacts.decode(bytes);
       if (fact.type === 'eventsPublished')
-        output.events.push(...fact.events.map((item) => resolveEventMetadata(item, output.results.at(-1))));
+        output.events.push(...fact.events.map((item) => fillEventMetadataFromWriteResult(item, output.results.at(-1))));
       return applyHostFact(writer, fact);
     },
   };
@@ -132,7 +132,11 @@ function createHostEngine(
  * Writes the obsolete `faulted/` storage key. Nothing reads it, but older builds write it, and the state must be
  * identical on all nodes.
  */
-function writeLegacyFaultMarker(writer: EntryWriter, mount: MountId, at: Omit<FactApplyContext, 'factVersion'>): void {
+function writeLegacyFaultMarker(
+  writer: LogEntryWriteBuffer,
+  mount: MountId,
+  at: Omit<FactApplyContext, 'factVersion'>,
+): void {
   writer.begin();
   writer.mount(internalMountId).put(`faulted/${mount}`, Buffer.from(String(at.index)));
   writer.commit();

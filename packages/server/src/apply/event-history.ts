@@ -72,7 +72,7 @@ function dropFirst(state: Pick<WritableState, 'get' | 'delete'>, bounds: EventBl
 }
 
 /** Completes an event's metadata with values from the result of the write, such as a new version number. */
-export function resolveEventMetadata(record: EventRecord, result: JsonObject | undefined): EventRecord {
+export function fillEventMetadataFromWriteResult(record: EventRecord, result: JsonObject | undefined): EventRecord {
   if (record.fromResult.length === 0) return record;
   const resolved = record.fromResult.map(({ name, text }) => {
     const value = result?.[text];

@@ -2,15 +2,15 @@ import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { ReadableState } from '@lockstep/contract/state';
-import type { FactResult } from './apply-transaction.ts';
+import type { FactApplyResult } from './apply-transaction.ts';
 import { idempotencyKeyLengthMax, idempotencyTtlMs } from '../limits.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
-import type { EntryWriter } from '@lockstep/storage/state-db';
+import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
 import { type IdempotencyRequest, idempotencyRecordCodec } from '@lockstep/contract/log.generated';
 
 /** The stored outcome of an earlier request with the same idempotency key, token, path and body. */
 export interface IdempotentOutcome {
-  readonly results: readonly FactResult[];
+  readonly results: readonly FactApplyResult[];
   /** The original response as JSON. Undefined if the response contained a secret, or can be rebuilt from `results`. */
   readonly reply: string | undefined;
   readonly isFromResult: boolean;
@@ -56,15 +56,17 @@ export function readIdempotencyRecord(
   const stored = idempotencyRecordCodec.decode(bytes);
   const version = state.version(key);
   if (stored.atMs + idempotencyTtlMs <= now) return { version, outcome: undefined };
-  const results: FactResult[] = JSON.parse(stored.results).map((result: FactResult | null) => result ?? undefined);
+  const results: FactApplyResult[] = JSON.parse(stored.results).map(
+    (result: FactApplyResult | null) => result ?? undefined,
+  );
   return { version, outcome: { results, reply: stored.reply, isFromResult: stored.isFromResult } };
 }
 
 /** Stores an idempotency record during apply. Returns false if another request with the same key was applied first. */
 export function writeIdempotencyRecord(
-  writer: EntryWriter,
+  writer: LogEntryWriteBuffer,
   record: IdempotencyRequest,
-  results: readonly FactResult[],
+  results: readonly FactApplyResult[],
   timeMs: TimeMs,
 ): boolean {
   if (writer.version(internalMountId, record.key) !== record.supersedesVersion) return false;
@@ -102,7 +104,7 @@ export async function listExpiredIdempotencyKeys(
  * Deletes the expiry index entry `key` and the idempotency record that it refers to. Keeps the record if a later
  * request has replaced it.
  */
-export function deleteIdempotencyRecord(writer: EntryWriter, key: string): void {
+export function deleteIdempotencyRecord(writer: LogEntryWriteBuffer, key: string): void {
   const host = writer.mount(internalMountId);
   host.delete(key);
   const recordKey = key.slice(expiryHeadLength);

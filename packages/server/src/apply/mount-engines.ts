@@ -10,7 +10,7 @@ import { tokenFactApplier } from '@lockstep/auth/token/engine';
 import { identity } from '@lockstep/auth/identity/engine';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ReadableState } from '@lockstep/contract/state';
-import { findDetachedMount, findMountById } from '@lockstep/engine-system/mount-table';
+import { findRecentlyDisabledMount, findMountById } from '@lockstep/engine-system/mount-table';
 import { webhookEngine } from './webhooks/engine.ts';
 import * as engines from '../engines.ts';
 import { OutdatedBuildError } from './outdated-build.ts';
@@ -52,7 +52,7 @@ export function findEngineForMountId(
   system: Pick<ReadableState, 'get'>,
 ): Pick<Engine, 'apply'> | undefined {
   const fixed = builtInEngines.get(id);
-  const mount = fixed === undefined ? (findMountById(system, id) ?? findDetachedMount(system, id)) : undefined;
+  const mount = fixed === undefined ? (findMountById(system, id) ?? findRecentlyDisabledMount(system, id)) : undefined;
   if (mount === undefined) return fixed;
   const engine = findEngine(mount);
   if (engine === undefined)

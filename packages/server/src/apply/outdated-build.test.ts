@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { describeStartFailure } from '../node/start-failure.ts';
 import { exitCodeOutdatedBuild } from '../node/exit-codes.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { EntryWriter } from '@lockstep/storage/entry-writer';
+import { LogEntryWriteBuffer } from '@lockstep/storage/entry-writer';
 import { applyTransaction, type TransactionResult } from './apply-transaction.ts';
 import { OutdatedBuildError } from './outdated-build.ts';
 import type { FactRecord } from './transaction.ts';
@@ -42,7 +42,7 @@ const record = (mount: MountId, fact: Uint8Array, factVersion = newestFactVersio
   factVersion,
 });
 
-function apply(writer: EntryWriter, facts: readonly FactRecord[]): TransactionResult {
+function apply(writer: LogEntryWriteBuffer, facts: readonly FactRecord[]): TransactionResult {
   return applyTransaction(
     writer,
     { expects: [], facts, idempotency: undefined, restoredIndex: 0 },
@@ -67,13 +67,13 @@ test.each<readonly [string, readonly FactRecord[], RegExp]>([
     /uses fact version/,
   ],
 ])('a fact %s stops the node', (_, facts, reason) => {
-  const writer = new EntryWriter(7, () => undefined);
+  const writer = new LogEntryWriteBuffer(7, () => undefined);
   expect(() => apply(writer, facts)).toThrow(OutdatedBuildError);
-  expect(() => apply(new EntryWriter(7, () => undefined), facts)).toThrow(reason);
+  expect(() => apply(new LogEntryWriteBuffer(7, () => undefined), facts)).toThrow(reason);
 });
 
 test('a fact for a removed mount is a conflict', () => {
-  expect(apply(new EntryWriter(7, () => undefined), [record(MountId('gone'), policy)])).toEqual({
+  expect(apply(new LogEntryWriteBuffer(7, () => undefined), [record(MountId('gone'), policy)])).toEqual({
     kind: 'conflict',
     expect: { kind: 'mount-gone', mount: 'gone' },
   });
@@ -91,7 +91,7 @@ test.each([
 ])(
   'a failed apply at fact version %i writes the legacy marker: %s, and the mount stays usable',
   (version, isMarked) => {
-    const writer = new EntryWriter(7, () => undefined);
+    const writer = new LogEntryWriteBuffer(7, () => undefined);
     expect(apply(writer, [record(rootNamespaceMounts.policy, policy.subarray(0, -1), version)]).kind).toBe('failed');
     expect(writer.mount(internalMountId).get(`faulted/${rootNamespaceMounts.policy}`) !== undefined).toBe(isMarked);
     expect(apply(writer, [record(rootNamespaceMounts.policy, policy, version)]).kind).toBe('applied');

@@ -3,11 +3,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { AutoSeal } from '@lockstep/contract/seal';
 import type { Secret } from '@lockstep/contract/secret';
 import type { Barrier } from '@lockstep/seal/barrier';
-import { unwrapRootKeyWithAutoSeals, findMatchingSeals } from '@lockstep/seal/open-root-key';
+import { unwrapRootKeyWithAutoSeals, findLocalSealsUsedByCluster } from '@lockstep/seal/open-root-key';
 import type { Random } from '@lockstep/seal/random';
 import { unwrapRootKeyWithShamirKey } from '@lockstep/seal/root-key';
 import { encodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
-import { ShareCollection } from '@lockstep/seal/shamir/share-collection';
+import { UnsealShareCollector } from '@lockstep/seal/shamir/share-collection';
 
 export interface UnsealProgress {
   readonly threshold: number;
@@ -40,7 +40,7 @@ export class SealController {
   #configuration: SealConfiguration | undefined;
   /** Digests of the most recently activated seal configurations, by version. */
   readonly #adopted = new Map<number, Buffer>();
-  #collection: ShareCollection | undefined;
+  #collection: UnsealShareCollector | undefined;
   #isManuallySealed = false;
 
   constructor(options: {
@@ -88,7 +88,7 @@ export class SealController {
   get canAutoUnseal(): boolean {
     const configuration = this.#configuration;
     if (configuration === undefined || this.hasKeys || this.#isManuallySealed) return false;
-    return findMatchingSeals(configuration, this.autoSeals).length > 0;
+    return findLocalSealsUsedByCluster(configuration, this.autoSeals).length > 0;
   }
 
   get progress(): UnsealProgress {
@@ -116,7 +116,7 @@ export class SealController {
       if (version <= configuration.version - adoptedHistoryMax) this.#adopted.delete(version);
     this.#collection?.reset();
     const shares = findShamirSeal(configuration);
-    this.#collection = shares === undefined ? undefined : new ShareCollection(shares, this.#random);
+    this.#collection = shares === undefined ? undefined : new UnsealShareCollector(shares, this.#random);
     this.#updateBarrier(configuration);
   }
 

@@ -13,21 +13,21 @@ import {
   type PendingRestore,
 } from './control-entry.ts';
 import { appendEvents } from './event-history.ts';
-import { oldKeyLogEntriesAfterRestoreMax } from '../limits.ts';
+import { logEntriesWithPreRestoreKeysMax } from '../limits.ts';
 import type { EventRecord } from './facts.generated.ts';
 import { writeLastRecovery } from './last-rollback.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { PendingWrites } from './pending-writes.ts';
 import { recordRecovery } from './recoveries.ts';
 import type { SealController } from './seal-controller.ts';
-import type { EntryWriter, StateDb } from '@lockstep/storage/state-db';
+import type { LogEntryWriteBuffer, StateDb } from '@lockstep/storage/state-db';
 import { decodeTransaction } from './transaction.ts';
 import { findEngineForMountId } from './mount-engines.ts';
 
 /**
  * Installs snapshot restores once they are committed. Later log entries are not applied until the restore completes.
  */
-export interface SnapshotRestoreTracker {
+export interface SnapshotRestoreInstaller {
   readonly pending: PendingRestore | undefined;
   readonly begin: (pending: PendingRestore) => void;
   /** Drops the pending restore if a Raft snapshot at `index` already includes it. */
@@ -44,7 +44,7 @@ export class NodeStateMachine implements StateMachine {
   readonly #pendingWrites: PendingWrites;
   readonly #onFatal: (error: unknown) => void;
   readonly #onSealConfiguration: () => void;
-  readonly #restores: SnapshotRestoreTracker;
+  readonly #restores: SnapshotRestoreInstaller;
   readonly #onDivergence: () => void;
   /** Committed seal configuration changes that must wait for an earlier snapshot restore to complete. */
   #deferredControl: CommittedEntry[] = [];
@@ -56,7 +56,7 @@ export class NodeStateMachine implements StateMachine {
     readonly pendingWrites: PendingWrites;
     readonly onFatal: (error: unknown) => void;
     readonly onSealConfiguration: () => void;
-    readonly restores: SnapshotRestoreTracker;
+    readonly restores: SnapshotRestoreInstaller;
     /** Called if another node's state differs and no majority shows which state is correct. */
     readonly onDivergence: () => void;
   }) {
@@ -274,7 +274,7 @@ export class NodeStateMachine implements StateMachine {
     if (events.length > 0) this.#pendingWrites.events.notify();
   }
 
-  #applyRecovery(writer: EntryWriter, { index, data }: CommittedEntry): void {
+  #applyRecovery(writer: LogEntryWriteBuffer, { index, data }: CommittedEntry): void {
     const { recovery } = decodeControlEntry(data);
     const system = writer.mount(rootNamespaceMounts.system);
     recordRecovery(system, recovery);
@@ -285,7 +285,7 @@ export class NodeStateMachine implements StateMachine {
     writeLastRecovery(writer.mount(internalMountId), { index, timeMs }, this.#state.restored);
   }
 
-  #advanceTime(writer: EntryWriter, toMs: number): TimeMs {
+  #advanceTime(writer: LogEntryWriteBuffer, toMs: number): TimeMs {
     this.#lastTimeMs = Math.max(toMs, this.#lastTimeMs);
     writer.mount(internalMountId).put(timeKey, Buffer.from(String(this.#lastTimeMs)));
     return TimeMs(this.#lastTimeMs);
@@ -321,7 +321,7 @@ export class NodeStateMachine implements StateMachine {
     } catch (error) {
       const restoredIndex = this.#state.restored?.index ?? Number.NEGATIVE_INFINITY;
       const hasOtherKeys = (this.#sealController.configuration?.restoredInto ?? '') !== '';
-      const mayPredateRestore = hasOtherKeys && index - restoredIndex <= oldKeyLogEntriesAfterRestoreMax;
+      const mayPredateRestore = hasOtherKeys && index - restoredIndex <= logEntriesWithPreRestoreKeysMax;
       if (error instanceof LockstepError && error.code !== 'sealed' && mayPredateRestore) return undefined;
       throw error;
     }
@@ -367,6 +367,6 @@ export class NodeStateMachine implements StateMachine {
   };
 }
 
-function resolveEngine(writer: EntryWriter, mount: MountId): ReturnType<typeof findEngineForMountId> {
+function resolveEngine(writer: LogEntryWriteBuffer, mount: MountId): ReturnType<typeof findEngineForMountId> {
   return findEngineForMountId(mount, writer.mount(rootNamespaceMounts.system));
 }

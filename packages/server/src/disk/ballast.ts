@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import { syncDirectory } from '@lockstep/core/log/sync-directory';
 import type { Logger } from '../telemetry/log.ts';
-import { ballastFileChunkBytes, ballastFreeSpaceMultiplier } from './limits.ts';
+import { ballastFileChunkBytes, freeSpaceToBallastSizeRatioMin } from './limits.ts';
 
 export const ballastFileName = 'ballast';
 
@@ -31,7 +31,7 @@ export class BallastFile {
    */
   maybeCreate({ level, freeBytes, warnBytes }: DiskSpace): void {
     if (this.#bytes === 0 || this.#isClosed || this.#creation !== undefined) return;
-    if (level !== 'ok' || freeBytes < warnBytes + ballastFreeSpaceMultiplier * this.#bytes) return;
+    if (level !== 'ok' || freeBytes < warnBytes + freeSpaceToBallastSizeRatioMin * this.#bytes) return;
     this.#creation = this.#create()
       // The ballast file is optional, so the node continues without it.
       .catch((cause: unknown) => this.#log.error('ballast-failed', { error: String(cause) }))

@@ -6,8 +6,8 @@ import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { createLogger } from '../telemetry/log.ts';
 import { BallastFile, ballastFileName } from './ballast.ts';
-import { HighWaterMarkFile, highWaterMarkFileName } from './high-water-mark-file.ts';
-import { ballastFreeSpaceMultiplier, highWaterMarkFileBytesMax } from './limits.ts';
+import { PeerLogPositionFile, peerLogPositionFileName } from './high-water-mark-file.ts';
+import { freeSpaceToBallastSizeRatioMin, peerLogPositionFileBytesMax } from './limits.ts';
 import { readQuarantineReason, writeQuarantineReason } from './quarantine-file.ts';
 
 let directory: string;
@@ -27,29 +27,29 @@ describe('high-water mark file', () => {
     ['not an object', '[1]'],
     ['a malformed row', '{"2":{"term":1}}'],
     ['a negative number', '{"2":{"term":1,"floor":-1}}'],
-    ['too large', ' '.repeat(highWaterMarkFileBytesMax + 1)],
+    ['too large', ' '.repeat(peerLogPositionFileBytesMax + 1)],
   ])('starts empty and logs an error if unreadable (%s)', async (_name, text) => {
-    writeFileSync(join(directory, highWaterMarkFileName), text);
-    const file = new HighWaterMarkFile(directory, log);
+    writeFileSync(join(directory, peerLogPositionFileName), text);
+    const file = new PeerLogPositionFile(directory, log);
     expect(file.highWaterMarks.size).toBe(0);
     expect(logged.join()).toContain('high-water-marks-unreadable');
     file.save(n2, { term: 1, floor: 2 });
     await file.close();
-    expect(new HighWaterMarkFile(directory, log).highWaterMarks.get(n2)).toEqual({ term: 1, floor: 2 });
+    expect(new PeerLogPositionFile(directory, log).highWaterMarks.get(n2)).toEqual({ term: 1, floor: 2 });
   });
 
   test('keeps the latest mark of each node across a restart', async () => {
-    const file = new HighWaterMarkFile(directory, log);
+    const file = new PeerLogPositionFile(directory, log);
     file.save(n2, { term: 1, floor: 2 });
     file.save(NodeId(3), { term: 4, floor: 9 });
     file.save(n2, { term: 2, floor: 7 });
     await file.close();
-    const reopened = new HighWaterMarkFile(directory, log);
+    const reopened = new PeerLogPositionFile(directory, log);
     expect([...reopened.highWaterMarks]).toEqual([
       [2, { term: 2, floor: 7 }],
       [3, { term: 4, floor: 9 }],
     ]);
-    expect(readdirSync(directory)).toEqual([highWaterMarkFileName]);
+    expect(readdirSync(directory)).toEqual([peerLogPositionFileName]);
     expect(logged).toEqual([]);
   });
 });
@@ -66,7 +66,7 @@ describe('quarantine file', () => {
 describe('ballast file', () => {
   const bytes = 1_500_000;
   const space = (freeBytes: number): DiskSpace => ({ level: 'ok', freeBytes, warnBytes: 1_000, stopBytes: 500 });
-  const enough = 1_000 + ballastFreeSpaceMultiplier * bytes;
+  const enough = 1_000 + freeSpaceToBallastSizeRatioMin * bytes;
 
   test('is created only if twice its size is free above the warning threshold', async () => {
     const ballast = new BallastFile({ directory, bytes, log });

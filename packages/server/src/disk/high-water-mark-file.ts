@@ -3,34 +3,34 @@ import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
-import type { PeerHighWaterMark, PeerHighWaterMarkStore } from '@lockstep/core/members/member-reports';
+import type { PeerTermAndCommitIndex, PeerTermAndCommitIndexStore } from '@lockstep/core/members/member-reports';
 import { toErrorLogFields, type Logger } from '../telemetry/log.ts';
-import { highWaterMarkFileBytesMax, highWaterMarkFlushIntervalMs } from './limits.ts';
+import { peerLogPositionFileBytesMax, peerLogPositionFlushIntervalMs } from './limits.ts';
 
-export const highWaterMarkFileName = 'FOOTPRINTS';
+export const peerLogPositionFileName = 'FOOTPRINTS';
 
 /**
  * Persists the durable log position that each peer has reported, so that this node can detect a peer's rolled-back disk
  * even after a restart. A missing or unreadable file is treated as empty.
  */
-export class HighWaterMarkFile implements PeerHighWaterMarkStore {
-  readonly highWaterMarks: ReadonlyMap<NodeId, PeerHighWaterMark>;
+export class PeerLogPositionFile implements PeerTermAndCommitIndexStore {
+  readonly highWaterMarks: ReadonlyMap<NodeId, PeerTermAndCommitIndex>;
   readonly #path: string;
   readonly #log: Logger;
-  readonly #newest: Map<NodeId, PeerHighWaterMark>;
+  readonly #newest: Map<NodeId, PeerTermAndCommitIndex>;
   #timer: NodeJS.Timeout | undefined;
   #writing: Promise<void> | undefined;
 
   constructor(directory: string, log: Logger) {
-    this.#path = join(directory, highWaterMarkFileName);
+    this.#path = join(directory, peerLogPositionFileName);
     this.#log = log;
     this.highWaterMarks = readHighWaterMarks(this.#path, log);
     this.#newest = new Map(this.highWaterMarks);
   }
 
-  save(node: NodeId, mark: PeerHighWaterMark): void {
+  save(node: NodeId, mark: PeerTermAndCommitIndex): void {
     this.#newest.set(node, mark);
-    this.#timer ??= setTimeout(() => this.#write(), highWaterMarkFlushIntervalMs).unref();
+    this.#timer ??= setTimeout(() => this.#write(), peerLogPositionFlushIntervalMs).unref();
   }
 
   /** Flushes pending changes to disk. */
@@ -50,12 +50,12 @@ export class HighWaterMarkFile implements PeerHighWaterMarkStore {
   }
 }
 
-function readHighWaterMarks(path: string, log: Logger): ReadonlyMap<NodeId, PeerHighWaterMark> {
-  const marks = new Map<NodeId, PeerHighWaterMark>();
+function readHighWaterMarks(path: string, log: Logger): ReadonlyMap<NodeId, PeerTermAndCommitIndex> {
+  const marks = new Map<NodeId, PeerTermAndCommitIndex>();
   try {
     const stats = statSync(path, { throwIfNoEntry: false });
     if (stats === undefined) return marks;
-    if (stats.size > highWaterMarkFileBytesMax) throw new Error(`${path} has ${stats.size} bytes`);
+    if (stats.size > peerLogPositionFileBytesMax) throw new Error(`${path} has ${stats.size} bytes`);
     const rows: unknown = JSON.parse(readFileSync(path, 'utf8'));
     if (!isObject(rows)) throw new Error(`${path} is not a JSON object`);
     for (const [node, row] of Object.entries(rows)) marks.set(NodeId(Number(node)), parseHighWaterMark(row, path));
@@ -66,7 +66,7 @@ function readHighWaterMarks(path: string, log: Logger): ReadonlyMap<NodeId, Peer
   }
 }
 
-function parseHighWaterMark(row: unknown, path: string): PeerHighWaterMark {
+function parseHighWaterMark(row: unknown, path: string): PeerTermAndCommitIndex {
   const isCount = (value: unknown): value is number =>
     typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
   if (!isObject(row) || !isCount(row['term']) || !isCount(row['floor'])) throw new Error(`${path} has a malformed row`);

@@ -31,13 +31,13 @@ export const ballastFileChunkBytes: number = 1 * MiB;
  * The ballast file is created only if free space is at least the warning threshold plus this multiple of the file's
  * size. This keeps the file from filling the disk.
  */
-export const ballastFreeSpaceMultiplier = 2;
+export const freeSpaceToBallastSizeRatioMin = 2;
 
 /**
  * Interval at which a node saves each peer's highest reported log position. Losing the latest positions in a crash is
  * tolerable: they serve only to detect peers whose disks were rolled back.
  */
-export const highWaterMarkFlushIntervalMs = 5_000;
+export const peerLogPositionFlushIntervalMs = 5_000;
 
 /** Maximum size of the file that stores each peer's highest log position. Far more than any cluster needs. */
-export const highWaterMarkFileBytesMax: number = 1 * MiB;
+export const peerLogPositionFileBytesMax: number = 1 * MiB;

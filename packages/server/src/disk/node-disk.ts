@@ -3,7 +3,7 @@ import { FreeSpaceMonitor } from '@lockstep/core/disk/free-space';
 import type { NodeOptions } from '@lockstep/core/node-options';
 import type { Logger } from '../telemetry/log.ts';
 import { BallastFile } from './ballast.ts';
-import { HighWaterMarkFile } from './high-water-mark-file.ts';
+import { PeerLogPositionFile } from './high-water-mark-file.ts';
 import { readQuarantineReason, writeQuarantineReason } from './quarantine-file.ts';
 import { logConsensusEvent } from '../telemetry/consensus-log.ts';
 
@@ -41,7 +41,7 @@ export async function startDiskMonitoring(
   const { directory, subdirectories, config, log, setTimer, freeBytes } = options;
   const ballast = new BallastFile({ directory, bytes: config.ballastBytes, log });
   opened.defer(() => ballast.close());
-  const memory = new HighWaterMarkFile(directory, log);
+  const memory = new PeerLogPositionFile(directory, log);
   opened.defer(() => memory.close());
   const space = await FreeSpaceMonitor.watch({
     directories: [directory, ...subdirectories],

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { expect, test } from 'vitest';
-import { shutdownRequestWaitMs, shutdownBackgroundWaitMs, shutdownTimeoutMs } from '../limits.ts';
+import { raftWaitDuringShutdownMs, backgroundWorkShutdownTimeoutMs, shutdownTimeoutMs } from '../limits.ts';
 import { startGrpcListener } from './grpc/grpc-server.ts';
 import { type HttpListenerOptions, startHttpListener } from './http/http-server.ts';
 import { listenerShutdownGraceMs } from './limits.ts';
@@ -43,6 +43,6 @@ test('the gRPC listener drops a client that does not finish its TLS handshake', 
 });
 
 test('the close grace period fits in the shutdown timeout and exceeds the drain timeout', () => {
-  expect(listenerShutdownGraceMs + 3 * shutdownBackgroundWaitMs).toBeLessThan(shutdownTimeoutMs);
-  expect(listenerShutdownGraceMs).toBeGreaterThan(shutdownRequestWaitMs);
+  expect(listenerShutdownGraceMs + 3 * backgroundWorkShutdownTimeoutMs).toBeLessThan(shutdownTimeoutMs);
+  expect(listenerShutdownGraceMs).toBeGreaterThan(raftWaitDuringShutdownMs);
 });

@@ -1,7 +1,7 @@
 import type { Server, Socket } from 'node:net';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
-import { BoundedConnections, getNetworkPrefix, formatRemoteAddress } from '@lockstep/net/bounded-connections';
+import { BoundedConnectionSet, getNetworkPrefix, formatRemoteAddress } from '@lockstep/net/bounded-connections';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { interceptConnections } from '@lockstep/core/peers/filter-connections';
 import { HandshakeLimiter } from '@lockstep/core/peers/handshake-limiter';
@@ -57,8 +57,8 @@ interface TrackedConnection {
 export class ConnectionTracker {
   readonly #tokenChecker: TokenChecker;
   readonly #proxy: ProxyConfig;
-  readonly #unauthenticated: BoundedConnections<string>;
-  readonly #authenticated: BoundedConnections<string>;
+  readonly #unauthenticated: BoundedConnectionSet<string>;
+  readonly #authenticated: BoundedConnectionSet<string>;
   readonly #handshakeLimiter = new HandshakeLimiter();
   readonly #connections = new Map<string, TrackedConnection>();
   readonly #heldBytes = { unauthenticated: 0, authenticated: 0, closed: 0 };
@@ -70,8 +70,8 @@ export class ConnectionTracker {
   ) {
     this.#proxy = proxy;
     this.#tokenChecker = tokenChecker;
-    this.#unauthenticated = new BoundedConnections(limits.unauthenticatedMax);
-    this.#authenticated = new BoundedConnections(limits.connectionsMax);
+    this.#unauthenticated = new BoundedConnectionSet(limits.unauthenticatedMax);
+    this.#authenticated = new BoundedConnectionSet(limits.connectionsMax);
   }
 
   /** Starts tracking the connections of a TCP or TLS server. */

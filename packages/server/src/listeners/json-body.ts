@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { parseExactJson } from '@lockstep/contract/json';
 import type { RequestFields } from '../request/api-request.ts';
-import { jsonDepthMax, jsonNumbersKeptAsTextMax, jsonTokensMax } from './limits.ts';
+import { jsonDepthMax, verbatimJsonNumbersPerBodyMax, jsonTokensMax } from './limits.ts';
 
 /**
  * Parses an untrusted JSON object. The bytes are scanned first, because a crafted megabyte blocks `JSON.parse` for
@@ -105,9 +105,9 @@ export function scanJson(bytes: Buffer, cost: JsonScanCost): JsonScan {
       tokens += 1;
     }
     if (tokens > jsonTokensMax) throwInvalidBody(`holds more than ${jsonTokensMax} values`);
-    if (inexactNumbers > jsonNumbersKeptAsTextMax)
+    if (inexactNumbers > verbatimJsonNumbersPerBodyMax)
       throwInvalidBody(
-        `has more than ${jsonNumbersKeptAsTextMax} numbers that a double would change; send them as strings`,
+        `has more than ${verbatimJsonNumbersPerBodyMax} numbers that a double would change; send them as strings`,
       );
   }
   return { isSuspicious, hasInexactNumbers: inexactNumbers > 0, roundedNumbers };

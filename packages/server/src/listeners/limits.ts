@@ -55,7 +55,7 @@ export const jsonTokensMax: number = 32 * KiB;
  * Maximum number of numeric literals in a request body that must be kept as text to preserve their format, such as
  * `1.10`. Each costs as much to parse as 20 ordinary JSON tokens.
  */
-export const jsonNumbersKeptAsTextMax: number = 4 * KiB;
+export const verbatimJsonNumbersPerBodyMax: number = 4 * KiB;
 
 /** Maximum number of times the JSON scan reads each byte, which keeps its cost linear. Enforced by tests. */
 export const jsonScanPassesMax = 3;
@@ -64,7 +64,7 @@ export const jsonScanPassesMax = 3;
  * Longest timeout that a client may request. It is below the socket's idle timeout, so that the response can still be
  * sent.
  */
-export const clientTimeoutMsMax = 90_000;
+export const clientRequestedTimeoutMsMax = 90_000;
 
 /** Timeout for receiving a request's headers, which clients send in one packet. */
 export const headersTimeoutMs = 10_000;
@@ -88,7 +88,7 @@ export const proxyHeaderTimeoutMs = 10_000;
 /** Maximum size of a PROXY header. The extensions that load balancers add take a few hundred bytes. */
 export const proxyHeaderBytesMax: number = 4 * KiB;
 /** Interval between reads of a listener's certificate files. */
-export const certificatePollIntervalMs = 2_000;
+export const certificateFilePollIntervalMs = 2_000;
 /** Interval between Node's checks for timed-out requests. */
 export const connectionTimeoutCheckIntervalMs = 1_000;
 /**
@@ -154,6 +154,6 @@ export const subscriberPingIntervalMs = 30_000;
  * Maximum bytes that an event subscriber may send between two server pings. The limit is needed because rate limit
  * quotas do not cover WebSocket frames.
  */
-export const subscriberBytesPerPingIntervalMax: number = 16 * KiB;
+export const bytesFromSubscriberBetweenPingsMax: number = 16 * KiB;
 /** Maximum size of a WebSocket close reason: 125 bytes minus the status code (RFC 6455, section 5.5). */
 export const webSocketCloseReasonBytesMax = 123;

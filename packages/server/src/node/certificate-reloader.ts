@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { certificatePollIntervalMs } from '../listeners/limits.ts';
+import { certificateFilePollIntervalMs } from '../listeners/limits.ts';
 import type { Logger } from '../telemetry/log.ts';
 import type { ListenerCertificateStatus } from '../telemetry/metrics/certificate-gauges.ts';
 import type { DynamicMembershipConfig, ListenerTls } from './config.ts';
@@ -31,7 +31,7 @@ export class CertificateReloader implements Disposable {
     this.#active = options.tls;
     this.#timer = setInterval(() => {
       if (this.#pending === undefined) void this.#check();
-    }, certificatePollIntervalMs).unref();
+    }, certificateFilePollIntervalMs).unref();
   }
 
   get status(): ListenerCertificateStatus {

@@ -10,13 +10,17 @@ import {
   defaultLowDiskWarningBytes,
 } from '../disk/limits.ts';
 import { createAutoJoinSchema } from '../features/cluster/auto-join/read-config.ts';
-import { type ConfigContext, type EnvironmentVariables, createSealsSchema } from '../features/seals/seal-config.ts';
+import {
+  type ConfigParseOptions,
+  type EnvironmentVariables,
+  createSealsSchema,
+} from '../features/seals/seal-config.ts';
 import { nodeCertificateNamesMax } from '../limits.ts';
 import { createTracesSchema } from '../telemetry/tracing/traces-config.ts';
 import type { CaConfigMap, DynamicMembershipConfig, MemberConfig, NodeConfig } from './config.ts';
 import {
   areUnique,
-  withConfigErrors,
+  withConfigErrorsAsZodIssues,
   createFileContentSchema,
   createFilePathSchema,
   booleanSchema,
@@ -49,7 +53,7 @@ export function buildConfigJsonSchema(): object {
 }
 
 /** Returns a schema that reads only `dev` and `data_dir`, which are needed to validate the other settings. */
-export function createDevAndDataDirSchema(file: string, env: EnvironmentVariables): z.ZodType<ConfigContext> {
+export function createDevModeAndDataDirSchema(file: string, env: EnvironmentVariables): z.ZodType<ConfigParseOptions> {
   // Do not report an invalid `data_dir` here. The full schema gives a better error, for example if the key is
   // misspelled.
   return z
@@ -58,7 +62,7 @@ export function createDevAndDataDirSchema(file: string, env: EnvironmentVariable
 }
 
 /** Schema of a configuration without `members`. The node bootstraps or joins a cluster and stores its own identity. */
-export function createDynamicMembershipSchema(context: ConfigContext): z.ZodType<DynamicMembershipConfig> {
+export function createDynamicMembershipSchema(context: ConfigParseOptions): z.ZodType<DynamicMembershipConfig> {
   const autoJoin = createAutoJoinSchema(context.file).optional();
   const name = createPatternSchema(
     /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
@@ -82,7 +86,7 @@ export function createDynamicMembershipSchema(context: ConfigContext): z.ZodType
     auto_join: autoJoin.describe('Bootstrap or join a cluster automatically, using a shared secret.'),
     gather: autoJoin.meta({ description: 'Former name of `auto_join`.', deprecated: true }),
   }).transform(
-    withConfigErrors((given) => {
+    withConfigErrorsAsZodIssues((given) => {
       const { http, grpc, peer } = given;
       const api = `${http.listener.tls === undefined ? 'http' : 'https'}://${http.advertised}`;
       const key = given.gather === undefined ? 'auto_join' : 'gather';
@@ -154,7 +158,7 @@ const memberSchema = createConfigSectionSchema({
 );
 
 /** Schema of a configuration that lists the cluster's initial `members`. */
-export function createStaticMembershipSchema(context: ConfigContext): z.ZodType<NodeConfig> {
+export function createStaticMembershipSchema(context: ConfigParseOptions): z.ZodType<NodeConfig> {
   return createConfigSectionSchema({
     ...commonKeys(context),
     cluster_id: createPatternSchema(/^[0-9a-f]{32}$/, '32 hexadecimal digits').describe(
@@ -172,7 +176,7 @@ export function createStaticMembershipSchema(context: ConfigContext): z.ZodType<
     }).describe('Listener for traffic between nodes.'),
     members: createListSchema(memberSchema).describe('Initial members of the cluster, including this node.'),
   }).transform(
-    withConfigErrors((given) => {
+    withConfigErrorsAsZodIssues((given) => {
       const { node, http, grpc, peer, members } = given;
       const ids = members.map(({ id }) => id);
       if (!ids.includes(node.id)) rejectConfigValue(['members'], 'must include this node');
@@ -192,7 +196,7 @@ export function createStaticMembershipSchema(context: ConfigContext): z.ZodType<
   );
 }
 
-function commonKeys(context: ConfigContext) {
+function commonKeys(context: ConfigParseOptions) {
   const { file, env, isDev } = context;
   const plugin = createConfigSectionSchema({
     name: identifierSchema.describe('The `plugin_name` that database connections use.'),
@@ -232,7 +236,10 @@ function commonKeys(context: ConfigContext) {
   };
 }
 
-function toCommonConfig(given: z.output<z.ZodObject<ReturnType<typeof commonKeys>>>, { env, isDev }: ConfigContext) {
+function toCommonConfig(
+  given: z.output<z.ZodObject<ReturnType<typeof commonKeys>>>,
+  { env, isDev }: ConfigParseOptions,
+) {
   return {
     dataDirectory: given.data_dir,
     disk: given.disk,
@@ -275,7 +282,7 @@ function diskSchema(isDev: boolean): z.ZodType<DiskConfig> {
   })
     .nullish()
     .transform(
-      withConfigErrors((given) => {
+      withConfigErrorsAsZodIssues((given) => {
         const stop = given?.stop_free_bytes ?? defaultDiskFullThresholdBytes;
         const warn = given?.warn_free_bytes ?? Math.max(defaultLowDiskWarningBytes, stop);
         if (warn < stop) rejectConfigValue(['warn_free_bytes'], rule(stop));

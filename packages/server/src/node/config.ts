@@ -8,7 +8,7 @@ import type { AuditApiRestrictions, AuditDeviceConfig } from '../features/audit/
 import { parseConfig } from '../config-reader.ts';
 import { readConfigFile } from './config-file.ts';
 import {
-  createDevAndDataDirSchema,
+  createDevModeAndDataDirSchema,
   createDynamicMembershipSchema,
   createStaticMembershipSchema,
 } from './config-schema.ts';
@@ -167,7 +167,7 @@ export function readStartConfig(
   overrides: { readonly joinTokenFile?: string | undefined } = {},
 ): StartConfig {
   const { file, content } = typeof source === 'string' ? { file: source, content: readConfigFile(source) } : source;
-  const context = parseConfig(createDevAndDataDirSchema(file, process.env), content, file);
+  const context = parseConfig(createDevModeAndDataDirSchema(file, process.env), content, file);
   if (!isObject(content) || content['members'] === undefined) {
     const config = parseConfig(createDynamicMembershipSchema(context), content, file);
     return { kind: 'dynamic', config: { ...config, joinTokenFile: overrides.joinTokenFile ?? config.joinTokenFile } };

@@ -2,16 +2,16 @@ import { consoleAssetsDirectory } from '@lockstep/console/built';
 import { type GrpcListener, startGrpcListener } from '../listeners/grpc/grpc-server.ts';
 import { createConsoleHandler } from '../listeners/http/console-pages.ts';
 import { type HttpListener, startHttpListener } from '../listeners/http/http-server.ts';
-import { shutdownRequestWaitMs, shutdownBackgroundWaitMs } from '../limits.ts';
+import { raftWaitDuringShutdownMs, backgroundWorkShutdownTimeoutMs } from '../limits.ts';
 import { createTlsResolverForJoiningNodes } from './open-members.ts';
 import { startCertificateReloaders } from './certificate-reloader.ts';
-import { startCaPublisher } from './publish-ca.ts';
+import { startCaConfigMapPublisher } from './publish-ca.ts';
 import { startCertificateRenewal } from './certificate-renewal.ts';
 import { registerCertificateGauges } from '../telemetry/metrics/certificate-gauges.ts';
 import type { ListenerConfig } from './config.ts';
 import { logCertificateValidityErrors } from './listener-certificate.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
-import { createTokenChecker, createRequestHandler, createRejectionHandler } from './node.ts';
+import { createTokenChecker, createRequestHandler, createRejectedRequestHandler } from './node.ts';
 import { getHealthCondition, type NodeContext } from './node-context.ts';
 
 /** Starts the HTTP and gRPC listeners. `nowMs` is the clock for gRPC deadlines. */
@@ -27,7 +27,7 @@ export async function startListeners(
   const { config, log } = node;
   const common = {
     handle: createRequestHandler(node),
-    onRefused: createRejectionHandler(node),
+    onRefused: createRejectedRequestHandler(node),
     callers: createTokenChecker(node),
     onFault: (error: unknown, requestId: string): void =>
       log.error('listener-fault', { request: requestId, ...toErrorLogFields(error) }),
@@ -38,7 +38,7 @@ export async function startListeners(
   const pages = config.hasConsole ? createConsoleHandler(consoleAssetsDirectory) : undefined;
   const { pendingWrites } = node;
   // On shutdown, once the listeners have drained, limit how long background work may wait for Raft.
-  opened.defer(() => pendingWrites.waits.shorten(shutdownBackgroundWaitMs));
+  opened.defer(() => pendingWrites.waits.shorten(backgroundWorkShutdownTimeoutMs));
   const stateIndex = { clusterId: config.clusterId, applied: () => pendingWrites.appliedIndex };
   const contextFor = createTlsResolverForJoiningNodes(node);
   const { requiresTls13 } = config.http;
@@ -57,7 +57,7 @@ export async function startListeners(
   const grpc = await startGrpcListener({ ...common, ...toListenerOptions(config.grpc), isServing, nowMs });
   closing.push(grpc.close);
   // On shutdown, before the listeners drain, limit how long requests may wait for Raft.
-  opened.defer(() => pendingWrites.waits.shorten(shutdownRequestWaitMs));
+  opened.defer(() => pendingWrites.waits.shorten(raftWaitDuringShutdownMs));
   // End the `sys/monitor` log streams before the listeners drain, because those streams never finish by themselves.
   opened.defer(() => {
     for (const monitor of node.monitors) monitor.end('the node is stopping');
@@ -72,7 +72,7 @@ export async function startListeners(
   // Renew and reload the certificates once the node has caught up. A newly joined node needs the replicated CA key to
   // add its configured names to its certificate.
   opened.use(node.readiness.start(reloadCertificates));
-  startCaPublisher(node, opened);
+  startCaConfigMapPublisher(node, opened);
   return { http, grpc, reloadCertificates };
 }
 

@@ -2,7 +2,7 @@ import { dirname, resolve } from 'node:path';
 import { z } from 'zod';
 import type { DynamicMemberListenerConfig, ListenerConfig } from './config.ts';
 import {
-  withConfigErrors,
+  withConfigErrorsAsZodIssues,
   booleanSchema,
   nonEmptyStringSchema,
   readReferencedFile,
@@ -28,7 +28,7 @@ interface Advertised<T> {
 
 /** Schema of `host:port`, with an IPv6 address in brackets. */
 export const addressSchema: z.ZodType<Address, string> = nonEmptyStringSchema.transform(
-  withConfigErrors((text) => {
+  withConfigErrorsAsZodIssues((text) => {
     const [, host, port] = /^(\[[0-9a-fA-F:]+\]|[^:\s]+):(\d{1,5})$/.exec(text) ?? [];
     if (host === undefined || Number(port) > 65_535) return rejectConfigValue([], 'must be host:port');
     return { host: host.replace(/^\[|\]$/g, ''), port: Number(port) };
@@ -75,7 +75,7 @@ export function createStaticMemberListenerSchema(
   context: ListenerContext,
 ): z.ZodType<ListenerConfig> {
   return createConfigSectionSchema(listenerKeys[protocol]).transform(
-    withConfigErrors((given) => ({ ...toListener(given), tls: loadTls(given, context) })),
+    withConfigErrorsAsZodIssues((given) => ({ ...toListener(given), tls: loadTls(given, context) })),
   );
 }
 
@@ -88,7 +88,7 @@ export function createDynamicMemberListenerSchema(
   context: ListenerContext,
 ): z.ZodType<Advertised<DynamicMemberListenerConfig>> {
   return createConfigSectionSchema({ ...listenerKeys[protocol], advertise }).transform(
-    withConfigErrors((given): Advertised<DynamicMemberListenerConfig> => {
+    withConfigErrorsAsZodIssues((given): Advertised<DynamicMemberListenerConfig> => {
       const hasTls = [given.tls_cert_file, given.tls_key_file, given.tls_disable].some((value) => value !== undefined);
       const tls = hasTls ? loadTls(given, context) : 'node-certificate';
       return { listener: { ...toListener(given), tls }, advertised: resolveAdvertised(given) };
@@ -100,7 +100,9 @@ export function createDynamicMemberListenerSchema(
 export const dynamicMemberPeerListenerSchema: z.ZodType<Advertised<Address>> = createConfigSectionSchema({
   address,
   advertise,
-}).transform(withConfigErrors((given) => ({ listener: given.address, advertised: resolveAdvertised(given) })));
+}).transform(
+  withConfigErrorsAsZodIssues((given) => ({ listener: given.address, advertised: resolveAdvertised(given) })),
+);
 
 function toListener(given: Settings): Omit<ListenerConfig, 'tls'> {
   return {

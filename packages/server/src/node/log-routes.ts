@@ -55,7 +55,7 @@ export function requireLogLevel(field: string, text: string): LogLevel {
 }
 
 /** Serves `sys/monitor/recent`: the log lines that this node keeps in memory, as one JSON object per line. */
-export async function handleRecentLog(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
+export async function handleRecentLogLines(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['read']);
   const raw = { contentType: 'application/x-ndjson', body: Buffer.from(node.log.tail.listRecent().join('')) };
   return { kind: 'reply', requestId: request.requestId, reply: { raw } };

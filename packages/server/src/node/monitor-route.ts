@@ -5,11 +5,15 @@ import { SubscriptionAuthorizer } from '../features/events/subscription-authoriz
 import type { ApiRequest, ApiResponse } from '../request/api-request.ts';
 import { monitorFields } from '../request/describe/node-paths.ts';
 import { requireCapability } from '../request/require-capability.ts';
-import { logMonitorCheckIntervalMs, logMonitorsMax, logMonitorWithoutQuorumMsMax } from '../telemetry/limits.ts';
+import {
+  logMonitorTokenRecheckIntervalMs,
+  logMonitorsMax,
+  logMonitorQuorumLossTimeoutMs,
+} from '../telemetry/limits.ts';
 import { logFormats, parseLogFormat } from '../telemetry/log-format.ts';
 import { LogMonitor } from '../telemetry/log-monitor.ts';
 import { requireLogLevel } from './log-routes.ts';
-import { type NodeContext, requireReadableState } from './node-context.ts';
+import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 
 /** Serves `sys/monitor`, which streams this node's log for as long as the token may read it. */
 export async function handleMonitor(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
@@ -23,9 +27,9 @@ export async function handleMonitor(node: NodeContext, request: ApiRequest): Pro
     throw new LockstepError('rate-limited', `this node has reached its limit of ${logMonitorsMax} monitors`);
   const authorizer = new SubscriptionAuthorizer(node.host, request);
   const authorize = (): void => {
-    requireReadableState(node);
+    requireNodeCanServeReads(node);
     const elapsedMs = Math.floor(performance.now() - confirmed.localMs);
-    if (elapsedMs > logMonitorWithoutQuorumMsMax) throw new LockstepError('no-leader', 'no quorum confirms the token');
+    if (elapsedMs > logMonitorQuorumLossTimeoutMs) throw new LockstepError('no-leader', 'no quorum confirms the token');
     authorizer.authorize(confirmed.clusterMs + elapsedMs);
   };
   const monitor = new LogMonitor(node.log, {
@@ -44,13 +48,13 @@ export async function handleMonitor(node: NodeContext, request: ApiRequest): Pro
   const supervise = async (): Promise<void> => {
     while (!monitor.hasEnded) {
       // Confirm with a quorum that the state is current, so that a revoked token is noticed. The log stream survives
-      // failed confirmations for up to `logMonitorWithoutQuorumMsMax`.
+      // failed confirmations for up to `logMonitorQuorumLossTimeoutMs`.
       const clusterMs = await node.host
-        .confirmRead(performance.now() + logMonitorCheckIntervalMs)
+        .confirmRead(performance.now() + logMonitorTokenRecheckIntervalMs)
         .catch(() => undefined);
       if (clusterMs !== undefined) confirmed = { clusterMs, localMs: performance.now() };
       monitor.check(performance.now());
-      if (!monitor.hasEnded) await setTimeout(logMonitorCheckIntervalMs, undefined, { ref: false });
+      if (!monitor.hasEnded) await setTimeout(logMonitorTokenRecheckIntervalMs, undefined, { ref: false });
     }
   };
   void supervise().finally(close);

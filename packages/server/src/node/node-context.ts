@@ -49,7 +49,7 @@ export interface NodeContext {
  * Throws if the node cannot serve its state: its disk was rolled back or is corrupt, it was removed from the cluster,
  * or it is uninitialized or sealed.
  */
-export function requireReadableState(
+export function requireNodeCanServeReads(
   node: Pick<NodeContext, 'consensus' | 'stateCorruption' | 'sealController'>,
 ): void {
   const quarantine = node.consensus.quarantine();

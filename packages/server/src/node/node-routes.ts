@@ -21,7 +21,7 @@ import {
 } from '../features/snapshots/snapshot-routes.ts';
 import { vaultApiVersion, version } from '../version.ts';
 import { requireCapability } from '../request/require-capability.ts';
-import { handleLoginFailures, handleRecentLog, matchLoggersRoute } from './log-routes.ts';
+import { handleLoginFailures, handleRecentLogLines, matchLoggersRoute } from './log-routes.ts';
 import { handleMonitor } from './monitor-route.ts';
 
 type NodeRoute = (node: NodeContext, request: ApiRequest) => ApiResponse | Promise<ApiResponse>;
@@ -48,7 +48,7 @@ const routes: { readonly [operationAndPath: string]: NodeRoute } = {
   'read sys/leader': (node) => createFlatResponse(200, getLeaderStatus(node)),
   'read sys/metrics': handleMetrics,
   'read sys/monitor': handleMonitor,
-  'read sys/monitor/recent': handleRecentLog,
+  'read sys/monitor/recent': handleRecentLogLines,
   'read sys/login-failures': handleLoginFailures,
   'read sys/host-info': handleHostInfo,
   'read sys/config/state/sanitized': handleSanitizedConfig,

@@ -1,9 +1,9 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { ApiResponse, ApiRequest, RejectionHandler, RejectedRequest } from '../request/api-request.ts';
+import type { ApiResponse, ApiRequest, RejectedRequestHandler, RejectedRequest } from '../request/api-request.ts';
 import type { TokenChecker } from '../listeners/connection-tracker.ts';
 import { requestDeadlineMs, requestsInFlightMax } from '../limits.ts';
-import { type NodeContext, requireReadableState } from './node-context.ts';
+import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
 import { matchNodeRoute } from './node-routes.ts';
 import { chargeRateLimitQuota } from '../request/charge-quota.ts';
@@ -73,7 +73,7 @@ export function createTokenChecker(node: NodeContext): TokenChecker {
   return {
     isAlive: (token) => {
       try {
-        requireReadableState(node);
+        requireNodeCanServeReads(node);
         return findValidToken(host, token, node.wallMs()) !== undefined || host.features.externalTokens.wasValid(token);
       } catch (error) {
         if (error instanceof LockstepError) return false;
@@ -81,7 +81,7 @@ export function createTokenChecker(node: NodeContext): TokenChecker {
       }
     },
     catchUp: async (token, remoteAddress) => {
-      requireReadableState(node);
+      requireNodeCanServeReads(node);
       const now = await host.confirmRead(performance.now() + requestDeadlineMs);
       const signal = AbortSignal.timeout(requestDeadlineMs);
       await host.features.externalTokens.find({ token, signal, remoteAddress }, now);
@@ -90,7 +90,7 @@ export function createTokenChecker(node: NodeContext): TokenChecker {
 }
 
 /** Creates the callback that audits and counts the requests that a listener rejects. */
-export function createRejectionHandler(node: NodeContext): RejectionHandler {
+export function createRejectedRequestHandler(node: NodeContext): RejectedRequestHandler {
   return async (refused) => {
     const { operation = 'unknown', transport, refusal: rejection } = refused;
     node.metrics.recordRejection({ operation, transport, code: rejection.code });
@@ -145,7 +145,7 @@ async function dispatch(node: NodeContext, request: ApiRequest, trace: RequestTr
     // A node that is installing a forced restore has the new keys but not yet the new state. Wait until it has both.
     if (node.sealController.isSealed && node.sealController.hasKeys)
       await node.host.confirmRead(getRequestDeadline(request, performance.now()));
-    requireReadableState(node);
+    requireNodeCanServeReads(node);
     return await handleRequest(node.host, request, trace);
   } catch (error) {
     return await auditRejection(node, request, node.host.toErrorResponse(error, request));

@@ -1,5 +1,5 @@
 import { toErrorLogFields } from '../telemetry/log.ts';
-import { getClusterName, type NodeContext, requireReadableState } from './node-context.ts';
+import { getClusterName, type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 import type { Host } from '../request/host.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { Subscriptions } from '../features/events/subscriptions.ts';
@@ -25,6 +25,6 @@ export function startEventDelivery(host: Host, parts: EventDependencies): Subscr
     notifier: parts.pendingWrites.events,
     source,
     requireState: () =>
-      requireReadableState({ consensus, sealController, stateCorruption: () => state.integrity.corruption }),
+      requireNodeCanServeReads({ consensus, sealController, stateCorruption: () => state.integrity.corruption }),
   });
 }

@@ -19,7 +19,7 @@ import { AuditedAutopilotHost, createSystemStateGetter } from '../features/clust
 import { createBootstrapCaReader } from './open-members.ts';
 import { createMetricsSource } from './metrics-source.ts';
 import { Metrics } from '../telemetry/metrics/metrics.ts';
-import { registerBacklogGauges } from '../features/usage/backlog-gauges.ts';
+import { registerOverdueWorkGauges } from '../features/usage/backlog-gauges.ts';
 import { registerMountGauges } from '../features/usage/mount-gauges.ts';
 import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
 import { ReadinessMonitor } from './readiness.ts';
@@ -29,8 +29,8 @@ import { autoInitialize } from './initialize-node.ts';
 import type { NodeContext } from './node-context.ts';
 import { hasPeers, openConsensus, openRaftLog, setTimer, startQuorumStatusLogger } from './open-consensus.ts';
 import {
-  type RestoreServices,
-  openRestoreServices,
+  type RestoreInstallerAndFileStore,
+  openRestoreInstallerAndFileStore,
   createSnapshotServices,
 } from '../features/snapshots/open-snapshots.ts';
 import { MountResourceCache } from '../request/mount-resource-cache.ts';
@@ -44,7 +44,7 @@ import { TraceExporter } from '../telemetry/tracing/traces.ts';
 import { recordRootToken } from '../features/seals/record-root-token.ts';
 import { startKeyManagement } from '../features/seals/start-key-management.ts';
 import { markMissingStateAsCorrupt } from '@lockstep/storage/corruption-marker';
-import { openState, type StateDb } from '@lockstep/storage/state-db';
+import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
 import { StateScrubber } from '@lockstep/storage/state-scrubber';
 import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-handlers.ts';
 import { registerFeatures } from './register-features.ts';
@@ -193,7 +193,7 @@ interface StateComponents {
   readonly pendingWrites: PendingWrites;
   readonly sealController: SealController;
   readonly unsealer: AutoUnsealer;
-  readonly snapshots: RestoreServices;
+  readonly snapshots: RestoreInstallerAndFileStore;
   readonly machine: NodeStateMachine;
 }
 
@@ -239,7 +239,7 @@ async function openMachine(
     machine.restored(restored);
     callbacks.resumeApply();
   };
-  const snapshots = await openRestoreServices({
+  const snapshots = await openRestoreInstallerAndFileStore({
     directory: storage.directory.restoresDirectory,
     state,
     sealController,
@@ -273,7 +273,7 @@ async function openStateDatabase(
   callbacks: StateCallbacks,
 ): Promise<StateDb> {
   if (directory.isStateMissing) await markMissingStateAsCorrupt(directory.stateDirectory);
-  const state = await openState({
+  const state = await openStateDb({
     directory: directory.stateDirectory,
     clusterId: config.clusterId,
     values: () => barrier.values(),
@@ -297,7 +297,7 @@ async function openStateDatabase(
 interface ServiceDependencies extends PeerRequestHandlers {
   readonly config: NodeConfig;
   readonly state: StateDb;
-  readonly snapshots: RestoreServices;
+  readonly snapshots: RestoreInstallerAndFileStore;
   readonly pull: SnapshotDownloader;
   readonly machine: NodeStateMachine;
   readonly pendingWrites: PendingWrites;
@@ -390,7 +390,7 @@ function registerStateGauges(
     consensus.status().raft.role === 'leader' && state.integrity.corruption === undefined;
   registerMountGauges(metrics.registry, { sealController, host, wallMs });
   registerUsageGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
-  registerBacklogGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
+  registerOverdueWorkGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
 }
 
 function openTraces({ config, log, wallMs, metrics, opened }: ServiceDependencies): TraceExporter | undefined {

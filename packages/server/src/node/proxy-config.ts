@@ -1,7 +1,12 @@
 import { requireCidr } from '@lockstep/contract/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import { z } from 'zod';
-import { booleanSchema, createPatternSchema, rejectConfigValue, withConfigErrors } from '../config-reader.ts';
+import {
+  booleanSchema,
+  createPatternSchema,
+  rejectConfigValue,
+  withConfigErrorsAsZodIssues,
+} from '../config-reader.ts';
 import type { ProxyConfig } from '../listeners/connection-tracker.ts';
 import { certificateDecoders, type ForwardedForConfig } from '../listeners/proxy/forwarded-headers.ts';
 import type { ProxyProtocolConfig } from '../listeners/proxy/proxy-protocol.ts';
@@ -21,7 +26,7 @@ interface ProxySettings {
 const listSchema = z
   .union([z.string(), z.array(z.string()).min(1, 'must not be empty')], 'must be a list or a comma-separated string')
   .transform((given) => (typeof given === 'string' ? given.split(',') : given).map((item) => item.trim()));
-const cidrsSchema = listSchema.transform(withConfigErrors((items) => items.map(parseCidr))).optional();
+const cidrsSchema = listSchema.transform(withConfigErrorsAsZodIssues((items) => items.map(parseCidr))).optional();
 
 /** Schemas of the load balancer settings of the `http` and `grpc` listeners. */
 export const proxySettingSchemas: {

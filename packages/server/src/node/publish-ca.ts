@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
 import { sendRequest } from '@lockstep/net/http-client';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
-import { caPublishIntervalMs, caPublishRetryMs, caPublishTimeoutMs } from '../limits.ts';
+import { caConfigMapWriteIntervalMs, caConfigMapWriteRetryMs, caConfigMapWriteTimeoutMs } from '../limits.ts';
 import type { CaConfigMap } from './config.ts';
 import { getHealthCondition, type NodeContext } from './node-context.ts';
 import { createBootstrapCaReader } from './open-members.ts';
@@ -13,7 +13,7 @@ import { createBootstrapCaReader } from './open-members.ts';
  * Keeps the CA certificate in the configured Kubernetes ConfigMap, until `opened` is disposed. Only a leader that has
  * confirmed its quorum writes it, so a pod that starts with an old cluster's disk cannot replace the certificate.
  */
-export function startCaPublisher(node: NodeContext, opened: AsyncDisposableStack): void {
+export function startCaConfigMapPublisher(node: NodeContext, opened: AsyncDisposableStack): void {
   const { config, log } = node;
   const target = config.caConfigMap;
   if (target === undefined) return;
@@ -22,9 +22,9 @@ export function startCaPublisher(node: NodeContext, opened: AsyncDisposableStack
   let lastFailure: string | undefined;
   const publishIfDue = async (): Promise<void> => {
     if (performance.now() < dueMs || getHealthCondition(node) !== 'active') return;
-    dueMs = performance.now() + caPublishIntervalMs;
+    dueMs = performance.now() + caConfigMapWriteIntervalMs;
     try {
-      await publishCa(node, target, AbortSignal.any([stopped.signal, AbortSignal.timeout(caPublishTimeoutMs)]));
+      await publishCa(node, target, AbortSignal.any([stopped.signal, AbortSignal.timeout(caConfigMapWriteTimeoutMs)]));
       lastFailure = undefined;
     } catch (error) {
       dueMs = 0;
@@ -34,7 +34,7 @@ export function startCaPublisher(node: NodeContext, opened: AsyncDisposableStack
       lastFailure = reason;
     }
   };
-  const timer = setInterval(() => void publishIfDue(), caPublishRetryMs).unref();
+  const timer = setInterval(() => void publishIfDue(), caConfigMapWriteRetryMs).unref();
   opened.defer(() => {
     clearInterval(timer);
     stopped.abort();

@@ -1,4 +1,4 @@
-import { readinessCheckIntervalMs, readinessGraceMs, readinessWaitMs, requestDeadlineMs } from '../limits.ts';
+import { readinessCheckIntervalMs, readinessGraceMs, healthCheckWaitForReadyMs, requestDeadlineMs } from '../limits.ts';
 import type { Host } from '../request/host.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 
@@ -37,11 +37,11 @@ export class ReadinessMonitor implements Disposable {
     return this;
   }
 
-  /** Returns `isCaughtUp`, after waiting up to `readinessWaitMs` for it to become true. */
+  /** Returns `isCaughtUp`, after waiting up to `healthCheckWaitForReadyMs` for it to become true. */
   async check(): Promise<boolean> {
     if (this.isCaughtUp) return true;
     const timeout = Promise.withResolvers<void>();
-    const timer = setTimeout(timeout.resolve, readinessWaitMs);
+    const timer = setTimeout(timeout.resolve, healthCheckWaitForReadyMs);
     await Promise.race([this.#confirm(), timeout.promise]);
     clearTimeout(timer);
     return this.isCaughtUp;

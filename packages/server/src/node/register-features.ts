@@ -12,7 +12,7 @@ import { registeredEngines } from '../apply/mount-engines.ts';
 import { type MemberRouteDependencies, memberRoutes } from '../features/cluster/member-routes.ts';
 import { createWebhookRoutes } from '../features/events/webhooks/routes.ts';
 import { forwardRequest } from '../features/forwarding/forward-request.ts';
-import { ForwardingState } from '../features/forwarding/forwarding.ts';
+import { ForwardingLimitersAndCaches } from '../features/forwarding/forwarding.ts';
 import { forwardingRoutes } from '../features/forwarding/forwarding-routes.ts';
 import { forwardPrefixRevocation } from '../features/forwarding/revocation.ts';
 import { leaseRoutes } from '../features/leases/lease-routes.ts';
@@ -38,7 +38,7 @@ export interface FeatureOptions {
 /** Creates the features of one node and returns their routes and hooks. */
 export function registerFeatures(host: Host, options: FeatureOptions): HostFeatures {
   const { mounts } = host;
-  const forwarding = new ForwardingState(host, () => performance.now());
+  const forwarding = new ForwardingLimitersAndCaches(host, () => performance.now());
   const plugins = new PluginCatalog(options.plugins, () => host.state(mounts.system));
   const leases = leaseRoutes(host, (revocation) => forwardPrefixRevocation(forwarding, revocation));
   const system = createSystemEngine(registeredEngines, (call, mount) => waitForUnmount(host, call, mount));

@@ -1,6 +1,6 @@
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import type { Token } from '@lockstep/auth/token/lookup';
-import type { Call, Caller, CallOrigin, Capability, Engine, Route } from '@lockstep/contract/engine';
+import type { Call, Caller, RequestNetworkOrigin, Capability, Engine, Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
@@ -8,7 +8,7 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import type { RouteLookup } from '@lockstep/contract/route-table';
 import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
 import { mountsKey } from '@lockstep/engine-system/keys';
-import { listRequiredAclChecks, type PolicyPath } from '@lockstep/policy/policy-path';
+import { listRequiredAclChecks, type AclRequestPath } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from './api-request.ts';
 import { toTemplateIdentity } from './caller-acl.ts';
 import { isNodeLocalPath } from './describe/node-paths.ts';
@@ -136,7 +136,7 @@ function buildOrigin({
   clientCertificate,
   clientIntermediates: clientAuthorities,
   requestId,
-}: ApiRequest): CallOrigin {
+}: ApiRequest): RequestNetworkOrigin {
   return {
     address: remoteAddress,
     requestId,
@@ -178,7 +178,7 @@ function getRequiredCapabilities(
   return fields === undefined ? ['create', 'update'] : route.exists(call, fields as never) ? ['update'] : ['create'];
 }
 
-function buildCaller({ token, acl, identity }: Principal, target: PolicyPath): Caller {
+function buildCaller({ token, acl, identity }: Principal, target: AclRequestPath): Caller {
   return {
     tokenId: token.id,
     accessor: token.accessor,

@@ -115,7 +115,7 @@ export interface RejectedRequest extends Pick<ApiRequest, 'requestId' | 'transpo
  * Audits a request that a listener rejected. Returns the error to send, which differs from the original if auditing
  * failed. Never rejects.
  */
-export type RejectionHandler = (refused: RejectedRequest) => Promise<RejectedRequest['refusal']>;
+export type RejectedRequestHandler = (refused: RejectedRequest) => Promise<RejectedRequest['refusal']>;
 
 /** The decoded body or query of a request. */
 export type RequestFields = Pick<ApiRequest, 'data' | 'readExactData'>;

@@ -2,7 +2,7 @@ import { isBatchToken, openBatchToken } from '@lockstep/auth/token/batch-token';
 import {
   authenticateToken,
   getTokenLineage,
-  isLimitedUseTokenFromBeforeRollback,
+  mayTokenUseCountBeRolledBack,
   type Token,
 } from '@lockstep/auth/token/lookup';
 import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
@@ -57,7 +57,7 @@ export function findValidToken(host: Host, presented: Secret, nowMs: number): To
   if (token === undefined) return undefined;
   const rollbackMs = host.rollback.timeMs;
   const isInvalid = (item: Token): boolean =>
-    isAuthMethodDisabled(host, item) || isLimitedUseTokenFromBeforeRollback(item, rollbackMs);
+    isAuthMethodDisabled(host, item) || mayTokenUseCountBeRolledBack(item, rollbackMs);
   return getTokenLineage(state, token).some(isInvalid) ? undefined : token;
 }
 

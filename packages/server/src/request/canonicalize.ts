@@ -2,14 +2,14 @@ import type { Operation } from '@lockstep/contract/engine';
 import type { Fields } from '@lockstep/contract/fields';
 import { isListOperation } from '@lockstep/contract/operation';
 import type { RouteMatch } from '@lockstep/contract/route-table';
-import type { PolicyPath } from '@lockstep/policy/policy-path';
+import type { AclRequestPath } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from './api-request.ts';
 import type { Host } from './host.ts';
 import { resolveMount } from './resolve-mount.ts';
 import { requestPathBytesMax, requestPathSegmentsMax } from '../limits.ts';
 
 /** The target of a request, as both the ACL and the handler see it. */
-export interface CanonicalRequestTarget extends PolicyPath {
+export interface CanonicalRequestTarget extends AclRequestPath {
   readonly fields: Fields;
   readonly pathParameters: { readonly [name: string]: string };
 }
@@ -47,7 +47,7 @@ export function getUnnormalizedRequestTarget(request: Requested): CanonicalReque
 }
 
 /** Normalizes a path for a capability query or a policy explanation. A trailing slash means a list request. */
-export function canonicalizePath(host: Host, path: string): PolicyPath {
+export function canonicalizePath(host: Host, path: string): AclRequestPath {
   // Skip the expensive route lookup for a path that is too long to be requested.
   if (path.length > requestPathBytesMax + 1 || path.split('/').length > requestPathSegmentsMax + 1) return { path };
   const operations: readonly [Operation, ...Operation[]] = path.endsWith('/') ? ['list'] : ['write', 'read', 'delete'];

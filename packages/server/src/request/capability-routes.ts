@@ -21,7 +21,7 @@ import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from './denials.ts';
 import { resolveTokenPermissions, findValidToken } from './authenticate.ts';
 import type { Host } from './host.ts';
-import { operatorRoutes } from './operator-routes.ts';
+import { readOnlySysRoutes } from './operator-routes.ts';
 import { canonicalizePath } from './canonicalize.ts';
 
 const pathFields = {
@@ -40,7 +40,7 @@ export function capabilityRoutes(host: Host): Engine {
       ...capabilityQueryRoutes(host),
       ...aclInspectionRoutes(host),
       ...apiDescriptionRoutes(host),
-      ...operatorRoutes(host),
+      ...readOnlySysRoutes(host),
     ],
     apply: neverRecorded,
   });

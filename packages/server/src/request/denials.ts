@@ -2,7 +2,7 @@ import type { Capability } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { bool, message, repeatedText, text, uint } from '@lockstep/contract/wire';
 import type { SealController } from '../apply/seal-controller.ts';
-import { KeyringSealer } from './keyring-sealer.ts';
+import { ClientHeldValueEncryptor } from './keyring-sealer.ts';
 
 /** A denied request: its caller, its path and the capabilities it required. */
 export interface Denial {
@@ -44,10 +44,10 @@ export const denialIdLengthMax = 2048;
 
 /** Creates and decodes the encrypted ids in permission errors. Only an unsealed node of this cluster can read them. */
 export class DenialIdCodec {
-  readonly #sealer: KeyringSealer;
+  readonly #sealer: ClientHeldValueEncryptor;
 
   constructor(sealController: SealController) {
-    this.#sealer = new KeyringSealer(sealController, 'denial');
+    this.#sealer = new ClientHeldValueEncryptor(sealController, 'denial');
   }
 
   createId(denied: Denial): string {

@@ -4,7 +4,7 @@ import { Secret } from '@lockstep/contract/secret';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { ApiRequest } from './api-request.ts';
-import { revalidateCredentialsAfterMs } from '../limits.ts';
+import { recheckIssuedCredentialsAfterMs } from '../limits.ts';
 import type { AdmittedRequest } from './admit.ts';
 import type { RequestAuditWriter } from './request-auditor.ts';
 import { findValidToken } from './authenticate.ts';
@@ -29,7 +29,7 @@ export async function finalizeResponse(
     const response = await host.features.wrap(context, reply);
     await context.audited.response(response);
     const leaseId = leased?.id ?? reply.lease?.id;
-    if (performance.now() - context.startMs > revalidateCredentialsAfterMs) {
+    if (performance.now() - context.startMs > recheckIssuedCredentialsAfterMs) {
       if (leaseId !== undefined) await revalidateRequest(host, context, leaseId);
       await revalidateIssuedTokens(host, context, [reply.auth?.clientToken, response.wrapped?.token]);
     }

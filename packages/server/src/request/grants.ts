@@ -265,7 +265,7 @@ export function buildCredentialRevocationFacts(
  *
  * @returns Preconditions that repeat this check when the transaction is applied.
  */
-export function requireIssuedTokensValidAndUnused(
+export function requireTokensReplaceableOnRetry(
   host: Host,
   results: readonly (JsonObject | undefined)[],
   nowMs: number,

@@ -1,7 +1,7 @@
 import type { TokenEngineHost } from '@lockstep/auth/token/token-host';
 import { createTokenEngine } from '@lockstep/auth/token/engine';
 import { type Token, buildTokenUsedFact } from '@lockstep/auth/token/lookup';
-import type { Call, Caller, CallOrigin, Engine, MountView } from '@lockstep/contract/engine';
+import type { Call, Caller, RequestNetworkOrigin, Engine, MountView } from '@lockstep/contract/engine';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { type MountId, type NamespaceId, rootNamespace, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
@@ -13,7 +13,7 @@ import type { Consensus } from '@lockstep/core/port';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { isExpectationMet } from '../apply/expectations.ts';
-import type { FactResult } from '../apply/apply-transaction.ts';
+import type { FactApplyResult } from '../apply/apply-transaction.ts';
 import { readLastRestoreOrRecovery } from '../apply/last-rollback.ts';
 import { areExternalCallsAllowed } from '../apply/external-calls.ts';
 import type { SealController } from '../apply/seal-controller.ts';
@@ -161,7 +161,7 @@ export class Host {
   async recordFacts(
     changes: { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] },
     deadline: number,
-  ): Promise<readonly FactResult[]> {
+  ): Promise<readonly FactApplyResult[]> {
     if (changes.facts.length === 0) return [];
     const { restoredIndex } = this;
     const transaction = encodeTransaction({ ...changes, idempotency: undefined, restoredIndex });
@@ -216,7 +216,7 @@ export class Host {
     readonly caller: Caller | undefined;
     readonly presentedToken: Secret | undefined;
     readonly now: TimeMs;
-    readonly from: CallOrigin | undefined;
+    readonly from: RequestNetworkOrigin | undefined;
     readonly signal: AbortSignal;
     /** Deadline for slow tasks, in milliseconds on the monotonic clock. */
     readonly deadline: number;
@@ -272,7 +272,7 @@ export class Host {
   }
 
   /** Creates the context for an engine call that the server makes on its own behalf, such as a lease revocation. */
-  createInternalCall(view: MountView, now: TimeMs, signal: AbortSignal, from?: CallOrigin): Call {
+  createInternalCall(view: MountView, now: TimeMs, signal: AbortSignal, from?: RequestNetworkOrigin): Call {
     const deadline = performance.now() + jobDeadlineMs;
     return this.createCall({
       mount: { view },

@@ -5,7 +5,7 @@ import { RecordSealer } from '@lockstep/seal/record-sealer';
 import type { SealController } from '../apply/seal-controller.ts';
 
 /** Encrypts values that clients hold but only this cluster may read, using the current keyring. */
-export class KeyringSealer {
+export class ClientHeldValueEncryptor {
   readonly #sealController: SealController;
   readonly #use: KeyPurpose;
   #cached: { readonly keyring: object; readonly sealer: RecordSealer } | undefined;

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { LoginFailedError, LoginPendingError, type LoginSubject } from '@lockstep/contract/login-failure';
+import { LoginFailedError, LoginPendingError, type LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import {
   loginFailuresKeptMax,
   loginFailuresLoggedPerMinuteMax,
@@ -30,7 +30,7 @@ type RecordedLoginFailure = LoginFailure & { readonly time: string };
 export function describeLoginFailure(
   request: ApiRequest,
   { engine, route, mount, fields }: AdmittedRequest,
-  subject: LoginSubject,
+  subject: LoginRoleAndUser,
   error: unknown,
 ): LoginFailure | undefined {
   if (engine.class !== 'auth' || !route.isPublic || error instanceof LoginPendingError) return undefined;

@@ -4,7 +4,7 @@ import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
-import { usageCountBatchSize } from '../limits.ts';
+import { keysPerUsageCountBatch } from '../limits.ts';
 import type { Host } from './host.ts';
 
 const route = createRouteFactory<never>();
@@ -15,7 +15,7 @@ const counters = [
 ] as const;
 
 /** Returns read-only `sys/` routes that metrics exporters, consoles and operator scripts call. */
-export function operatorRoutes(host: Host): readonly Route<never>[] {
+export function readOnlySysRoutes(host: Host): readonly Route<never>[] {
   return [
     ...counters.map(({ path, name, mount, prefix }) =>
       route({
@@ -57,7 +57,7 @@ async function countKeys(state: ReadableState, prefix: string, signal: AbortSign
   let total = 0;
   let from = prefix;
   while (!signal.aborted) {
-    const keys = await state.keys({ prefix, from, limit: usageCountBatchSize });
+    const keys = await state.keys({ prefix, from, limit: keysPerUsageCountBatch });
     const last = keys.at(-1);
     if (last === undefined) return total;
     total += keys.length;

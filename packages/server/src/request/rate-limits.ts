@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import type { Quota } from '@lockstep/engine-system/facts.generated';
-import { findMatchingQuota, readRateLimitExemptPaths } from '@lockstep/engine-system/quotas/read-quotas';
+import { findQuotaForRequest, readRateLimitExemptPaths } from '@lockstep/engine-system/quotas/read-quotas';
 import { rateLimitAddressesMax } from '../limits.ts';
 import type { ApiRequest } from './api-request.ts';
 
@@ -28,7 +28,7 @@ export class RateLimiter {
     system: Pick<ReadableState, 'get'>,
     { path, remoteAddress, role }: Pick<ApiRequest, 'path' | 'remoteAddress'> & { readonly role: () => string },
   ): void {
-    const quota = findMatchingQuota(system, { kind: 'rate-limit', path, role });
+    const quota = findQuotaForRequest(system, { kind: 'rate-limit', path, role });
     if (quota === undefined || readRateLimitExemptPaths(system).some((exempt) => path.startsWith(exempt))) return;
     this.count(quota, { path, remoteAddress });
   }

@@ -1,5 +1,5 @@
 import { identityFacts } from '@lockstep/auth/identity/facts.generated';
-import { diffExternalGroups } from '@lockstep/auth/identity/log-in-entity';
+import { diffExternalGroupMemberships } from '@lockstep/auth/identity/log-in-entity';
 import { requirePoliciesUnchanged } from '@lockstep/auth/token/issue-login';
 import type { Token } from '@lockstep/auth/token/lookup';
 import type { LoginRenewalResult } from '@lockstep/auth/token/token-host';
@@ -46,9 +46,9 @@ export async function renewLoginToken(
  * Removes the entity from external groups that the auth method no longer reports. The removal persists even if the
  * token renewal fails. Never adds groups, because some auth methods report stale groups from the original login.
  */
-async function leaveGroups(host: Host, reported: Parameters<typeof diffExternalGroups>[1]): Promise<void> {
+async function leaveGroups(host: Host, reported: Parameters<typeof diffExternalGroupMemberships>[1]): Promise<void> {
   const mount = host.mounts.identity;
-  const facts = diffExternalGroups(host.state(mount), reported)
+  const facts = diffExternalGroupMemberships(host.state(mount), reported)
     .filter((fact) => fact.type === 'membersChanged' && fact.added.length === 0)
     .map((fact) => ({ mount, factVersion: host.factVersion, fact: identityFacts.encode(fact) }));
   await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);

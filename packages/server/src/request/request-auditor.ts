@@ -22,7 +22,7 @@ import { type Denial, DenialIdCodec } from './denials.ts';
 import type { LoginFailure } from './login-failures.ts';
 
 /** The caller and mount to include in a request's audit line. */
-export interface AuditContext {
+export interface AuditedCallerAndMount {
   readonly caller: AuditedCaller | undefined;
   readonly mount:
     | { readonly engine: { readonly kind: string }; readonly view: Pick<MountView, 'path' | 'auditNonHmacKeys'> }
@@ -43,7 +43,7 @@ export type AuditableRequest = Pick<
  * the line.
  */
 export interface RequestAuditWriter {
-  readonly request: (context: AuditContext) => Promise<void>;
+  readonly request: (context: AuditedCallerAndMount) => Promise<void>;
   readonly response: (reply: Reply) => Promise<void>;
   /** Audits an error at any stage of the request, even before it is authorized. */
   readonly refusal: (refusal: ApiResponse & { readonly kind: 'error' }, login?: LoginFailure) => Promise<void>;
@@ -121,10 +121,10 @@ export class RequestAuditor {
     const requestFields = new Map<AuditLineFormat, string>();
     let headers: readonly AuditedHeader[] | undefined;
     let fingerprints: AuditHasher | undefined;
-    let mount: AuditContext['mount'];
+    let mount: AuditedCallerAndMount['mount'];
     // Retain the HMAC key, so that a request that seals this node can still write its response line.
     const current = (): AuditHasher => (fingerprints ??= this.#currentFingerprints());
-    const formatRequest = (context: AuditContext | undefined, form: AuditLineFormat): string => {
+    const formatRequest = (context: AuditedCallerAndMount | undefined, form: AuditLineFormat): string => {
       const cached = requestFields.get(form);
       if (cached !== undefined) return cached;
       mount = context?.mount;
@@ -234,7 +234,10 @@ function toAuditedError(refusal: RejectedRequest['refusal'], login?: LoginFailur
 
 function toAuditedRequest(
   request: AuditableRequest,
-  { context, headers }: { readonly context: AuditContext | undefined; readonly headers: readonly AuditedHeader[] },
+  {
+    context,
+    headers,
+  }: { readonly context: AuditedCallerAndMount | undefined; readonly headers: readonly AuditedHeader[] },
 ): AuditedRequest {
   return {
     id: request.requestId,
@@ -253,7 +256,7 @@ function toAuditedRequest(
 
 /** Returns the fields that the mount excludes from hashing, or undefined if there are none. */
 function selectNonHmacKeys(
-  mount: AuditContext['mount'],
+  mount: AuditedCallerAndMount['mount'],
   part: 'request' | 'response' | 'list',
 ): UnhashedAuditFields | undefined {
   const keys = mount?.view.auditNonHmacKeys?.[part === 'request' ? 'request' : 'response'] ?? [];

@@ -5,12 +5,12 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isEmptyValue } from '@lockstep/contract/unsupported-field';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
 import { type AdmittedRequest, admitRequest } from './admit.ts';
-import type { FactResult } from '../apply/apply-transaction.ts';
+import type { FactApplyResult } from '../apply/apply-transaction.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import {
   hasIssuedCredentials,
   buildIssuedCredentialFacts,
-  requireIssuedTokensValidAndUnused,
+  requireTokensReplaceableOnRetry,
   buildCredentialRevocationFacts,
   addCredentialsToReply,
 } from './grants.ts';
@@ -29,7 +29,7 @@ import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import type { IdempotencyRequest } from '@lockstep/contract/log.generated';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
-import type { LoginSubject } from '@lockstep/contract/login-failure';
+import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import { describeLoginFailure } from './login-failures.ts';
 
 /**
@@ -46,8 +46,8 @@ export async function handleRequest(host: Host, request: ApiRequest, trace?: Req
   const audited = host.audit.begin(request);
   let progress: RequestProgressAtFailure | undefined;
   let admitted: AdmittedRequest | undefined;
-  let subject: LoginSubject = {};
-  const noteLogin = (noted: LoginSubject): void => {
+  let subject: LoginRoleAndUser = {};
+  const noteLogin = (noted: LoginRoleAndUser): void => {
     subject = { ...subject, ...noted };
   };
   try {
@@ -103,7 +103,7 @@ interface Attempt {
   /** Attempt number, starting at 1. */
   readonly number: number;
   readonly trace: RequestTrace | undefined;
-  readonly noteLogin: (subject: LoginSubject) => void;
+  readonly noteLogin: (subject: LoginRoleAndUser) => void;
 }
 
 async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
@@ -114,7 +114,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const mayReplay = route.onRepeat === 'replay' && !hasIssuedCredentials(previous?.results ?? []);
   if (previous !== undefined && mayReplay) return { kind: 'completed', reply: replayReply(previous) };
   if (previous !== undefined) await requireLiveRetry(attempt);
-  const replaceable = requireIssuedTokensValidAndUnused(host, previous?.results ?? [], call.now);
+  const replaceable = requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now);
   const decide = async (): Promise<Decision<Uint8Array>> =>
     await withWorkBudget(() =>
       route.handle({ ...call, noteLogin, supersedes: previous?.results }, admitted.fields as never),
@@ -218,7 +218,7 @@ function toOutcome(recorded: WriteOutcome, decision: Decision<Uint8Array>): Outc
   }
 }
 
-function resolveReply(decision: Decision<Uint8Array>, results: readonly FactResult[]): Reply {
+function resolveReply(decision: Decision<Uint8Array>, results: readonly FactApplyResult[]): Reply {
   return typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;
 }
 

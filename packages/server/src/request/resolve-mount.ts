@@ -7,7 +7,7 @@ import {
   getMountClass,
   getEngineKind,
   type MountEntry,
-  findDetachedMount,
+  findRecentlyDisabledMount,
   findMountByPath,
   findMountById,
   readMountTable,
@@ -85,7 +85,7 @@ export function findMountedEngine(
   system: Pick<ReadableState, 'get'>,
   id: string,
 ): (MountEntry & { readonly engine: Engine; readonly leftMs?: number }) | undefined {
-  const mount = findMountById(system, id) ?? findDetachedMount(system, id);
+  const mount = findMountById(system, id) ?? findRecentlyDisabledMount(system, id);
   const engine = mount === undefined ? undefined : findEngine(mount);
   return mount === undefined || engine === undefined ? undefined : { ...mount, engine };
 }

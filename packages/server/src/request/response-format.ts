@@ -66,7 +66,7 @@ export function toErrorReply(error: unknown): ErrorReply {
 /**
  * Builds Vault's response envelope. Every field is present, because clients distinguish responses by which are null.
  */
-export function buildEnvelope(response: Extract<ApiResponse, { kind: 'reply' }>): JsonObject {
+export function buildResponseEnvelope(response: Extract<ApiResponse, { kind: 'reply' }>): JsonObject {
   const { data, auth, warnings, wrapped, refreshSeconds = 0 } = response.reply;
   return {
     request_id: response.requestId,

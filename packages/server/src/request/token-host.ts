@@ -4,14 +4,14 @@ import { hasPolicy } from '@lockstep/policy/read-policy';
 import { requestDeadlineMs } from '../limits.ts';
 import { renewLoginToken } from './renew-login.ts';
 import type { SealController } from '../apply/seal-controller.ts';
-import { KeyringSealer } from './keyring-sealer.ts';
+import { ClientHeldValueEncryptor } from './keyring-sealer.ts';
 import { findOrCreateLoginEntity } from './grants.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
 
 /** Creates the node services that the token engine depends on. */
 export function createTokenEngineHost(host: Host, sealController: SealController): TokenEngineHost {
-  const sealer = new KeyringSealer(sealController, 'token');
+  const sealer = new ClientHeldValueEncryptor(sealController, 'token');
   return {
     identityPolicies: (entityId) => listIdentityPolicies(readIdentity(host, entityId)),
     unknownPolicies: (names) => names.filter((name) => !hasPolicy(host.state(host.mounts.policy), name)),

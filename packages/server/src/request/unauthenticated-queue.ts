@@ -1,6 +1,6 @@
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { LockstepError } from '@lockstep/contract/errors';
-import { unauthenticatedWorkPerTickMs } from '../limits.ts';
+import { unauthenticatedTimeBudgetPerTickMs } from '../limits.ts';
 import { RoundRobinQueue } from './round-robin-queue.ts';
 
 /** An unauthenticated client's address, and a signal that aborts when it disconnects. */
@@ -48,7 +48,7 @@ export class UnauthenticatedQueue {
   };
 
   #continueOrYield = (): void => {
-    if (performance.now() - this.#sliceStartMs < unauthenticatedWorkPerTickMs) this.#next();
+    if (performance.now() - this.#sliceStartMs < unauthenticatedTimeBudgetPerTickMs) this.#next();
     else setImmediate(this.#startSlice);
   };
 }

@@ -12,7 +12,7 @@ export const leaderlessChecksBeforeWarning = 10;
  * Number of consecutive checks that must find no leader before a warning is logged, on a node that has not seen a
  * leader yet. It exceeds `leaderlessChecksBeforeWarning`, because the node's peers may still be starting.
  */
-export const leaderlessChecksBeforeStartWarning = 300;
+export const startupLeaderlessChecksBeforeWarning = 300;
 /**
  * While the cluster has no leader, the warning is logged again after this many checks (see `quorumCheckIntervalMs`).
  */
@@ -41,12 +41,12 @@ export const logMonitorsMax = 16;
  */
 export const logMonitorQueueCharactersMax: number = 256 * 1024;
 /** Interval at which the token of a `sys/monitor` client is checked again. */
-export const logMonitorCheckIntervalMs = 1_000;
+export const logMonitorTokenRecheckIntervalMs = 1_000;
 /**
  * How long a `sys/monitor` log stream stays open while the node cannot reach a quorum to check the client's token. This
  * is long enough to deliver the `quorum-lost` log line, and limits the use of a revoked token on a partitioned node.
  */
-export const logMonitorWithoutQuorumMsMax = 30_000;
+export const logMonitorQuorumLossTimeoutMs = 30_000;
 /**
  * Idle time after which a `sys/monitor` client is sent an empty line. It is below the usual idle timeouts of load
  * balancers.

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { z } from 'zod';
-import { nonEmptyStringSchema, rejectConfigValue, withConfigErrors } from '../config-reader.ts';
+import { nonEmptyStringSchema, rejectConfigValue, withConfigErrorsAsZodIssues } from '../config-reader.ts';
 import { type LogFormat, logFormats, parseLogFormat } from './log-format.ts';
 import { type LogLevel, logLevels, parseLogLevel } from './log-levels.ts';
 
@@ -20,11 +20,11 @@ const levelRule = `must be one of ${logLevels.join(', ')}`;
 const formatRule = `must be one of ${logFormats.join(', ')}`;
 
 export const logLevelSchema: z.ZodType<LogLevel, string> = nonEmptyStringSchema.transform(
-  withConfigErrors((text) => parseLogLevel(text) ?? rejectConfigValue([], levelRule)),
+  withConfigErrorsAsZodIssues((text) => parseLogLevel(text) ?? rejectConfigValue([], levelRule)),
 );
 
 export const logFormatSchema: z.ZodType<LogFormat, string> = nonEmptyStringSchema.transform(
-  withConfigErrors((text) => parseLogFormat(text) ?? rejectConfigValue([], formatRule)),
+  withConfigErrorsAsZodIssues((text) => parseLogFormat(text) ?? rejectConfigValue([], formatRule)),
 );
 
 /**

@@ -1,7 +1,11 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { describe, expect, test } from 'vitest';
 import { logConsensusEvent } from './consensus-log.ts';
-import { leaderlessChecksBeforeWarning, leaderlessChecksBeforeStartWarning, recentLogCharactersMax } from './limits.ts';
+import {
+  leaderlessChecksBeforeWarning,
+  startupLeaderlessChecksBeforeWarning,
+  recentLogCharactersMax,
+} from './limits.ts';
 import { createLogger, logTaskFailure } from './log.ts';
 import { readLogOverrides } from './log-config.ts';
 import type { LogFormat } from './log-format.ts';
@@ -98,11 +102,11 @@ describe('QuorumStatusLogger', () => {
   });
 
   test('a node that starts before its peers warns first', () => {
-    expect(new Set(run(none(leaderlessChecksBeforeStartWarning - 1)))).toEqual(new Set(['warn waiting-for-quorum']));
-    expect(run(none(2 * leaderlessChecksBeforeStartWarning)).at(-1)).toBe('error quorum-lost');
+    expect(new Set(run(none(startupLeaderlessChecksBeforeWarning - 1)))).toEqual(new Set(['warn waiting-for-quorum']));
+    expect(run(none(2 * startupLeaderlessChecksBeforeWarning)).at(-1)).toBe('error quorum-lost');
   });
 
   test('a removed node needs no leader', () => {
-    expect(run(none(2 * leaderlessChecksBeforeStartWarning), false)).toEqual([]);
+    expect(run(none(2 * startupLeaderlessChecksBeforeWarning), false)).toEqual([]);
   });
 });

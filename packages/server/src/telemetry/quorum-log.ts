@@ -1,6 +1,6 @@
 import {
   leaderlessChecksBeforeWarning,
-  leaderlessChecksBeforeStartWarning,
+  startupLeaderlessChecksBeforeWarning,
   leaderlessChecksBetweenWarnings,
 } from './limits.ts';
 import type { Logger } from './log.ts';
@@ -42,7 +42,7 @@ export class QuorumStatusLogger {
     if (checks < leaderlessChecksBeforeWarning) return this.#log.debug('no-leader', { term });
     if ((checks - leaderlessChecksBeforeWarning) % leaderlessChecksBetweenWarnings !== 0) return;
     const fields = { term, voters, voters_needed: Math.floor(voters / 2) + 1, last_leader: this.#lastLeader };
-    if (this.#lastLeader === undefined && checks < leaderlessChecksBeforeStartWarning)
+    if (this.#lastLeader === undefined && checks < startupLeaderlessChecksBeforeWarning)
       this.#log.warn('waiting-for-quorum', fields);
     else this.#log.error('quorum-lost', fields);
   }

@@ -5,7 +5,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import { Barrier } from '@lockstep/seal/barrier';
 import { unwrapRootKeyWithShamirKey } from '@lockstep/seal/root-key';
 import { decodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
-import { ShareCollection } from '@lockstep/seal/shamir/share-collection';
+import { UnsealShareCollector } from '@lockstep/seal/shamir/share-collection';
 import { extractSnapshotArchive } from './archive.ts';
 import { inspectSnapshotStream } from './inspect-snapshot.ts';
 import { buildChunkAssociatedData, SavedSnapshotParser } from './saved-file.ts';
@@ -58,7 +58,7 @@ async function recoverRootKey(seal: SealConfiguration, nextShare: NextShare): Pr
       'failed-precondition',
       'the snapshot has no key shares; the leader verifies it with its seal, so omit -verify',
     );
-  const collection = new ShareCollection(guarded, randomBytes);
+  const collection = new UnsealShareCollector(guarded, randomBytes);
   for (;;) {
     const outcome = collection.submit(await nextShare(collection.progress.given, guarded.threshold));
     if (outcome.kind !== 'complete') continue;

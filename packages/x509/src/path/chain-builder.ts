@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { intermediateCertificatesMax, pathValidationCostMax, signatureVerificationCost } from '../limits.ts';
+import { intermediateCertificatesMax, pathValidationCostMax, pathValidationCostPerSignature } from '../limits.ts';
 import { isSignedBy } from '../parse-certificate.ts';
 import { getHostnamesFromCommonName, satisfiesNameConstraints } from './name-constraints.ts';
 import type { PathValidationCertificate } from './path-certificate.ts';
@@ -67,7 +67,7 @@ export class ChainBuilder {
     return this.#candidates.flatMap((next) => {
       if (!matchesIssuer(next, issuer)) return [];
       if (next !== this.#leaf && path.some((ca) => isSameCa(ca, next))) return [];
-      this.#spend(signatureVerificationCost);
+      this.#spend(pathValidationCostPerSignature);
       if (!isSignedBy(next, issuer) || !this.#hasPermittedNames(next, path)) return [];
       if (next !== this.#leaf) return this.#extend(next, path);
       const chain = [next, ...path];

@@ -11,11 +11,11 @@ import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { isObject } from '@lockstep/contract/fields';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import type { SetupContext, Server } from './servers.ts';
+import type { ServerSetupOptions, Server } from './servers.ts';
 
 type Fields = { readonly [name: string]: unknown };
 
-interface Setup extends SetupContext {
+interface Setup extends ServerSetupOptions {
   /** Writes to an API path and returns the response's `data`. */
   readonly write: (path: string, body: Fields) => Promise<Fields>;
   readonly save: (files: Fields) => void;
@@ -28,7 +28,7 @@ const grant = { token_policies: 'app', token_ttl: '1h' };
 const password = 'ann-password';
 
 /** Sets up the engines, auth methods and services. Returns the environment variables for the clients. */
-export async function prepareFixtures(server: Server, context: SetupContext): Promise<NodeJS.ProcessEnv> {
+export async function prepareFixtures(server: Server, context: ServerSetupOptions): Promise<NodeJS.ProcessEnv> {
   const folder = join(context.directory, 'fixtures');
   mkdirSync(folder);
   const setup: Setup = {

@@ -3,7 +3,7 @@ import type { ProgramResult } from './run-program.ts';
 /** Maximum number of output characters shown for a crashed client; enough for a stack trace. */
 const tailMax = 2_000;
 
-export interface ClientResult {
+export interface ClientSuiteResult {
   readonly version: string;
   readonly passed: readonly string[];
   readonly failed: readonly string[];
@@ -14,7 +14,7 @@ export interface ClientResult {
  * Parses the output of a client's test program: a `version V` line, then `ok NAME`, `FAIL NAME: WHY` or `skip NAME` for
  * each check. A crash or a run without checks is a failure.
  */
-export function parseClientResult({ status, output }: ProgramResult): ClientResult {
+export function parseClientSuiteResult({ status, output }: ProgramResult): ClientSuiteResult {
   const after = (word: string): string[] =>
     output.split('\n').flatMap((line) => (line.startsWith(`${word} `) ? [line.slice(word.length + 1)] : []));
   const [passed, failed] = [after('ok'), after('FAIL')];
@@ -31,7 +31,7 @@ export function updateClientResultsTable(
   page: string,
   name: string,
   column: 'Lockstep' | 'OpenBao',
-  result: ClientResult,
+  result: ClientSuiteResult,
 ): string {
   const row = page.split('\n').find((line) => line.startsWith(`| [\`${name}\`]`));
   if (row === undefined) throw new Error(`docs/reference/clients.md has no row for ${name}`);

@@ -19,7 +19,7 @@ export interface Server {
   readonly token: string;
 }
 
-export interface SetupContext {
+export interface ServerSetupOptions {
   readonly directory: string;
   readonly basePort: number;
   /** Functions that stop the services started so far. */
@@ -30,7 +30,10 @@ export interface SetupContext {
  * Starts a Lockstep cluster and returns the connection details of a follower, or of the leader in a single-node
  * cluster.
  */
-export async function startLockstep({ directory, basePort, cleanups }: SetupContext, nodes: number): Promise<Server> {
+export async function startLockstep(
+  { directory, basePort, cleanups }: ServerSetupOptions,
+  nodes: number,
+): Promise<Server> {
   const choice = { directory: join(directory, 'lockstep'), nodes, basePort, plainHttp: false };
   const cluster = await DevCluster.start(choice, { report: () => undefined });
   cleanups.push(() => cluster.stop());
@@ -39,7 +42,7 @@ export async function startLockstep({ directory, basePort, cleanups }: SetupCont
   return { address: http, caFile: cluster.files.caFile, token: cluster.rootToken };
 }
 
-export async function startOpenBao({ directory, basePort, cleanups }: SetupContext): Promise<Server> {
+export async function startOpenBao({ directory, basePort, cleanups }: ServerSetupOptions): Promise<Server> {
   await installClient(openBaoInstallation);
   const cwd = join(directory, 'openbao');
   const [ports] = await pickPorts(1, basePort);

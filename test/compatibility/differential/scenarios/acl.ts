@@ -1,5 +1,5 @@
 import { type ApiRequest, type Fields, get, defineOperation, post, remove, type Scenario } from '../scenario.ts';
-import { delegatePolicyTokenCreateRequest, buildEnableAuthRequests, passwordHashes, writePolicy } from './steps.ts';
+import { createDelegateTokenRequest, buildEnableAuthRequests, passwordHashes, writePolicy } from './steps.ts';
 
 const asDelegate = { token: '$delegate', isIndependent: true };
 const write = ['create', 'read', 'update', 'delete'];
@@ -38,7 +38,7 @@ export const aclPathBypassScenario: Scenario = {
     ...buildEnableAuthRequests('userpass'),
     ...collections.map(([path, body]) => post(`${path}/guarded`, body)),
     protect(['read']),
-    delegatePolicyTokenCreateRequest,
+    createDelegateTokenRequest,
   ],
   operations: [
     defineOperation('change rule', 1, [[['read'], ['deny'], ['create'], ['list']]], protect),
@@ -77,7 +77,7 @@ export const aclParameterBypassScenario: Scenario = {
     ...buildEnableAuthRequests('approle'),
     post(role, { token_bound_cidrs: ['127.0.0.0/8'] }),
     constrain({}),
-    delegatePolicyTokenCreateRequest,
+    createDelegateTokenRequest,
   ],
   operations: fields.flatMap(([field, named, values]) => {
     const constraints = [

@@ -1,4 +1,4 @@
-import { tokenNamesForAccessChecks } from '../probes.ts';
+import { tokenVariablesToProbe } from '../probes.ts';
 import { type ApiRequest, defineOperation, post, remove, type Scenario } from '../scenario.ts';
 import {
   buildEnableAuthRequests,
@@ -29,7 +29,7 @@ export const entitiesScenario: Scenario = {
     logInAs('token', 'ann'),
   ],
   operations: [
-    defineOperation('log in', 6, [tokenNamesForAccessChecks, names], logInAs),
+    defineOperation('log in', 6, [tokenVariablesToProbe, names], logInAs),
     defineOperation('disable', 3, [[true, 'true', false]], (disabled) =>
       post('identity/entity/id/$entity', { disabled }),
     ),
@@ -80,7 +80,7 @@ export const externalGroupsScenario: Scenario = {
     defineOperation(
       'log in',
       6,
-      [tokenNamesForAccessChecks, ['$jwtInOps', '$jwtInDev', '$jwtInNoGroup', '$jwtInUpperCase']],
+      [tokenVariablesToProbe, ['$jwtInOps', '$jwtInDev', '$jwtInNoGroup', '$jwtInUpperCase']],
       logInWithGroups,
     ),
     defineOperation('delete alias', 2, [], () => remove('identity/group-alias/id/$alias')),

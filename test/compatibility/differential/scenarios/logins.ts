@@ -1,4 +1,4 @@
-import { tokenNamesForAccessChecks } from '../probes.ts';
+import { tokenVariablesToProbe } from '../probes.ts';
 import {
   type ApiRequest,
   type Fields,
@@ -82,7 +82,7 @@ export const userpassScenario: Scenario = {
     defineOperation(
       'log in',
       5,
-      [tokenNamesForAccessChecks, ['ann', 'ANN'], addresses],
+      [tokenVariablesToProbe, ['ann', 'ANN'], addresses],
       (variable, name, localAddress) => ({
         ...logIn(variable, { password: 'first' }, `login/${name}`),
         localAddress,
@@ -111,7 +111,7 @@ export const appRoleScenario: Scenario = {
   ],
   operations: [
     ...roleOperations(roleSpellings, {}),
-    defineOperation('log in', 4, [tokenNamesForAccessChecks, addresses], (variable, localAddress) => ({
+    defineOperation('log in', 4, [tokenVariablesToProbe, addresses], (variable, localAddress) => ({
       ...logIn(variable, credentials),
       localAddress,
     })),
@@ -122,7 +122,7 @@ export const appRoleScenario: Scenario = {
       issueSecretId,
     ),
     defineOperation('destroy secret ID', 1, [], () => post(`${role}/secret-id/destroy`, { secret_id: '$secretId' })),
-    defineOperation('retry revoked login', 2, [tokenNamesForAccessChecks], (variable) => {
+    defineOperation('retry revoked login', 2, [tokenVariablesToProbe], (variable) => {
       const login = withIdempotencyKey(logIn(variable, credentials));
       return [login, post('auth/token/revoke', { token: `$${variable}` }), login];
     }),
@@ -149,12 +149,7 @@ export const jwtScenario: Scenario = {
   ],
   operations: [
     ...roleOperations(roleSpellings, jwtRole),
-    defineOperation(
-      'log in',
-      7,
-      [tokenNamesForAccessChecks, ['$jwtInOps', '$jwtInUpperCase', '$jwtByKeyB']],
-      logInWithJwt,
-    ),
+    defineOperation('log in', 7, [tokenVariablesToProbe, ['$jwtInOps', '$jwtInUpperCase', '$jwtByKeyB']], logInWithJwt),
     defineOperation('publish key', 3, [['A', 'B']], publishKey),
     defineOperation('configure static key', 1, [['$keyA', '$keyB']], (key) =>
       post('auth/$run/config', { jwt_validation_pubkeys: [key], jwt_supported_algs: ['ES256'] }),
@@ -188,7 +183,7 @@ export const kubernetesScenario: Scenario = {
   ],
   operations: [
     ...roleOperations(roleSpellings, podRole),
-    defineOperation('log in', 4, [tokenNamesForAccessChecks], (variable) => logInWithJwt(variable, '$podJwt')),
+    defineOperation('log in', 4, [tokenVariablesToProbe], (variable) => logInWithJwt(variable, '$podJwt')),
     defineOperation('delete or restore account', 2, [[false, true]], (hasServiceAccount) => ({
       issuer: { hasServiceAccount },
     })),

@@ -1,5 +1,5 @@
 // Requests and values that several scenarios use.
-import { tokenNamesForAccessChecks } from '../probes.ts';
+import { tokenVariablesToProbe } from '../probes.ts';
 import { type ApiRequest, type Fields, get, type Operation, defineOperation, post } from '../scenario.ts';
 
 /** bcrypt hashes of the passwords `first` and `second`, at OpenBao's minimum cost, which keeps logins fast. */
@@ -53,7 +53,7 @@ export function writePolicy(name: string, rules: { readonly [path: string]: Fiel
 }
 
 /** Request that creates a token with the policy named `delegate` and stores it in the scenario variable `$delegate`. */
-export const delegatePolicyTokenCreateRequest: ApiRequest = post(
+export const createDelegateTokenRequest: ApiRequest = post(
   'auth/token/create',
   { policies: ['delegate'] },
   saveTokenAs('delegate'),
@@ -71,7 +71,7 @@ export function defineTokenRenewalOperation(
   weight: number,
   options: Pick<ApiRequest, 'isIndependent'> = { isIndependent: true },
 ): Operation {
-  const requests = tokenNamesForAccessChecks.flatMap((variable) => [
+  const requests = tokenVariablesToProbe.flatMap((variable) => [
     post('auth/token/renew-self', {}, { token: `$${variable}`, ...options }),
     post('auth/token/renew', { token: `$${variable}`, increment: '3h' }, options),
     post('auth/token/renew-accessor', { accessor: `$${variable}Accessor` }, options),

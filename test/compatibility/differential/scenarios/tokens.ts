@@ -1,7 +1,7 @@
-import { tokenNamesForAccessChecks, policyResetRequests } from '../probes.ts';
+import { tokenVariablesToProbe, policyResetRequests } from '../probes.ts';
 import { type ApiRequest, get, defineOperation, post, remove, type Scenario } from '../scenario.ts';
 import {
-  delegatePolicyTokenCreateRequest,
+  createDelegateTokenRequest,
   secondLoopbackAddress,
   samplePolicyLists,
   defineTokenRenewalOperation,
@@ -41,10 +41,10 @@ export const tokensScenario: Scenario = {
         ),
     ),
     defineTokenRenewalOperation(3),
-    defineOperation('revoke', 1, [['revoke', 'revoke-orphan'], tokenNamesForAccessChecks], (path, variable) =>
+    defineOperation('revoke', 1, [['revoke', 'revoke-orphan'], tokenVariablesToProbe], (path, variable) =>
       post(`auth/token/${path}`, { token: `$${variable}` }),
     ),
-    defineOperation('revoke self', 1, [tokenNamesForAccessChecks], (variable) =>
+    defineOperation('revoke self', 1, [tokenVariablesToProbe], (variable) =>
       post('auth/token/revoke-self', {}, { token: `$${variable}` }),
     ),
     defineOperation('delete policy', 1, [['admin', 'Admin', 'reader']], (name) => remove(`sys/policies/acl/${name}`)),
@@ -79,9 +79,9 @@ const createWithRole = (variable: string, policies: unknown): ApiRequest =>
 /** A non-root token creates tokens through a token role while that role is changed or deleted. */
 export const tokenRolesScenario: Scenario = {
   name: 'token-roles',
-  setup: [allowCreation, delegatePolicyTokenCreateRequest, post(role, initialRole), createWithRole('token', ['admin'])],
+  setup: [allowCreation, createDelegateTokenRequest, post(role, initialRole), createWithRole('token', ['admin'])],
   operations: [
-    defineOperation('create', 6, [tokenNamesForAccessChecks, samplePolicyLists], createWithRole),
+    defineOperation('create', 6, [tokenVariablesToProbe, samplePolicyLists], createWithRole),
     defineOperation(
       'restrict policies',
       2,

@@ -1,5 +1,5 @@
 import { type ApiRequest, type Fields, get, defineOperation, post, type Scenario } from '../scenario.ts';
-import { delegatePolicyTokenCreateRequest, writePolicy } from './steps.ts';
+import { createDelegateTokenRequest, writePolicy } from './steps.ts';
 
 const save = { wrapped: 'wrap_info.token' };
 const limits = [
@@ -21,7 +21,7 @@ const read = (ttl: string): ApiRequest =>
 /** Tests policies that require response wrapping, and that wrapping tokens are single-use. */
 export const wrappingScenario: Scenario = {
   name: 'wrapping',
-  setup: [requireWrapping({ max_wrapping_ttl: '1h' }), delegatePolicyTokenCreateRequest, { ...read('1h'), save }],
+  setup: [requireWrapping({ max_wrapping_ttl: '1h' }), createDelegateTokenRequest, { ...read('1h'), save }],
   operations: [
     defineOperation('change limits', 1, [limits], requireWrapping),
     // Do not reuse these short-lived wrapping tokens in later requests. They could expire during the test.

@@ -6,7 +6,7 @@ import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admi
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
-import { revalidateCredentialsAfterMs } from '@lockstep/server/limits';
+import { recheckIssuedCredentialsAfterMs } from '@lockstep/server/limits';
 import { type ExternalCallPausePoint, getExternalSystemPlugin, FakeExternalSystem } from './external-system.fixture.ts';
 
 // Kills or pauses a node while it handles database credential requests, with one request held at each processing stage.
@@ -305,7 +305,7 @@ test(
     await callOrThrow(witness, 'DELETE', 'sys/auth/userpass');
     await until(
       'the revalidation threshold has passed',
-      () => performance.now() - startMs > revalidateCredentialsAfterMs,
+      () => performance.now() - startMs > recheckIssuedCredentialsAfterMs,
     );
     rmSync(flag);
     expect((await response)?.status).toBeGreaterThanOrEqual(400);

@@ -11,7 +11,7 @@ import {
   findSigningKey,
   signingKeyDefaults,
   rotateKey,
-  generateMissingKeyVersions,
+  ensureCurrentAndNextKeyVersions,
 } from './signing-keys.ts';
 
 const route = createRouteFactory<IdentityFact>();
@@ -48,7 +48,7 @@ async function writeKey(call: Call, input: KeyInput): Promise<Decision<IdentityF
     );
   const key =
     updated.algorithm === before.algorithm
-      ? await generateMissingKeyVersions(call, { ...updated, nextRotationMs: getNextRotationMs(call, updated) })
+      ? await ensureCurrentAndNextKeyVersions(call, { ...updated, nextRotationMs: getNextRotationMs(call, updated) })
       : await rotateKey(call, updated, { verificationSeconds: updated.verificationSeconds, all: true });
   return { facts: [{ type: 'oidcKeyStored', ...key }], expects: [found.unchanged], reply: {} };
 }

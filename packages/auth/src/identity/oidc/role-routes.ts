@@ -14,7 +14,7 @@ import { oidcRoleStorageKey, oidcRolePrefix } from '../keys.ts';
 import { nameLengthMax, oidcKeysOrRolesMax } from '../limits.ts';
 import { validateClaimsTemplate } from './claims.ts';
 import { type IdentityFact, type OidcRole, oidcRoleCodec } from '../facts.generated.ts';
-import { findSigningKey, generateMissingKeyVersions } from './signing-keys.ts';
+import { findSigningKey, ensureCurrentAndNextKeyVersions } from './signing-keys.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const decode = memoizeParser((bytes) => oidcRoleCodec.decode(bytes));
@@ -61,7 +61,7 @@ async function writeRole(call: Call, input: RoleInput): Promise<Decision<Identit
     );
   const facts: IdentityFact[] = [{ type: 'oidcRoleStored', ...role }];
   if (key.versions.length === 0)
-    facts.push({ type: 'oidcKeyStored', ...(await generateMissingKeyVersions(call, key)) });
+    facts.push({ type: 'oidcKeyStored', ...(await ensureCurrentAndNextKeyVersions(call, key)) });
   return { facts, expects: [unchanged, sameKey], reply: {} };
 }
 

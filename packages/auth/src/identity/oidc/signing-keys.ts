@@ -34,7 +34,7 @@ export function findSigningKey(
 }
 
 /** Generates key pairs as needed, so that the signing key has both a current version and a next version. */
-export async function generateMissingKeyVersions(call: Call, key: OidcKey): Promise<OidcKey> {
+export async function ensureCurrentAndNextKeyVersions(call: Call, key: OidcKey): Promise<OidcKey> {
   const versions = [...key.versions];
   while (versions.filter(isActiveKeyVersion).length < 2) versions.push(await generateVersion(call, key.algorithm));
   return {
@@ -81,7 +81,7 @@ export async function rotateKey(
       'failed-precondition',
       `key "${key.name}" was rotated ${signingKeyVersionsMax} times within its verification_ttl; try again later`,
     );
-  return await generateMissingKeyVersions(call, { ...key, versions, nextRotationMs: 0 });
+  return await ensureCurrentAndNextKeyVersions(call, { ...key, versions, nextRotationMs: 0 });
 }
 
 /** Rotates a key whose `rotation_period` has elapsed. */

@@ -22,7 +22,7 @@ export const mountResourceHandler: ResourceHandler = {
   read: async (api, { path }) => {
     const current = await readIfExists(api, path);
     if (current === undefined) return undefined;
-    return { ...current, config: toMountRequestConfig(getNestedObject(current, 'config')) };
+    return { ...current, config: toTuneRequestConfig(getNestedObject(current, 'config')) };
   },
   addDefaults: (_, { data }, current) => {
     const [config, declared] = [getNestedObject(current, 'config'), getNestedObject(data, 'config')];
@@ -80,7 +80,7 @@ export const auditDeviceHandler: ResourceHandler = {
 };
 
 /** Converts a mount's `config` from the format of a read response to that of a tune request. */
-export function toMountRequestConfig(config: JsonObject): JsonObject {
+export function toTuneRequestConfig(config: JsonObject): JsonObject {
   const stored = config['user_lockout_config'];
   if (!isObject(stored)) return config;
   // Read responses prefix the lockout settings with `user_`, and report a default value as zero.

@@ -4,7 +4,7 @@ import { compilePolicy } from '@lockstep/policy/compile';
 import { getObjectField } from '../../api.ts';
 import { formatValue } from '../../output.ts';
 import type { PlanStep } from '../plan.ts';
-import { type CallerLogin, removesCallerAlias } from './caller-login.ts';
+import { type CallerAuthMethod, removesCallerAlias } from './caller-login.ts';
 import { isSameResource, parseNames, type PlannedStateReader } from './planned-state.ts';
 
 /** The client that applies a plan. */
@@ -13,7 +13,7 @@ export interface CallerApplyingPlan {
   readonly token: JsonObject;
   /** API path of the token's entity, if it has one. */
   readonly entityPath: string | undefined;
-  readonly logins: readonly CallerLogin[];
+  readonly logins: readonly CallerAuthMethod[];
   readonly read: PlannedStateReader;
 }
 

@@ -6,7 +6,7 @@ import type { PlanStep } from '../plan.ts';
 import { getWrittenFields, isSameResource } from './planned-state.ts';
 
 /** An auth method through which the caller logs in, with the resources that affect that login. */
-export interface CallerLogin {
+export interface CallerAuthMethod {
   /** Path of the auth mount, such as `auth/userpass`. */
   readonly mount: string;
   /** Paths of the user, role and configuration that may govern the login. Not all of them exist. */
@@ -17,7 +17,7 @@ export interface CallerLogin {
  * Returns the auth methods through which the caller logs in. For a token from a login, this is the method that issued
  * it. For a child token, these are its entity's methods and its token role.
  */
-export function listCallerLoginMethods(token: JsonObject, entity: JsonObject | undefined): readonly CallerLogin[] {
+export function listCallerAuthMethods(token: JsonObject, entity: JsonObject | undefined): readonly CallerAuthMethod[] {
   const path = formatValue(token['path']);
   const [, role] = /^auth\/token\/create\/([^/]+)/.exec(path) ?? [];
   const [, mount] = /^(auth\/.+?)\/(?:login|oidc\/(?:callback|poll))(?:\/|$)/.exec(path) ?? [];
@@ -34,7 +34,7 @@ export function listCallerLoginMethods(token: JsonObject, entity: JsonObject | u
  */
 const collections = { username: 'users', role: 'role', role_name: 'role', cert_name: 'certs' } as const;
 
-function describeLogin(mount: string, metadata: JsonObject = {}): CallerLogin {
+function describeLogin(mount: string, metadata: JsonObject = {}): CallerAuthMethod {
   const named = Object.entries(collections).flatMap(([key, collection]) =>
     metadata[key] === undefined ? [] : [`${mount}/${collection}/${formatValue(metadata[key])}`],
   );
@@ -58,7 +58,7 @@ function isHarmless({ field, wanted }: FieldDifference): boolean {
 }
 
 /** Describes how a plan step may prevent the caller from logging in, or returns undefined if it cannot. */
-export function findLoginLockoutReason(step: PlanStep, { mount, resources }: CallerLogin): string | undefined {
+export function findLoginLockoutReason(step: PlanStep, { mount, resources }: CallerAuthMethod): string | undefined {
   if (step.kind === 'delete' && step.path === `sys/${mount}`) return 'removes the auth method that you log in with';
   // Also match paths below a resource, because AppRole has an endpoint for each field of a role.
   const isSubpath = resources.some((path) => step.path.startsWith(`${path}/`));
@@ -72,7 +72,7 @@ export function findLoginLockoutReason(step: PlanStep, { mount, resources }: Cal
  * Returns true if the plan step deletes, renames or reassigns an alias that links one of the caller's logins to an
  * entity or group.
  */
-export function removesCallerAlias(step: PlanStep, owner: JsonObject, logins: readonly CallerLogin[]): boolean {
+export function removesCallerAlias(step: PlanStep, owner: JsonObject, logins: readonly CallerAuthMethod[]): boolean {
   const prefix = `identity/${'type' in owner ? 'group' : 'entity'}/name/`;
   const desired = getObjectField(getWrittenFields(step), 'aliases');
   if (!step.path.startsWith(prefix) || desired === undefined) return false;

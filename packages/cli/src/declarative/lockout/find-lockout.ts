@@ -4,7 +4,7 @@ import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import type { PlanStep } from '../plan.ts';
 import { type CallerApplyingPlan, predictAclAfterApply } from './caller-acl.ts';
-import { findLoginLockoutReason, listCallerLoginMethods } from './caller-login.ts';
+import { findLoginLockoutReason, listCallerAuthMethods } from './caller-login.ts';
 import { createPlannedStateReader, parseNames } from './planned-state.ts';
 
 const accessControlPath = /^(auth|identity|sys\/(auth|policy|policies\/acl))\//;
@@ -15,7 +15,7 @@ const accessControlPath = /^(auth|identity|sys\/(auth|policy|policies\/acl))\//;
  * @returns A description of the access that would be lost, or of why the check could not be completed. Undefined if the
  * plan is safe.
  */
-export async function findCallerAccessLoss(api: ApiClient, plan: readonly PlanStep[]): Promise<string | undefined> {
+export async function findCallerLockoutInPlan(api: ApiClient, plan: readonly PlanStep[]): Promise<string | undefined> {
   const steps = plan.filter(({ path }) => accessControlPath.test(path));
   if (steps.length === 0) return undefined;
   try {
@@ -23,7 +23,7 @@ export async function findCallerAccessLoss(api: ApiClient, plan: readonly PlanSt
     if (parseNames(token['policies']).includes('root')) return undefined;
     const read = createPlannedStateReader(api, steps);
     const entityPath = await findEntityPath({ token, read }, steps);
-    const logins = listCallerLoginMethods(token, entityPath === undefined ? undefined : await read(entityPath, []));
+    const logins = listCallerAuthMethods(token, entityPath === undefined ? undefined : await read(entityPath, []));
     return await findLostAccess({ token, entityPath, logins, read }, steps);
   } catch (error) {
     if (!(error instanceof LockstepError || (error instanceof CliError && error.status === 403))) throw error;

@@ -54,12 +54,15 @@ export interface Progress {
   /** Log index up to which this webhook has processed all events. */
   readonly index: number;
   readonly count: number;
-  /** Time of the most recent snapshot restore, or 0 for none. If another restore happens, `index` is no longer valid. */
+  /**
+   * Time of the last snapshot restore before this record was written, or 0 for none. A later restore invalidates
+   * `index`.
+   */
   readonly restoredMs: number;
   readonly delivered: number;
   /** Number of events dropped after all delivery attempts failed. */
   readonly dropped: number;
-  /** Number of times that the webhook skipped events because they were pruned before delivery. */
+  /** Number of times that the webhook missed events because they were removed from the event history before delivery. */
   readonly gaps: number;
   /** Number of failed attempts to deliver the next event. */
   readonly attempts: number;

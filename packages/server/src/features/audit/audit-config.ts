@@ -13,7 +13,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { z } from 'zod';
 import {
   areUnique,
-  withConfigErrors,
+  withConfigErrorsAsZodIssues,
   createFilePathSchema,
   booleanSchema,
   identifierSchema,
@@ -54,7 +54,7 @@ export interface AuditApiRestrictions {
 
 const ageRule = 'must be a duration of at least one hour, such as "24h"';
 const ageMs = z.union([z.string(), z.number()], ageRule).transform(
-  withConfigErrors((raw) => {
+  withConfigErrorsAsZodIssues((raw) => {
     try {
       const ms = parseDuration('age', raw) * 1000;
       if (ms >= fileRotationAgeMsMin) return ms;
@@ -81,7 +81,7 @@ const rotationSettingsSchema = createConfigSectionSchema({
       'Total size above which the oldest files are deleted, or 0 for no limit. Default: 4 GiB, or no limit if `keep_files` or `keep_for` is set.',
     ),
 });
-const rotationSchema = rotationSettingsSchema.transform(withConfigErrors(readRotation));
+const rotationSchema = rotationSettingsSchema.transform(withConfigErrorsAsZodIssues(readRotation));
 
 function readRotation(given: z.output<typeof rotationSettingsSchema>): AuditRotationRules | 'disabled' {
   const { enabled, max_bytes: maxBytes, ...optional } = given;
@@ -134,11 +134,11 @@ const deviceSchema = createConfigSectionSchema({
 
 /** Returns the schema of the `audit` setting. Paths are relative to the configuration file `file`. */
 export function createAuditDevicesSchema(file: string): z.ZodType<readonly AuditDeviceConfig[]> {
-  return createListSchema(deviceSchema.transform(withConfigErrors((device) => readDevice(file, device))))
+  return createListSchema(deviceSchema.transform(withConfigErrorsAsZodIssues((device) => readDevice(file, device))))
     .min(1, 'must name at least one sink: every request must be audited')
     .max(devicesMax, `must name at most ${devicesMax}`)
     .transform(
-      withConfigErrors((given) => {
+      withConfigErrorsAsZodIssues((given) => {
         const devices = given.map((device, at) => ({
           name: at === 0 ? device.type : `${device.type}-${at + 1}`,
           ...device,

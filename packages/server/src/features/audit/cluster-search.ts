@@ -2,14 +2,14 @@ import { formatAuditedAction } from '@lockstep/audit/query-trail';
 import type { Call, Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
-import type { ApplicationRequestOutcome, Consensus } from '@lockstep/core/port';
+import type { AppLayerRequestOutcome, Consensus } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
-import { memberAuditSearchCheckIntervalMs, memberAuditSearchTimeoutMs } from '../../limits.ts';
+import { auditSearchPeerCheckIntervalMs, memberAuditSearchTimeoutMs } from '../../limits.ts';
 import { mergeAuditPages } from './merge-pages.ts';
-import type { NodeAuditSearcher, NodeAuditSearchRequest, NodeSearchResponse } from './node-search.ts';
+import type { NodeAuditSearcher, AuditSearchRequestToNode, AuditSearchResponseFromNode } from './node-search.ts';
 import { AuditSearchQueue } from './search-queue.ts';
 
-export interface ClusterSearchRequest extends NodeAuditSearchRequest {
+export interface ClusterWideAuditSearchRequest extends AuditSearchRequestToNode {
   /** Name or id of the only member to search, or undefined for all members. */
   readonly node: string | undefined;
 }
@@ -22,7 +22,7 @@ export interface ClusterSearchRequest extends NodeAuditSearchRequest {
  */
 export type ClusterAuditSearch = (
   call: Pick<Call, 'factVersion' | 'signal'>,
-  request: ClusterSearchRequest,
+  request: ClusterWideAuditSearchRequest,
 ) => Promise<Reply>;
 
 type Peers = Pick<Consensus, 'status' | 'callMember'>;
@@ -38,7 +38,7 @@ export function createClusterAuditSearch(peers: Peers, local: Pick<NodeAuditSear
   const queue = new AuditSearchQueue();
   return async (call, request) => {
     const targets = listTargets(peers.status().members, request);
-    const searchTarget = async ({ node, after }: Target): Promise<NodeSearchResponse> => {
+    const searchTarget = async ({ node, after }: Target): Promise<AuditSearchResponseFromNode> => {
       const own = { device: request.device, query: { ...request.query, after } };
       if (node === peers.status().id) return await local.search(own);
       if (call.factVersion < 4) return createRefusal('searching other nodes needs lockstep upgrade finish');
@@ -54,7 +54,10 @@ export function createClusterAuditSearch(peers: Peers, local: Pick<NodeAuditSear
 }
 
 /** Returns the members to search. A cursor lists each member that has more matches, as `ID:CURSOR,ID:CURSOR`. */
-function listTargets(members: readonly Member[], { node: wanted, query }: ClusterSearchRequest): readonly Target[] {
+function listTargets(
+  members: readonly Member[],
+  { node: wanted, query }: ClusterWideAuditSearchRequest,
+): readonly Target[] {
   if (query.after === undefined) {
     const found = members.filter(({ node, name }) => wanted === undefined || [name, String(node)].includes(wanted));
     if (found.length === 0) throw fieldError('node', 'must be the name or id of a member');
@@ -72,16 +75,20 @@ function listTargets(members: readonly Member[], { node: wanted, query }: Cluste
   });
 }
 
-async function searchMember(peers: Peers, to: NodeId, request: NodeAuditSearchRequest): Promise<NodeSearchResponse> {
+async function searchMember(
+  peers: Peers,
+  to: NodeId,
+  request: AuditSearchRequestToNode,
+): Promise<AuditSearchResponseFromNode> {
   // Do not wait for the timeout if the member has stopped sending status reports.
   const isUnreachable = (): boolean => !peers.status().reports.has(to);
   if (isUnreachable()) return createRefusal('the node is unreachable');
   const data = Buffer.from(JSON.stringify(request));
-  const { promise, resolve } = Promise.withResolvers<ApplicationRequestOutcome>();
+  const { promise, resolve } = Promise.withResolvers<AppLayerRequestOutcome>();
   peers.callMember({ to, data, timeoutMs: memberAuditSearchTimeoutMs }, resolve);
   const timer = setInterval(() => {
     if (isUnreachable()) resolve({ kind: 'unknown' });
-  }, memberAuditSearchCheckIntervalMs);
+  }, auditSearchPeerCheckIntervalMs);
   const outcome = await promise.finally(() => clearInterval(timer));
   switch (outcome.kind) {
     case 'host':
@@ -95,13 +102,13 @@ async function searchMember(peers: Peers, to: NodeId, request: NodeAuditSearchRe
   }
 }
 
-function createRefusal(message: string): NodeSearchResponse {
+function createRefusal(message: string): AuditSearchResponseFromNode {
   return { kind: 'refused', code: 'unavailable', message };
 }
 
 function buildReply(
-  responses: readonly (NodeSearchResponse & { readonly node: Target })[],
-  { query }: ClusterSearchRequest,
+  responses: readonly (AuditSearchResponseFromNode & { readonly node: Target })[],
+  { query }: ClusterWideAuditSearchRequest,
 ): Reply {
   const pages = responses.filter((response) => response.kind === 'page');
   const failures = responses.filter((response) => response.kind === 'refused');

@@ -1,7 +1,7 @@
 import type { AuditActionsPage } from '@lockstep/audit/newest-actions';
 import type { AuditedAction } from '@lockstep/audit/query-trail';
 
-export interface MergedPage<Node> {
+export interface MergedAuditPage<Node> {
   /** Matching audited requests, newest first. Those of one node stay in the order of its log. */
   readonly actions: readonly { readonly node: Node; readonly action: AuditedAction }[];
   /** The pagination cursor of each node that may have more matches. */
@@ -16,7 +16,7 @@ export interface MergedPage<Node> {
 export function mergeAuditPages<Node>(
   pages: readonly { readonly node: Node; readonly page: AuditActionsPage }[],
   limit: number,
-): MergedPage<Node> {
+): MergedAuditPage<Node> {
   const sources = pages.map((source) => ({ ...source, taken: 0 }));
   const getNextTimeMs = ({ page, taken }: (typeof sources)[number]): number => {
     const action = page.actions[taken];

@@ -7,18 +7,18 @@ import type { WorkerPool } from '../../request/offload.ts';
 import type { AuditDeviceConfig } from './audit-config.ts';
 import { toAuditDeviceConfig } from './node-devices.ts';
 import { prepareAuditDevice } from './prepare-device.ts';
-import type { AuditSearch, AuditSearchResult } from './search-audit.ts';
+import type { AuditFileSearchParams, AuditSearchResult } from './search-audit.ts';
 import { AuditSearchQueue } from './search-queue.ts';
 
 /** A search of one node's audit log. Nodes exchange it as JSON. */
-export interface NodeAuditSearchRequest {
+export interface AuditSearchRequestToNode {
   /** Name of the file audit device to search. If undefined, the node's first file device is searched. */
   readonly device: string | undefined;
   /** Search filters. The token accessor may be given in plain text or as its HMAC. */
-  readonly query: AuditSearch['query'];
+  readonly query: AuditFileSearchParams['query'];
 }
 
-export type NodeSearchResponse =
+export type AuditSearchResponseFromNode =
   | { readonly kind: 'page'; readonly device: string; readonly page: AuditActionsPage }
   | { readonly kind: 'refused'; readonly code: ErrorCode; readonly message: string };
 
@@ -49,26 +49,29 @@ export class NodeAuditSearcher {
   }
 
   /** Returns one page of matching requests, or the reason for the failure. Never rejects. */
-  async search(request: NodeAuditSearchRequest): Promise<NodeSearchResponse> {
+  async search(request: AuditSearchRequestToNode): Promise<AuditSearchResponseFromNode> {
     return await this.#search(request).catch((error: unknown) => this.#toRefusal(error));
   }
 
   readonly onMemberRequest = (request: Uint8Array, done: (response: Uint8Array) => void): void => {
-    const handle = async (): Promise<NodeSearchResponse> =>
+    const handle = async (): Promise<AuditSearchResponseFromNode> =>
       await this.#search(JSON.parse(Buffer.from(request).toString()));
     void handle()
       .catch((error: unknown) => this.#toRefusal(error))
       .then((response) => done(Buffer.from(JSON.stringify(response))));
   };
 
-  async #search({ device, query }: NodeAuditSearchRequest): Promise<NodeSearchResponse> {
+  async #search({ device, query }: AuditSearchRequestToNode): Promise<AuditSearchResponseFromNode> {
     if (this.#dependencies === undefined) throw new LockstepError('unavailable', 'the node is starting');
     const { configured, enabled, fingerprint, offload } = this.#dependencies;
     const others = (enabled() ?? []).map((record) => toAuditDeviceConfig(record, undefined));
     const { name, path, form } = findFileDevice([...configured, ...others], device);
     const { accessor } = query;
     const isAsLogged = accessor === undefined || form.showsAccessors || accessor.startsWith('hmac-sha256:');
-    const argument: AuditSearch = { path, query: isAsLogged ? query : { ...query, accessor: fingerprint(accessor) } };
+    const argument: AuditFileSearchParams = {
+      path,
+      query: isAsLogged ? query : { ...query, accessor: fingerprint(accessor) },
+    };
     const module = new URL('./search-audit.ts', import.meta.url);
     const deadlineMs = performance.now() + auditSearchTimeoutMs;
     const result = await this.#queue.run(() => {
@@ -79,7 +82,7 @@ export class NodeAuditSearcher {
     return result.kind === 'page' ? { ...result, device: name } : result;
   }
 
-  #toRefusal(error: unknown): NodeSearchResponse {
+  #toRefusal(error: unknown): AuditSearchResponseFromNode {
     if (error instanceof LockstepError) return { kind: 'refused', code: error.code, message: error.message };
     this.#onFault(error);
     return { kind: 'refused', code: 'internal', message: "internal error; see the node's log" };

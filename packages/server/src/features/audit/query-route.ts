@@ -5,7 +5,7 @@ import { type FieldValues, integerField, textField } from '@lockstep/contract/fi
 import type { AuditFact } from '@lockstep/engine-system/audit/facts.generated';
 import { auditSearchPageSizeDefault, auditSearchPageSizeMax } from '../../limits.ts';
 import type { ClusterAuditSearch } from './cluster-search.ts';
-import type { AuditSearch } from './search-audit.ts';
+import type { AuditFileSearchParams } from './search-audit.ts';
 
 const route = createRouteFactory<AuditFact>();
 
@@ -48,7 +48,7 @@ export function createAuditQueryRoute(search: ClusterAuditSearch): Route<AuditFa
   });
 }
 
-function buildQuery(call: Call, input: FieldValues<typeof fields>): AuditSearch['query'] {
+function buildQuery(call: Call, input: FieldValues<typeof fields>): AuditFileSearchParams['query'] {
   const { operation, since, until, limit } = input;
   return {
     path: emptyToUndefined(input.path)?.replace(/^\/+/, ''),

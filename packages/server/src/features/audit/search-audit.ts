@@ -2,7 +2,7 @@ import { type AuditActionsPage, listNewestAuditedActions, type AuditPageQuery } 
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { auditSearchPageCharsMax, auditSearchTextLengthMax, auditSearchTimeoutMs } from '../../limits.ts';
 
-export interface AuditSearch {
+export interface AuditFileSearchParams {
   readonly path: string;
   readonly query: Omit<AuditPageQuery, 'signal'>;
 }
@@ -15,7 +15,7 @@ export type AuditSearchResult =
   | { readonly kind: 'refused'; readonly code: ErrorCode; readonly message: string };
 
 /** Returns one page of matching requests. Runs in a worker thread because it reads many lines. */
-export async function searchAudit({ path, query }: AuditSearch): Promise<AuditSearchResult> {
+export async function searchAudit({ path, query }: AuditFileSearchParams): Promise<AuditSearchResult> {
   const signal = AbortSignal.timeout(auditSearchTimeoutMs);
   try {
     return { kind: 'page', page: limitPageSize(await listNewestAuditedActions(path, { ...query, signal })) };

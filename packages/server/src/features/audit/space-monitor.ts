@@ -1,9 +1,13 @@
 import { statfs } from 'node:fs/promises';
-import { auditSpaceCheckIntervalMs, auditSpaceWarnBytesMax, auditSpaceWarnRatio } from '../../limits.ts';
+import {
+  auditSpaceCheckIntervalMs,
+  auditLowSpaceThresholdBytesMax,
+  auditLowSpaceThresholdRatio,
+} from '../../limits.ts';
 import type { Logger } from '../../telemetry/log.ts';
 
 /** Free space on a volume that holds audit files. */
-export interface AuditVolumeSpace {
+export interface AuditVolumeFreeSpace {
   readonly directory: string;
   readonly freeBytes: number;
   /** The volume is low on space if `freeBytes` is below this value. */
@@ -23,7 +27,7 @@ export interface AuditSpaceMonitorOptions {
 /** Measures the free space on the audit volumes periodically, and logs when it becomes low or recovers. */
 export class AuditSpaceMonitor {
   readonly #options: AuditSpaceMonitorOptions;
-  #space: AuditVolumeSpace | undefined;
+  #space: AuditVolumeFreeSpace | undefined;
   #cancelTimer: () => void = () => undefined;
   #isStopped = false;
 
@@ -35,7 +39,7 @@ export class AuditSpaceMonitor {
    * Free space on the audit volume that is closest to its warning threshold, or undefined if the node writes no audit
    * file.
    */
-  get space(): AuditVolumeSpace | undefined {
+  get space(): AuditVolumeFreeSpace | undefined {
     return this.#space;
   }
 
@@ -61,12 +65,15 @@ export class AuditSpaceMonitor {
     this.#cancelTimer();
   }
 
-  async #measureVolume(directory: string): Promise<readonly AuditVolumeSpace[]> {
+  async #measureVolume(directory: string): Promise<readonly AuditVolumeFreeSpace[]> {
     // Skip a directory that cannot be measured. The audit device reports that error when it next writes.
     const measured = await (this.#options.statfs ?? statfs)(directory).catch(() => undefined);
     if (measured === undefined) return [];
     const { bsize, blocks, bavail } = measured;
-    const warnBytes = Math.min(Math.floor(blocks * bsize * auditSpaceWarnRatio), auditSpaceWarnBytesMax);
+    const warnBytes = Math.min(
+      Math.floor(blocks * bsize * auditLowSpaceThresholdRatio),
+      auditLowSpaceThresholdBytesMax,
+    );
     return [{ directory, freeBytes: bavail * bsize, warnBytes }];
   }
 }

@@ -1,12 +1,17 @@
 import type { Engine } from '@lockstep/contract/engine';
 import { MountId } from '@lockstep/contract/ids';
 import { tokensByAuthMountPrefix } from '@lockstep/auth/token/keys';
-import { detachedMountPrefix } from '@lockstep/engine-system/keys';
+import { recentlyDisabledMountPrefix } from '@lockstep/engine-system/keys';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { type MountRecord, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { countLeases, listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
-import { type MountEntry, findDetachedMount, findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
+import {
+  type MountEntry,
+  findRecentlyDisabledMount,
+  findMountById,
+  readMountTable,
+} from '@lockstep/engine-system/mount-table';
 import * as engines from '../../engines.ts';
 import { disabledMountPurgeDelayMs, keysPerExpirySweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
@@ -88,12 +93,12 @@ function hasExternalEffects(mount: MountEntry): boolean {
  * Builds the facts that permanently remove unmounted engines. An engine is removed once its grace period has passed and
  * it has no leases.
  */
-export async function buildUnmountedEnginePurgeFacts(host: Host, now: number): Promise<CleanupBatch> {
+export async function buildFactsToPurgeDisabledMounts(host: Host, now: number): Promise<CleanupBatch> {
   const system = host.state(host.mounts.system);
-  const keys = await system.keys({ prefix: detachedMountPrefix, limit: keysPerExpirySweepMax });
+  const keys = await system.keys({ prefix: recentlyDisabledMountPrefix, limit: keysPerExpirySweepMax });
   const expired = keys
-    .map((key) => key.slice(detachedMountPrefix.length))
-    .filter((id) => now >= (findDetachedMount(system, id)?.leftMs ?? 0) + disabledMountPurgeDelayMs)
+    .map((key) => key.slice(recentlyDisabledMountPrefix.length))
+    .filter((id) => now >= (findRecentlyDisabledMount(system, id)?.leftMs ?? 0) + disabledMountPurgeDelayMs)
     .filter((id) => countLeases(host.state(host.mounts.lease), MountId(id)) === 0);
   const { factVersion } = host;
   return {

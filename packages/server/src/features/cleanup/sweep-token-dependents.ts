@@ -1,10 +1,10 @@
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { childTokensPrefix, tokenCleanupStoragePrefix } from '@lockstep/auth/token/keys';
+import { childTokensPrefix, revokedTokenCleanupPrefix } from '@lockstep/auth/token/keys';
 import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { cubbyholePrefix } from '@lockstep/engine-system/cubbyhole/keys';
 import { listTokenLeaseIds } from '@lockstep/engine-system/leases/read-leases';
 import type { FactRecord } from '../../apply/transaction.ts';
-import { keysPerExpirySweepMax, tokenDependentsFirstReadMax, revokedTokensPerCleanupMax } from '../../limits.ts';
+import { keysPerExpirySweepMax, dependentsPrefetchedPerTokenMax, revokedTokensPerCleanupMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
 
@@ -40,13 +40,13 @@ interface Dependents {
  *
  * @param cursor - The `next` of the last batch that was applied. Undefined means the start of the index.
  */
-export async function sweepTokenDependents(
+export async function sweepTokenChildrenAndLeases(
   host: Host,
   cursor: TokenCleanupCursor | undefined,
 ): Promise<CleanupBatch & { readonly next: TokenCleanupCursor | undefined }> {
   const state = host.state(host.mounts.token);
-  const from = cursor?.key ?? tokenCleanupStoragePrefix;
-  const keys = await state.keys({ prefix: tokenCleanupStoragePrefix, from, limit: revokedTokensPerCleanupMax });
+  const from = cursor?.key ?? revokedTokenCleanupPrefix;
+  const keys = await state.keys({ prefix: revokedTokenCleanupPrefix, from, limit: revokedTokensPerCleanupMax });
   const positions = keys.map((key) => {
     const version = state.version(key);
     return key === cursor?.key && version === cursor.version ? cursor : { key, version, afterLeaseId: '' };
@@ -55,7 +55,7 @@ export async function sweepTokenDependents(
   const probes = await Promise.all(
     positions.map(async (position) => ({
       position,
-      probe: await listDependents(host, position, tokenDependentsFirstReadMax),
+      probe: await listDependents(host, position, dependentsPrefetchedPerTokenMax),
     })),
   );
   const batch: Dependents[] = [];
@@ -81,7 +81,7 @@ async function listDependents(
   limit: number,
 ): Promise<Dependents> {
   const state = host.state(host.mounts.token);
-  const tokenId = key.slice(tokenCleanupStoragePrefix.length);
+  const tokenId = key.slice(revokedTokenCleanupPrefix.length);
   const keepsChildren = (state.get(key)?.length ?? 0) > 0;
   const childPrefix = childTokensPrefix(tokenId);
   const childKeys = keepsChildren ? [] : await state.keys({ prefix: childPrefix, limit });

@@ -1,14 +1,14 @@
 import { findInvalidatedTokens, type TokenSweepBatch, findExpiredTokens } from '@lockstep/auth/token/sweep-tokens';
 import { MountId } from '@lockstep/contract/ids';
-import { disabledMountPrefix } from '@lockstep/engine-system/keys';
+import { mountPendingDeletionPrefix } from '@lockstep/engine-system/keys';
 import type { Host } from '../../request/host.ts';
 import { type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
 import { mountsPurgedPerCleanupMax, keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { sweepRemountedLeases } from './sweep-moved.ts';
-import { sweepMountsBeingDisabled, buildUnmountedEnginePurgeFacts } from './sweep-dependents.ts';
-import { type TokenCleanupCursor, sweepTokenDependents } from './sweep-token-dependents.ts';
+import { sweepMountsBeingDisabled, buildFactsToPurgeDisabledMounts } from './sweep-dependents.ts';
+import { type TokenCleanupCursor, sweepTokenChildrenAndLeases } from './sweep-token-dependents.ts';
 import { buildVersionHistoryFacts } from '../../apply/leader-version.ts';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../../apply/transaction.ts';
 
@@ -65,7 +65,7 @@ export async function sweepExpiredRecords(
     limit: tokensScannedPerCleanupMax,
     rollbackMs,
   });
-  const dependents = await sweepTokenDependents(host, cursor.dependents);
+  const dependents = await sweepTokenChildrenAndLeases(host, cursor.dependents);
   const closing = await sweepMountsBeingDisabled(host, cursor.closing);
   const moved = await sweepRemountedLeases(host, cursor.moved);
   const batches = [
@@ -75,7 +75,7 @@ export async function sweepExpiredRecords(
     { ...dependents, expects: [], passed: () => (cursor.dependents = dependents.next) },
     { ...closing, expects: [], passed: () => undefined },
     { ...moved, expects: [], passed: () => (cursor.moved = moved.next) },
-    { ...(await buildUnmountedEnginePurgeFacts(host, now)), expects: [], passed: () => undefined },
+    { ...(await buildFactsToPurgeDisabledMounts(host, now)), expects: [], passed: () => undefined },
     { ...(await sweepDisabledMount(host)), passed: () => undefined },
     {
       facts: buildVersionHistoryFacts(host.state(host.mounts.system), host.factVersion),
@@ -126,9 +126,9 @@ function toTokenBatch(host: Host, { facts, expects }: TokenSweepBatch): Conditio
 async function sweepDisabledMount(host: Host): Promise<ConditionalBatch> {
   const [first] = await host
     .state(host.mounts.system)
-    .keys({ prefix: disabledMountPrefix, limit: mountsPurgedPerCleanupMax });
+    .keys({ prefix: mountPendingDeletionPrefix, limit: mountsPurgedPerCleanupMax });
   if (first === undefined) return { facts: [], expects: [], keys: 0 };
-  const mount = first.slice(disabledMountPrefix.length);
+  const mount = first.slice(mountPendingDeletionPrefix.length);
   const keys = await host.state(MountId(mount)).keys({ prefix: '', limit: keysPerExpirySweepMax });
   const dropped: readonly HostFact[] = keys.length === 0 ? [] : [{ type: 'keysDropped', mount, keys }];
   const isLast = keys.length < keysPerExpirySweepMax;

@@ -29,7 +29,7 @@ export interface AdmitNodeDependencies {
   readonly record: (facts: readonly SystemFact[], expects: readonly Expectation[]) => Promise<void>;
 }
 
-export interface AdmitNodeFields {
+export interface AdmitNodeRequestFields {
   readonly invite: string;
   /** Base64-encoded DER certificate signing request. */
   readonly csr: string;
@@ -53,7 +53,7 @@ export interface AdmitNodeFields {
 export async function admitNode(
   call: Call,
   deps: AdmitNodeDependencies,
-  fields: AdmitNodeFields,
+  fields: AdmitNodeRequestFields,
 ): Promise<Decision<never>> {
   const claim = parseJoinClaim(fields);
   const found = readInvite(call.state, claim.inviteId);
@@ -159,7 +159,7 @@ function buildMember(claim: JoiningNodeIdentity, pin: string): Member {
   return { node: NodeId(node), incarnation, name, peerAddress, apiAddress, grpcAddress, pin };
 }
 
-function parseJoinClaim(fields: AdmitNodeFields): JoiningNodeIdentity {
+function parseJoinClaim(fields: AdmitNodeRequestFields): JoiningNodeIdentity {
   const { peer_address: peerAddress, api_address: apiAddress, grpc_address: grpcAddress, name } = fields;
   const hostAndPort = /^(\[[0-9a-fA-F:]+\]|[A-Za-z0-9._-]+):\d{1,5}$/;
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name) || name.length > nodeNameLengthMax)

@@ -6,21 +6,21 @@ import {
   type AutopilotMemberState,
   type AutopilotReport,
 } from '@lockstep/core/autopilot/autopilot-state';
-import { findMemberHealth, type MembersView } from '@lockstep/core/members/members-view';
+import { findMemberHealth, type LeaderClusterView } from '@lockstep/core/members/members-view';
 import type { AutopilotQueryOutcome, Consensus } from '@lockstep/core/port';
 import { findMemberById } from '@lockstep/core/raft/roster';
 import type { AutopilotSettings } from '@lockstep/engine-system/facts.generated';
-import { toLeaderRejectionError } from './member-errors.ts';
+import { toMembershipChangeError } from './member-errors.ts';
 
 /** Fetches the autopilot state from the leader. Throws `no-leader` if no leader responds. */
 export async function fetchAutopilotState(consensus: Pick<Consensus, 'autopilot'>): Promise<AutopilotSnapshot> {
   const outcome = await new Promise<AutopilotQueryOutcome>((resolve) => consensus.autopilot(resolve));
   if (outcome.kind === 'autopilot') return outcome;
-  throw toLeaderRejectionError(outcome);
+  throw toMembershipChangeError(outcome);
 }
 
 interface AutopilotSnapshot {
-  readonly view: MembersView;
+  readonly view: LeaderClusterView;
   readonly condition: AutopilotReport;
 }
 
@@ -53,7 +53,7 @@ export function buildAutopilotReply({ view, condition }: AutopilotSnapshot, cont
 }
 
 function buildServerReply(
-  view: MembersView,
+  view: LeaderClusterView,
   condition: AutopilotMemberState,
   { settings, now }: ReplyContext,
 ): JsonObject {

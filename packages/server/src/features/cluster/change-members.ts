@@ -1,7 +1,7 @@
 import type { Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
-import type { MembersView } from '@lockstep/core/members/members-view';
+import type { LeaderClusterView } from '@lockstep/core/members/members-view';
 import {
   type MembershipChangePlan,
   type MembershipChangeRules,
@@ -11,7 +11,7 @@ import type { Consensus } from '@lockstep/core/port';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import type { MembershipStep } from '@lockstep/core/raft/types';
 import { fetchMembers, requestMembershipChange, requestLeadershipTransfer } from './leader-requests.ts';
-import { toLeaderRejectionError } from './member-errors.ts';
+import { toMembershipChangeError } from './member-errors.ts';
 import { buildMembershipChangeReply } from './member-replies.ts';
 
 /** Request fields common to all membership changes. */
@@ -40,7 +40,7 @@ export async function changeNodeMembership(
 
 export async function executeMembershipChange(
   { consensus, rules, recordIntent }: MembershipChangeDependencies,
-  options: { readonly view: MembersView; readonly steps: readonly MembershipStep[] },
+  options: { readonly view: LeaderClusterView; readonly steps: readonly MembershipStep[] },
   { if_membership_index: input, dry_run: isDryRun }: MembershipChangeFields,
 ): Promise<Decision<never>> {
   const ifMembershipIndex = input === undefined ? undefined : LogIndex(input);
@@ -74,7 +74,7 @@ export async function transferLeadership(
 }
 
 function planTransfer(
-  view: MembersView,
+  view: LeaderClusterView,
   { to, rules }: { readonly to: NodeId | undefined; readonly rules: MembershipChangeRules },
 ): { readonly allowed: boolean; readonly leader_id: string; readonly candidates: readonly string[] } {
   const isReachable = (node: NodeId): boolean => {
@@ -92,11 +92,11 @@ function throwIfRefused(plan: MembershipChangePlan): void {
   // Ignore transient rejections here, because `requestMembershipChange` retries them.
   const permanent = plan.refusals.filter(({ reason }) => reason !== 'change-pending' && reason !== 'joint');
   const [first] = permanent;
-  if (first !== undefined) throw toLeaderRejectionError(first, buildMembershipChangeReply(plan));
+  if (first !== undefined) throw toMembershipChangeError(first, buildMembershipChangeReply(plan));
 }
 
 /** Resolves a member's id or name to its id. Throws `not-found`, or `invalid-input` if the name is ambiguous. */
-export function resolveMemberId({ membership }: Pick<MembersView, 'membership'>, input: string): NodeId {
+export function resolveMemberId({ membership }: Pick<LeaderClusterView, 'membership'>, input: string): NodeId {
   const nodes = listMemberIds(membership);
   const byId = /^\d{1,16}$/.test(input) && Number.isSafeInteger(Number(input)) ? NodeId(Number(input)) : undefined;
   if (byId !== undefined && nodes.includes(byId)) return byId;

@@ -3,7 +3,7 @@ import { expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { Secret } from '@lockstep/contract/secret';
-import type { MembersView } from '@lockstep/core/members/members-view';
+import type { LeaderClusterView } from '@lockstep/core/members/members-view';
 import { type MembershipChangeRules, planMembershipChange } from '@lockstep/core/members/plan-change';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import { findMemberById } from '@lockstep/core/raft/roster';
@@ -23,7 +23,7 @@ import { generateNodeId } from './node-id.ts';
 
 export interface InviteDependencies {
   readonly clusterId: string;
-  readonly view: MembersView;
+  readonly view: LeaderClusterView;
   readonly rules: MembershipChangeRules;
   /** Loads the cluster CA that was created at bootstrap, or generates a new CA if there is none. */
   readonly loadOrGenerateCa: (call: Call) => Promise<ClusterCa>;

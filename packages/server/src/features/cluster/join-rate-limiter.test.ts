@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { JoinRateLimiter } from './join-rate-limiter.ts';
-import { failedJoinsPerAddressMax, failedJoinsWindowMs, trackedJoinAddressesMax } from './limits.ts';
+import { failedJoinsPerAddressMax, failedJoinsWindowMs, joinRateLimitAddressesMax } from './limits.ts';
 
 /** Returns a limiter in which one address has used all of its attempts. */
 function createLimiterAtLimit(): JoinRateLimiter {
@@ -25,8 +25,8 @@ test('resets the count one minute after the first failure', () => {
 
 test('evicts the least recently seen address when full', () => {
   const limiter = createLimiterAtLimit();
-  for (let other = 1; other < trackedJoinAddressesMax; other++) limiter.recordFailure(`other-${other}`, 2_000);
+  for (let other = 1; other < joinRateLimitAddressesMax; other++) limiter.recordFailure(`other-${other}`, 2_000);
   expect(() => limiter.recordFailure('10.0.0.1', 2_000)).toThrow();
-  for (let other = 0; other < trackedJoinAddressesMax; other++) limiter.recordFailure(`more-${other}`, 2_000);
+  for (let other = 0; other < joinRateLimitAddressesMax; other++) limiter.recordFailure(`more-${other}`, 2_000);
   limiter.recordFailure('10.0.0.1', 2_000);
 });

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { failedJoinsPerAddressMax, failedJoinsWindowMs, trackedJoinAddressesMax } from './limits.ts';
+import { failedJoinsPerAddressMax, failedJoinsWindowMs, joinRateLimitAddressesMax } from './limits.ts';
 
 /**
  * Rate-limits failed join attempts per client address. Valid join tokens are never limited, so an attacker cannot lock
@@ -16,7 +16,7 @@ export class JoinRateLimiter {
     const failed = isNewWindow ? { count: 1, sinceMs: nowMs } : { ...previous, count: previous.count + 1 };
     this.#failed.delete(address);
     this.#failed.set(address, failed);
-    if (this.#failed.size > trackedJoinAddressesMax) this.#evictOldest();
+    if (this.#failed.size > joinRateLimitAddressesMax) this.#evictOldest();
     if (failed.count <= failedJoinsPerAddressMax) return;
     const seconds = Math.ceil((failed.sinceMs + failedJoinsWindowMs - nowMs) / 1000);
     throw new LockstepError(

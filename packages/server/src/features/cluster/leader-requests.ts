@@ -1,17 +1,17 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
-import type { MembersView } from '@lockstep/core/members/members-view';
+import type { LeaderClusterView } from '@lockstep/core/members/members-view';
 import type { Consensus, MembershipOutcome, MembershipRequest } from '@lockstep/core/port';
 import { pause } from './pause.ts';
 import { membershipChangePollIntervalMs, membershipChangeWaitMs } from './limits.ts';
-import { toLeaderRejectionError } from './member-errors.ts';
+import { toMembershipChangeError } from './member-errors.ts';
 
 /** Fetches the leader's view of all members. Throws `no-leader` if no leader responds. */
-export async function fetchMembers(consensus: Consensus): Promise<MembersView> {
+export async function fetchMembers(consensus: Consensus): Promise<LeaderClusterView> {
   return await new Promise((resolve, reject) => {
     consensus.members((outcome) => {
       if (outcome.kind === 'members') resolve(outcome.view);
-      else reject(toLeaderRejectionError(outcome));
+      else reject(toMembershipChangeError(outcome));
     });
   });
 }
@@ -31,7 +31,7 @@ export async function requestMembershipChange(consensus: Consensus, request: Mem
       case 'refused': {
         const isTransient = outcome.reason === 'change-pending' || outcome.reason === 'joint';
         if (isTransient && performance.now() < deadlineMs) continue;
-        throw toLeaderRejectionError(outcome);
+        throw toMembershipChangeError(outcome);
       }
       case 'unknown':
         throw new LockstepError(
@@ -49,7 +49,7 @@ export async function requestLeadershipTransfer(consensus: Consensus, to: NodeId
   return await new Promise((resolve, reject) => {
     consensus.requestLeaderTransfer(to, (outcome) => {
       if (outcome.kind === 'transferred') resolve(outcome.to);
-      else if (outcome.kind === 'refused') reject(toLeaderRejectionError(outcome));
+      else if (outcome.kind === 'refused') reject(toMembershipChangeError(outcome));
       else
         reject(
           new LockstepError(

@@ -66,4 +66,4 @@ export const failedJoinsPerAddressMax = 10;
 export const failedJoinsWindowMs = 60_000;
 
 /** Maximum number of client addresses that the join rate limiter tracks, which bounds its memory use. */
-export const trackedJoinAddressesMax = 1_024;
+export const joinRateLimitAddressesMax = 1_024;

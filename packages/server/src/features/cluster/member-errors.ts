@@ -3,7 +3,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { LeaderRefusalReason } from '@lockstep/core/peers/leader-messages';
 
 /** Converts the leader's rejection of a membership change to a client error. `reason` names the violated rule. */
-export function toLeaderRejectionError(
+export function toMembershipChangeError(
   refusal: { readonly reason: LeaderRefusalReason; readonly text: string },
   details: JsonObject = {},
 ): LockstepError {

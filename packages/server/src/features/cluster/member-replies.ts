@@ -1,24 +1,24 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import { findMemberHealth, type MembersView } from '@lockstep/core/members/members-view';
+import { findMemberHealth, type LeaderClusterView } from '@lockstep/core/members/members-view';
 import {
   type MembershipChangePlan,
   getMembershipIndex,
   getCurrentQuorum,
-  type QuorumState,
+  type QuorumHealth,
   type MembershipChangeRules,
 } from '@lockstep/core/members/plan-change';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import { findMemberById } from '@lockstep/core/raft/roster';
 import type { NodeId } from '@lockstep/contract/ids';
 
-export interface MemberReplyContext {
+export interface MembersReplyOptions {
   readonly rules: MembershipChangeRules;
   /** Returns whether a member should be a voter, or undefined if no desired role is stored for it. */
   readonly isIntendedVoter: (node: NodeId) => boolean | undefined;
 }
 
 /** Builds the response of `sys/cluster/members`: the members, their health and the quorum. */
-export function buildMembersReply(view: MembersView, context: MemberReplyContext): JsonObject {
+export function buildMembersReply(view: LeaderClusterView, context: MembersReplyOptions): JsonObject {
   const { membership, leader, lastIndex } = view;
   return {
     membership_index: getMembershipIndex(membership),
@@ -35,9 +35,9 @@ export function buildMembersReply(view: MembersView, context: MemberReplyContext
 }
 
 function buildMemberReply(
-  view: MembersView,
+  view: LeaderClusterView,
   node: NodeId,
-  { rules, isIntendedVoter: isMeantToVote }: MemberReplyContext,
+  { rules, isIntendedVoter: isMeantToVote }: MembersReplyOptions,
 ): JsonObject {
   const record = findMemberById(view.membership, node);
   const health = findMemberHealth(view, node);
@@ -60,7 +60,7 @@ function buildMemberReply(
   };
 }
 
-export function getMemberRole({ membership }: Pick<MembersView, 'membership'>, node: NodeId): string {
+export function getMemberRole({ membership }: Pick<LeaderClusterView, 'membership'>, node: NodeId): string {
   const { voters, votersOutgoing, learnersNext } = membership;
   if (voters.includes(node)) return votersOutgoing.length > 0 && !votersOutgoing.includes(node) ? 'incoming' : 'voter';
   if (!votersOutgoing.includes(node)) return 'learner';
@@ -80,7 +80,7 @@ export function buildMembershipChangeReply(plan: MembershipChangePlan): JsonObje
   };
 }
 
-function buildQuorumReply(state: QuorumState): JsonObject {
+function buildQuorumReply(state: QuorumHealth): JsonObject {
   return {
     voters: state.voters.map(String),
     learners: state.learners.map(String),

@@ -8,7 +8,7 @@ import { encodePem } from '@lockstep/x509/pem';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { expect, it, onTestFinished } from 'vitest';
-import { probePinnedConnection } from './pinned-request.ts';
+import { findPinnedTlsConnectionError } from './pinned-request.ts';
 
 const embedding = (victim: TestCertificate) => [buildUtf8StringExtension('1.2.3', `\n${victim.pem}\n`)];
 const ca = await TestCertificate.root('cluster', Date.now());
@@ -42,5 +42,5 @@ async function checkServer(leaf: TestCertificate, issuer: TestCertificate): Prom
   await once(server, 'listening');
   const bound = server.address();
   const port = typeof bound === 'object' ? bound?.port : 0;
-  return await probePinnedConnection({ address: `https://127.0.0.1:${port}`, pin: computeKeyPin(ca.der) });
+  return await findPinnedTlsConnectionError({ address: `https://127.0.0.1:${port}`, pin: computeKeyPin(ca.der) });
 }

@@ -43,7 +43,7 @@ export async function postWithoutTlsVerification(
 }
 
 /** Tests a pinned TLS connection to a member. Returns the error message, or undefined on success. */
-export async function probePinnedConnection(target: {
+export async function findPinnedTlsConnectionError(target: {
   readonly address: string;
   readonly pin: string;
 }): Promise<string | undefined> {

@@ -1,11 +1,11 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import type { MembersView } from '@lockstep/core/members/members-view';
+import type { LeaderClusterView } from '@lockstep/core/members/members-view';
 import type { NodeStatus } from '@lockstep/core/port';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import { findMemberById } from '@lockstep/core/raft/roster';
 
 /** Builds the response of `sys/storage/raft/configuration`, used by `vault operator raft list-peers`. */
-export function buildRaftConfigurationReply({ membership, leader }: MembersView): JsonObject {
+export function buildRaftConfigurationReply({ membership, leader }: LeaderClusterView): JsonObject {
   return {
     config: {
       index: membership.roster?.index ?? 0,

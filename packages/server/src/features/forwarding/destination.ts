@@ -31,7 +31,11 @@ const wrappingPaths = /^sys\/wrapping\/(?:unwrap|lookup|rewrap)$/;
 const tokenScopedPaths = /^(?:auth\/token|cubbyhole|sys\/wrapping)\//;
 
 /** Returns where to forward a request, or undefined if this cluster serves it or no source Vault is configured. */
-export function resolveDestination(host: Host, request: ApiRequest, now: TimeMs): ForwardingDestination | undefined {
+export function resolveForwardingDestination(
+  host: Host,
+  request: ApiRequest,
+  now: TimeMs,
+): ForwardingDestination | undefined {
   const state = host.state(host.mounts.forwarding);
   const vault = readSourceVaultConfig(state);
   if (vault === undefined) return undefined;

@@ -12,13 +12,13 @@ import type { RequestAuditWriter } from '../../request/request-auditor.ts';
 import type { Host } from '../../request/host.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-old-vault.ts';
-import { type ForwardingDestination, resolveDestination } from './destination.ts';
+import { type ForwardingDestination, resolveForwardingDestination } from './destination.ts';
 import { recordForwardedWrite } from './journal.ts';
 import type { ForwardedRequestOrigin } from './forwarding-limiter.ts';
-import { migrationPollIntervalMs, migrationWaitTimeoutMs } from './limits.ts';
-import { applyForwardedRevocation, rejectForwardedUnmount } from './revocation.ts';
+import { migrationPollIntervalMs, writeAwaitingMigrationTimeoutMs } from './limits.ts';
+import { cleanUpAfterForwardedRevocation, rejectUnmountOfForwardedMount } from './revocation.ts';
 import { authorizeForwardedRequest, isForwardedLogin, requireSudoToBypassForwarding } from './authorize-forwarded.ts';
-import type { ForwardingState } from './forwarding.ts';
+import type { ForwardingLimitersAndCaches } from './forwarding.ts';
 
 /**
  * Header that disables forwarding for a request. The importer sends it to write to this cluster's copy of a forwarded
@@ -34,13 +34,13 @@ const revocationPaths = /^(?:auth\/token|sys|sys\/leases)\/revoke/;
  * @returns Vault's response, or undefined if this cluster must serve the request.
  */
 export async function forwardRequest(
-  forwarding: ForwardingState,
+  forwarding: ForwardingLimitersAndCaches,
   request: ApiRequest,
   { now, deadline, audited }: { readonly now: TimeMs; readonly deadline: number; readonly audited: RequestAuditWriter },
 ): Promise<ApiResponse | undefined> {
   const { host } = forwarding;
   if (readSourceVaultConfig(host.state(host.mounts.forwarding)) === undefined) return undefined;
-  let destination = resolveDestination(host, request, now);
+  let destination = resolveForwardingDestination(host, request, now);
   const isLocalOnly = request.headerValues?.(noForwardingHeader).includes('true') === true;
   if (destination?.mount !== undefined && isLocalOnly) {
     await forwarding.resolveToken(request, now);
@@ -52,7 +52,7 @@ export async function forwardRequest(
   if (destination === undefined) {
     // Skip the token lookup on unauthenticated paths, so that logins still work while the source Vault is unreachable.
     if (!isPublic(host, request)) await forwarding.resolveToken(request, now);
-    if (!isLocalOnly) rejectForwardedUnmount(host, request, now);
+    if (!isLocalOnly) rejectUnmountOfForwardedMount(host, request, now);
     return undefined;
   }
   requireForwardable(request);
@@ -80,7 +80,7 @@ export async function forwardRequest(
       'unavailable',
       'the old Vault returned a redirect; configure its active node in sys/forwarding',
     );
-  if (status < 300 && revocationPaths.test(request.path)) await applyForwardedRevocation(forwarding, request);
+  if (status < 300 && revocationPaths.test(request.path)) await cleanUpAfterForwardedRevocation(forwarding, request);
   if (destination.mount !== undefined && changesMount(host, request, destination) && isJournaled(status, client))
     await recordForwardedWrite(host, destination.mount.path, request.path.slice(destination.mount.path.length));
   await audited.response(reply);
@@ -88,7 +88,7 @@ export async function forwardRequest(
 }
 
 async function send(
-  forwarding: ForwardingState,
+  forwarding: ForwardingLimitersAndCaches,
   request: ApiRequest,
   destination: ForwardingDestination,
 ): Promise<Reply> {
@@ -111,7 +111,7 @@ async function send(
 }
 
 function identifyClient(
-  forwarding: ForwardingState,
+  forwarding: ForwardingLimitersAndCaches,
   { token, remoteAddress, signal }: ApiRequest,
   { as }: Pick<ForwardingDestination, 'as'>,
 ): ForwardedRequestOrigin {
@@ -174,16 +174,16 @@ function isJournaled(status: number, { isKnown }: ForwardedRequestOrigin): boole
 
 /** Delays a write until its mount's migration finishes. Then decides again whether Vault or this cluster handles it. */
 async function waitForSwitch(
-  forwarding: ForwardingState,
+  forwarding: ForwardingLimitersAndCaches,
   request: ApiRequest,
   { deadline, held }: { readonly deadline: number; readonly held: ForwardingDestination },
 ): Promise<ForwardingDestination | undefined> {
   const { host } = forwarding;
-  const until = Math.min(deadline, performance.now() + migrationWaitTimeoutMs);
+  const until = Math.min(deadline, performance.now() + writeAwaitingMigrationTimeoutMs);
   return await forwarding.heldWrites.run(identifyClient(forwarding, request, held), async () => {
     while (performance.now() < until && !request.signal.aborted) {
       await setTimeout(migrationPollIntervalMs);
-      const destination = resolveDestination(host, request, await host.confirmRead(deadline));
+      const destination = resolveForwardingDestination(host, request, await host.confirmRead(deadline));
       if (destination?.mount?.isHeld !== true) return destination;
     }
     throw new LockstepError('unavailable', 'the mount is being moved; nothing was changed, try again shortly');

@@ -20,7 +20,7 @@ import {
 import { writeJournalStorageKey } from '@lockstep/engine-system/forwarding/journal';
 import {
   forwardedMountsKey,
-  parseResumeWritesJobKey,
+  parseResumeMountWritesJobKey,
   sourceVaultStorageKey,
   readForwardedMounts,
   readSourceVaultConfig,
@@ -216,7 +216,7 @@ function requireHeld(state: ReadableState, path: string, until: string): void {
  * block writes indefinitely.
  */
 async function expireHold({ state, now }: Call, dueKey: string): Promise<Decision<ForwardingFact>> {
-  const path = parseResumeWritesJobKey(dueKey);
+  const path = parseResumeMountWritesJobKey(dueKey);
   const mount = readForwardedMounts(state).find((item) => item.path === path);
   const isExpired = mount?.isHeld === true && mount.heldUntilMs !== 0 && mount.heldUntilMs <= now;
   if (!isExpired) return { reply: {} };

@@ -9,14 +9,14 @@ import {
   forwardedRequestsInFlightMax,
   writesAwaitingMigrationMax,
   unauthenticatedForwardedRequestsMax,
-  queuedUnauthenticatedRequestsMax,
+  unauthenticatedForwardingQueueMax,
 } from './limits.ts';
 import { ForwardingLimiter } from './forwarding-limiter.ts';
 import { SourceVaultTokenCache } from './old-tokens.ts';
 import { TokenCidrEnforcer } from './token-bindings.ts';
 
 /** A node's in-memory forwarding state: concurrency limits and caches of the source Vault's tokens. */
-export class ForwardingState {
+export class ForwardingLimitersAndCaches {
   readonly host: Host;
   readonly requests: ForwardingLimiter = createLimiter(forwardedRequestsInFlightMax);
   readonly heldWrites: ForwardingLimiter = createLimiter(writesAwaitingMigrationMax);
@@ -59,7 +59,7 @@ function createLimiter(inFlightMax: number): ForwardingLimiter {
     known: { inFlightMax, waitingMax: 0 },
     unauthenticated: {
       inFlightMax: unauthenticatedForwardedRequestsMax,
-      waitingMax: queuedUnauthenticatedRequestsMax,
+      waitingMax: unauthenticatedForwardingQueueMax,
     },
   });
 }

@@ -9,9 +9,9 @@ export const forwardedMountsMax = 1_000;
 export const forwardedRequestsInFlightMax = 512;
 /** Maximum concurrent requests forwarded for unauthenticated clients. Further requests are queued by client network. */
 export const unauthenticatedForwardedRequestsMax = 128;
-export const queuedUnauthenticatedRequestsMax = 256;
+export const unauthenticatedForwardingQueueMax = 256;
 /** Maximum concurrent lookups of recently valid tokens. Unknown tokens have a separate limit. */
-export const tokenLookupsInFlightMax = 64;
+export const knownTokenLookupsInFlightMax = 64;
 export const queuedTokenLookupsMax = 2_048;
 export const unknownTokenLookupsInFlightMax = 32;
 /** Maximum size of a response from the Vault server being migrated from. Lists and CRLs can be several megabytes. */
@@ -24,9 +24,9 @@ export const tokenLookupCacheTtlMs = 3_000;
  */
 export const recentlyValidTokenTtlMs: number = 10 * 60_000;
 /** Maximum entries in each token cache. */
-export const cachedTokensMax = 20_000;
+export const cachedSourceVaultTokensMax = 20_000;
 /** Maximum time a write waits for its mount's migration before it fails with a retryable error. */
-export const migrationWaitTimeoutMs = 20_000;
+export const writeAwaitingMigrationTimeoutMs = 20_000;
 /**
  * Default time for which writes to a mount are paused during its migration. The pause expires in case the importer
  * crashes.

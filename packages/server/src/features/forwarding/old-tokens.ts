@@ -11,11 +11,11 @@ import { fetchFromSourceVault } from './fetch-old-vault.ts';
 import {
   recentlyValidTokenTtlMs,
   tokenLookupCacheTtlMs,
-  tokenLookupsInFlightMax,
+  knownTokenLookupsInFlightMax,
   queuedTokenLookupsMax,
   unknownTokenLookupsInFlightMax,
-  queuedUnauthenticatedRequestsMax,
-  cachedTokensMax,
+  unauthenticatedForwardingQueueMax,
+  cachedSourceVaultTokensMax,
 } from './limits.ts';
 import { ForwardingLimiter } from './forwarding-limiter.ts';
 import {
@@ -54,8 +54,8 @@ export class SourceVaultTokenCache {
   /** Time at which each token was last found valid. */
   readonly #lastValidMs = new Map<string, number>();
   readonly #limiter = new ForwardingLimiter({
-    known: { inFlightMax: tokenLookupsInFlightMax, waitingMax: queuedTokenLookupsMax },
-    unauthenticated: { inFlightMax: unknownTokenLookupsInFlightMax, waitingMax: queuedUnauthenticatedRequestsMax },
+    known: { inFlightMax: knownTokenLookupsInFlightMax, waitingMax: queuedTokenLookupsMax },
+    unauthenticated: { inFlightMax: unknownTokenLookupsInFlightMax, waitingMax: unauthenticatedForwardingQueueMax },
   });
   readonly #nowMs: () => number;
 
@@ -162,7 +162,7 @@ export class SourceVaultTokenCache {
     cache.delete(key);
     cache.set(key, value);
     const [oldest] = cache.keys();
-    if (cache.size > cachedTokensMax && oldest !== undefined) cache.delete(oldest);
+    if (cache.size > cachedSourceVaultTokensMax && oldest !== undefined) cache.delete(oldest);
   }
 }
 

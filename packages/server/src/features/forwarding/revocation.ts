@@ -11,7 +11,7 @@ import type { Host } from '../../request/host.ts';
 import { fetchFromSourceVault } from './fetch-old-vault.ts';
 import { deriveSourceVaultTokenId } from './old-tokens.ts';
 import { sourceVaultTokenIdPrefix } from '../../request/old-identity.ts';
-import type { ForwardingState } from './forwarding.ts';
+import type { ForwardingLimitersAndCaches } from './forwarding.ts';
 
 /**
  * Revokes the leases under a prefix at the source Vault, if one is configured. Leases that Vault issued stay there even
@@ -20,7 +20,7 @@ import type { ForwardingState } from './forwarding.ts';
  * @throws {LockstepError} `outcome-unknown` unless Vault confirms the revocation.
  */
 export async function forwardPrefixRevocation(
-  forwarding: ForwardingState,
+  forwarding: ForwardingLimitersAndCaches,
   revocation: { readonly call: Call; readonly prefix: string; readonly isForced: boolean; readonly isSync: boolean },
 ): Promise<void> {
   const { host } = forwarding;
@@ -58,8 +58,8 @@ function unconfirmedError(reason: string): LockstepError {
  * Clears this node's token cache and revokes the token's local leases after the source Vault confirms a revocation. The
  * caches of other nodes expire within seconds.
  */
-export async function applyForwardedRevocation(
-  forwarding: ForwardingState,
+export async function cleanUpAfterForwardedRevocation(
+  forwarding: ForwardingLimitersAndCaches,
   { path, token, data }: ApiRequest,
 ): Promise<void> {
   const { host } = forwarding;
@@ -71,7 +71,7 @@ export async function applyForwardedRevocation(
 }
 
 /** Rejects disabling or moving a forwarded mount. That would affect only the local copy, and revoke none of the mount's leases. */
-export function rejectForwardedUnmount(host: Host, request: ApiRequest, now: TimeMs): void {
+export function rejectUnmountOfForwardedMount(host: Host, request: ApiRequest, now: TimeMs): void {
   const target = getUnmountPath(request);
   if (typeof target !== 'string') return;
   const mount = `${target.trim().split('/').filter(Boolean).join('/')}/`;

@@ -5,7 +5,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { fetchFromSourceVault } from './fetch-old-vault.ts';
-import { tokenCidrCacheTtlMs, cachedTokensMax } from './limits.ts';
+import { tokenCidrCacheTtlMs, cachedSourceVaultTokensMax } from './limits.ts';
 import { parseBoundCidrs, parseTokenLookupResponse } from './old-tokens.ts';
 
 /**
@@ -43,7 +43,7 @@ export class TokenCidrEnforcer {
       data ??= await lookUpSelf(vault, token, signal);
       if (data === undefined) return undefined;
       binding = { cidrs: parseBoundCidrs(data), expiresMs: this.#nowMs() + tokenCidrCacheTtlMs };
-      if (this.#cache.size >= cachedTokensMax) this.#cache.clear();
+      if (this.#cache.size >= cachedSourceVaultTokensMax) this.#cache.clear();
       this.#cache.set(key, binding);
     }
     if (binding.cidrs.length > 0 && !isAddressInCidrs(binding.cidrs, remoteAddress))

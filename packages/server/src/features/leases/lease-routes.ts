@@ -12,7 +12,7 @@ import { booleanField, durationField, integerField, textField } from '@lockstep/
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { aliasField } from '@lockstep/contract/canonical';
 import type { Host } from '../../request/host.ts';
-import { leasesPerBatchMax } from '../../limits.ts';
+import { leasesPerListOrRevokeBatchMax } from '../../limits.ts';
 import { lockedUserRoutes } from './locked-users.ts';
 import { listLeases, describeLease } from './read-routes.ts';
 import { renewLease } from './renew-lease.ts';
@@ -73,9 +73,9 @@ function lookupRoutes(host: Host): readonly Route<LeaseFact>[] {
           after: textField({ description: 'List entries after this key', default: '' }),
           limit: integerField({
             description: 'Maximum number of entries',
-            default: leasesPerBatchMax,
+            default: leasesPerListOrRevokeBatchMax,
             min: 1,
-            max: leasesPerBatchMax,
+            max: leasesPerListOrRevokeBatchMax,
           }),
         },
         handle: async (call, fields) => ({ reply: { data: { keys: await listLeases(host, call, fields) } } }),
@@ -158,4 +158,4 @@ function getLeaseId(fields: { readonly lease_id: string; readonly url_lease_id: 
   return leaseId;
 }
 
-export type LeaseRequestContext = Pick<Call, 'now' | 'signal'>;
+export type RequestTimeAndSignal = Pick<Call, 'now' | 'signal'>;

@@ -1,4 +1,4 @@
-import { unlockFactEncodersByAuthMethod, listLockedUsers } from '@lockstep/auth/lockout/locked-users';
+import { userUnlockEncodersByAuthMethod, listLockedUsers } from '@lockstep/auth/lockout/locked-users';
 import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -63,7 +63,7 @@ async function listLocked(host: Host, call: Call, accessor: string): Promise<Jso
 async function unlock(host: Host, accessor: string, name: string): Promise<void> {
   const { factVersion } = host;
   const facts = mountsWithLockout(host, accessor).flatMap(({ kind, view }) => {
-    const fact = unlockFactEncodersByAuthMethod[kind]?.(name);
+    const fact = userUnlockEncodersByAuthMethod[kind]?.(name);
     return fact === undefined ? [] : [{ mount: view.id, factVersion, fact }];
   });
   await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);

@@ -6,7 +6,7 @@ import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, hostFacts } from '../../apply/facts.generated.ts';
 import { jobRetryStoragePrefix, listDueJobs } from '@lockstep/storage/schedule-index';
-import { leasesPerBatchMax, requestDeadlineMs } from '../../limits.ts';
+import { leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
 
@@ -71,7 +71,7 @@ function resumeRoute(host: Host): Route<LeaseFact> {
       const due = await listDueJobs(host.state(internalMountId), {
         nowMs: call.now,
         from: '',
-        limit: leasesPerBatchMax,
+        limit: leasesPerListOrRevokeBatchMax,
       });
       const leases = due
         .filter(({ mount }) => mount === host.mounts.lease)
@@ -90,7 +90,10 @@ function resumeRoute(host: Host): Route<LeaseFact> {
 
 async function listIrrevocableLeases(host: Host): Promise<JsonObject & { readonly lease_count: number }> {
   const state = host.state(internalMountId);
-  const keys = await state.keys({ prefix: `${jobRetryStoragePrefix}${host.mounts.lease}/`, limit: leasesPerBatchMax });
+  const keys = await state.keys({
+    prefix: `${jobRetryStoragePrefix}${host.mounts.lease}/`,
+    limit: leasesPerListOrRevokeBatchMax,
+  });
   const leases = keys.flatMap((key) => {
     const stored = state.get(key);
     if (stored === undefined) return [];

@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { Host } from '../../request/host.ts';
-import { listTokenLeaseNames, findTokenByLeaseId } from './token-leases.ts';
+import { listTokenLeasesInFolder, findTokenByLeaseId } from './token-leases.ts';
 
 /** Returns a lease. Throws `invalid-input`, with the message that Vault clients expect, if it does not exist. */
 export function requireLease(host: Host, id: string): Lease {
@@ -51,7 +51,7 @@ export async function listLeases(
     names.push(slash < 0 ? rest : rest.slice(0, slash + 1));
     cursor = cursorAfter(rest);
   }
-  const tokens = [...(await listTokenLeaseNames(host, { folder, nowMs: call.now }))].filter((name) => name > after);
+  const tokens = [...(await listTokenLeasesInFolder(host, { folder, nowMs: call.now }))].filter((name) => name > after);
   const all = [...new Set([...names, ...tokens])].sort().slice(0, limit);
   if (all.length === 0) throw new LockstepError('not-found', '');
   return all;

@@ -9,7 +9,7 @@ import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
-import type { LeaseRequestContext } from './lease-routes.ts';
+import type { RequestTimeAndSignal } from './lease-routes.ts';
 import { requireLease } from './read-routes.ts';
 import { findTokenByLeaseId } from './token-leases.ts';
 
@@ -19,7 +19,7 @@ import { findTokenByLeaseId } from './token-leases.ts';
  */
 export async function renewLease(
   host: Host,
-  options: { readonly call: LeaseRequestContext; readonly id: string; readonly incrementSeconds: number },
+  options: { readonly call: RequestTimeAndSignal; readonly id: string; readonly incrementSeconds: number },
 ): Promise<Reply> {
   const { call, incrementSeconds } = options;
   if (findTokenByLeaseId(host, options.id, call.now) !== undefined)

@@ -4,9 +4,9 @@ import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts
 import { tokenLeasesPrefix } from '@lockstep/engine-system/leases/keys';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
-import { leasesPerBatchMax, requestDeadlineMs } from '../../limits.ts';
+import { leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import type { LeaseRequestContext } from './lease-routes.ts';
+import type { RequestTimeAndSignal } from './lease-routes.ts';
 import { revokeCredential } from './revoke-credential.ts';
 import { revokeTokens, revokeTokensByPrefix, findTokenByLeaseId } from './token-leases.ts';
 
@@ -16,7 +16,7 @@ import { revokeTokens, revokeTokensByPrefix, findTokenByLeaseId } from './token-
  */
 export async function revokeLease(
   host: Host,
-  options: { readonly call: LeaseRequestContext; readonly id: string; readonly isSync: boolean },
+  options: { readonly call: RequestTimeAndSignal; readonly id: string; readonly isSync: boolean },
 ): Promise<Reply> {
   const token = findTokenByLeaseId(host, options.id, options.call.now);
   if (token !== undefined) {
@@ -48,7 +48,7 @@ export async function revokeLease(
 export async function revokeLeasesByPrefix(
   host: Host,
   options: {
-    readonly call: LeaseRequestContext;
+    readonly call: RequestTimeAndSignal;
     readonly prefix: string;
     readonly isForced: boolean;
     readonly isSync: boolean;
@@ -77,7 +77,7 @@ export async function revokeLeasesByPrefix(
 export async function revokeLeasesOfToken(host: Host, tokenId: string): Promise<void> {
   const prefix = tokenLeasesPrefix(tokenId);
   for (let from = prefix; ; ) {
-    const keys = await host.state(host.mounts.lease).keys({ prefix, from, limit: leasesPerBatchMax });
+    const keys = await host.state(host.mounts.lease).keys({ prefix, from, limit: leasesPerListOrRevokeBatchMax });
     const last = keys.at(-1);
     if (last === undefined) return;
     await record(host, [{ type: 'leaseRevocationsStarted', ids: keys.map((key) => key.slice(prefix.length)) }]);
@@ -85,9 +85,13 @@ export async function revokeLeasesOfToken(host: Host, tokenId: string): Promise<
   }
 }
 
-async function* leasePages(host: Host, prefix: string, call: LeaseRequestContext): AsyncGenerator<readonly string[]> {
+async function* leasePages(host: Host, prefix: string, call: RequestTimeAndSignal): AsyncGenerator<readonly string[]> {
   for (let after = ''; ; ) {
-    const ids = await listLeaseIds(host.state(host.mounts.lease), { prefix, after, limit: leasesPerBatchMax });
+    const ids = await listLeaseIds(host.state(host.mounts.lease), {
+      prefix,
+      after,
+      limit: leasesPerListOrRevokeBatchMax,
+    });
     const last = ids.at(-1);
     if (last === undefined) return;
     yield ids;

@@ -5,7 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { listedTokensMax, requestDeadlineMs, keysPerExpirySweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import type { LeaseRequestContext } from './lease-routes.ts';
+import type { RequestTimeAndSignal } from './lease-routes.ts';
 
 // As in Vault, every expiring token has a lease. The lease id is the path that issued the token, followed by a keyed
 // hash of the token. The hash cannot be used to authenticate.
@@ -59,7 +59,7 @@ async function* scanTokens(
 }
 
 /** Lists the direct children of `folder`: token lease ids, and subfolders with a trailing slash. */
-export async function listTokenLeaseNames(
+export async function listTokenLeasesInFolder(
   host: Host,
   { folder, nowMs }: { readonly folder: string; readonly nowMs: number },
 ): Promise<ReadonlySet<string>> {
@@ -88,7 +88,7 @@ function getChildName(id: string, folder: string): string {
 }
 
 /** Revokes all expiring tokens issued under a path, in batches. */
-export async function revokeTokensByPrefix(host: Host, folder: string, call: LeaseRequestContext): Promise<void> {
+export async function revokeTokensByPrefix(host: Host, folder: string, call: RequestTimeAndSignal): Promise<void> {
   for (const source of listTokenSources(host, folder)) {
     for await (const { tokens } of scanTokens(host, source, { folder, nowMs: call.now })) {
       await revokeTokens(

@@ -6,7 +6,7 @@ export interface QueuedJob {
   readonly run: () => Promise<void>;
 }
 
-export interface FairQueueBounds {
+export interface FairQueueLimits {
   readonly runningMax: number;
   /** Concurrency limit shared by all groups. A group with no running job may still start one beyond this limit. */
   readonly sharedMax: number;
@@ -21,7 +21,7 @@ interface Group {
 
 /** Runs jobs concurrently and shares the slots between groups, so that groups with hung jobs cannot starve the others. */
 export class FairQueue {
-  readonly #bounds: FairQueueBounds;
+  readonly #bounds: FairQueueLimits;
   readonly #onDrained: () => void;
   readonly #groups = new Map<string, Group>();
   /** Waiting and running jobs, by name. */
@@ -29,7 +29,7 @@ export class FairQueue {
   #running = 0;
 
   /** @param onDrained - Called when a job finishes and its group has no waiting jobs. */
-  constructor(bounds: FairQueueBounds, onDrained: () => void) {
+  constructor(bounds: FairQueueLimits, onDrained: () => void) {
     this.#bounds = bounds;
     this.#onDrained = onDrained;
   }

@@ -1,15 +1,15 @@
 import type { DueJob } from '@lockstep/storage/schedule-index';
-import { concurrentLeaseBatchesMax, leaseBatchesWaitingMax, leasesPerExpiryBatchMax } from '../../limits.ts';
+import { concurrentLeaseBatchesMax, queuedLeaseBatchesPerMountMax, leasesPerExpiryBatchMax } from '../../limits.ts';
 import { FairQueue } from './fair-queue.ts';
 
 /** Groups the due leases of each mount into batches, and lets the mounts take turns. */
-export class LeaseBatcher {
+export class LeaseExpiryBatcher {
   readonly #queue = new FairQueue(
     {
       runningMax: concurrentLeaseBatchesMax,
       sharedMax: concurrentLeaseBatchesMax,
       runningPerGroupMax: concurrentLeaseBatchesMax,
-      waitingPerGroupMax: leaseBatchesWaitingMax,
+      waitingPerGroupMax: queuedLeaseBatchesPerMountMax,
     },
     () => undefined,
   );

@@ -13,7 +13,7 @@ import {
   jobRetryMsMax,
   concurrentExternalJobsMax,
   jobsPerExternalSystemMax,
-  externalJobFairnessThreshold,
+  sharedExternalJobSlots,
 } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
@@ -22,7 +22,7 @@ import { runEffectSteps } from '../../request/run-effects.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { buildStuckLeaseEventFacts } from '../events/stuck-lease.ts';
 import { FairQueue } from './fair-queue.ts';
-import { LeaseBatcher } from './lease-batcher.ts';
+import { LeaseExpiryBatcher } from './lease-batcher.ts';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
@@ -45,7 +45,7 @@ export class ScheduledJobWorker {
   /** Queue for jobs that contact hosts chosen by unauthenticated clients, which may stall them on purpose. */
   readonly #untrustedQueue: FairQueue;
   /** Queue for leases that involve no external system. They are revoked in batches, one transaction per batch. */
-  readonly #leaseBatcher = new LeaseBatcher();
+  readonly #leaseBatcher = new LeaseExpiryBatcher();
   readonly #closing = new AbortController();
   #timer: NodeJS.Timeout | undefined;
   #currentScan: Promise<void> | undefined;
@@ -74,11 +74,7 @@ export class ScheduledJobWorker {
         { runningMax, sharedMax, runningPerGroupMax, waitingPerGroupMax: scheduledJobsPerScanMax },
         onDrained,
       );
-    this.#externalQueue = createQueue(
-      concurrentExternalJobsMax,
-      externalJobFairnessThreshold,
-      jobsPerExternalSystemMax,
-    );
+    this.#externalQueue = createQueue(concurrentExternalJobsMax, sharedExternalJobSlots, jobsPerExternalSystemMax);
     this.#internalQueue = createQueue(concurrentInternalJobsMax, concurrentInternalJobsMax, concurrentInternalJobsMax);
     this.#untrustedQueue = createQueue(
       concurrentExternalJobsMax,

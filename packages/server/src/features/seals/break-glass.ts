@@ -11,7 +11,7 @@ import { generateToken } from '@lockstep/auth/token/generate-token';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import type { Secret } from '@lockstep/contract/secret';
-import { findMatchingSeals } from '@lockstep/seal/open-root-key';
+import { findLocalSealsUsedByCluster } from '@lockstep/seal/open-root-key';
 import { findShamirSeal } from '@lockstep/seal/seal-configuration';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 import { getRequestDeadline } from '../../apply/wait.ts';
@@ -20,11 +20,16 @@ import type { ApiRequest, ApiResponse } from '../../request/api-request.ts';
 import { breakGlassTokenRequestFields } from '../../request/describe/seal-fields.ts';
 import { createAutoSeals } from './open-seals.ts';
 import { recordRootToken } from './record-root-token.ts';
-import type { SealContext } from './seal-context.ts';
+import type { SealManagementDependencies } from './seal-context.ts';
 
 /** Serves `sys/break-glass`. Throws `denied` without a proof file, or `failed-precondition` if key shares exist. */
 export async function handleBreakGlass(
-  { config, host, sealController, log }: SealContext & { readonly config: { readonly dataDirectory: string } },
+  {
+    config,
+    host,
+    sealController,
+    log,
+  }: SealManagementDependencies & { readonly config: { readonly dataDirectory: string } },
   request: ApiRequest,
 ): Promise<ApiResponse> {
   if (sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
@@ -40,7 +45,7 @@ export async function handleBreakGlass(
       'failed-precondition',
       'this cluster has key shares, so a root token requires them: see docs/operations/break-glass.md',
     );
-  const seal = findMatchingSeals(configuration, autoSeals).find(({ guarded }) => guarded.name === name)?.seal;
+  const seal = findLocalSealsUsedByCluster(configuration, autoSeals).find(({ guarded }) => guarded.name === name)?.seal;
   if (seal === undefined) throw new LockstepError('failed-precondition', `seal "${name}" is not active on this node`);
   const token = generateToken(randomBytes);
   try {

@@ -9,9 +9,9 @@ import { runCeremonyStepOnLeader } from './ceremony-rpc.ts';
 import type { KeyCeremonyStep } from './ceremonies.ts';
 import { generateRootFields, rekeyFields, keyShareFields } from '../../request/describe/seal-fields.ts';
 import { requireCapability } from '../../request/require-capability.ts';
-import type { SealContext } from './seal-context.ts';
+import type { SealManagementDependencies } from './seal-context.ts';
 
-type Route = (node: SealContext, request: ApiRequest) => Promise<ApiResponse>;
+type Route = (node: SealManagementDependencies, request: ApiRequest) => Promise<ApiResponse>;
 type StepParser = (request: ApiRequest) => KeyCeremonyStep | Promise<KeyCeremonyStep>;
 type Capability = 'read' | 'update' | 'delete';
 type ResponseFormatter = (request: ApiRequest, body: JsonObject) => ApiResponse;
@@ -56,7 +56,7 @@ export const keyCeremonyRoutes: { readonly [operationAndPath: string]: Route } =
 
 function rekeyRoutes(
   prefix: string,
-  check: (node: SealContext) => void,
+  check: (node: SealManagementDependencies) => void,
   format: ResponseFormatter = flat,
 ): { readonly [operationAndPath: string]: Route } {
   const route = (capability: Capability, step: StepParser): Route =>
@@ -77,7 +77,7 @@ function authenticatedRoute(
   capability: Capability,
   step: StepParser,
   format: ResponseFormatter,
-  check: (node: SealContext) => void = () => undefined,
+  check: (node: SealManagementDependencies) => void = () => undefined,
 ): Route {
   return async (node, request) => {
     await requireCapability(node, request, capability === 'read' ? ['read'] : [capability, 'sudo']);
@@ -107,7 +107,7 @@ function generateRootRoute(capability: Capability, step: StepParser, unauthentic
 }
 
 /** A client without a token can cancel an attempt only until the first share is submitted. */
-async function cancelUnauthenticated(node: SealContext, request: ApiRequest): Promise<ApiResponse> {
+async function cancelUnauthenticated(node: SealManagementDependencies, request: ApiRequest): Promise<ApiResponse> {
   const mayEndAny = request.token !== undefined;
   if (mayEndAny) await requireCapability(node, request, ['delete', 'sudo']);
   else await rateLimitAndAudit(node, request);
@@ -126,7 +126,7 @@ function unauthenticatedRoute(step: StepParser): Route {
   };
 }
 
-async function rateLimitAndAudit({ host }: SealContext, request: ApiRequest): Promise<void> {
+async function rateLimitAndAudit({ host }: SealManagementDependencies, request: ApiRequest): Promise<void> {
   host.rateLimits.count(
     { name: '', milliRate: generateRootRequestsPerMinute * 1_000, intervalSeconds: 60, blockSeconds: 0 },
     request,
@@ -134,7 +134,7 @@ async function rateLimitAndAudit({ host }: SealContext, request: ApiRequest): Pr
   await host.audit.beginLocal(request, undefined);
 }
 
-async function runStep(node: SealContext, step: KeyCeremonyStep): Promise<ApiResponse> {
+async function runStep(node: SealManagementDependencies, step: KeyCeremonyStep): Promise<ApiResponse> {
   if (!node.sealController.isInitialized)
     throw new LockstepError('not-initialized', 'the cluster is not initialized yet: run lockstep init first');
   if (node.sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
@@ -181,7 +181,7 @@ function parseShare(request: ApiRequest): { readonly key: string; readonly nonce
   return { key: values.key, nonce: values.nonce };
 }
 
-function requireRecoveryKeys({ sealController }: SealContext): void {
+function requireRecoveryKeys({ sealController }: SealManagementDependencies): void {
   const hasAutoSeal = sealController.configuration?.seals.some(({ kind }) => kind !== shamirSealType) === true;
   if (!hasAutoSeal) throw new LockstepError('failed-precondition', 'recovery rekeying not supported');
 }

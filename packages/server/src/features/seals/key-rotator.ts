@@ -1,13 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { isRotationDue } from '@lockstep/seal/key-rotation';
+import { isKeyRotationDue } from '@lockstep/seal/key-rotation';
 import { keyRotationCheckIntervalMs } from '../../limits.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
 import { rotateKeyring } from './change-configuration.ts';
 import { countKeyEncryptions } from './rotation-routes.ts';
-import type { SealContext } from './seal-context.ts';
+import type { SealManagementDependencies } from './seal-context.ts';
 
-type Dependencies = Pick<SealContext, 'sealController' | 'consensus' | 'pendingWrites' | 'host' | 'log' | 'wallMs'>;
+type Dependencies = Pick<
+  SealManagementDependencies,
+  'sealController' | 'consensus' | 'pendingWrites' | 'host' | 'log' | 'wallMs'
+>;
 
 /**
  * Rotates the keyring on the leader when the active key reaches its age or usage limit. Each rotation is audited like
@@ -56,7 +59,7 @@ export class KeyRotator {
     const { state } = sealController.barrier;
     if (state.state === 'sealed' || consensus.status().raft.role !== 'leader') return false;
     const createdMs = state.keyring.versions().at(-1)?.createdMs ?? wallMs();
-    return isRotationDue(state.configuration.rotation, {
+    return isKeyRotationDue(state.configuration.rotation, {
       ageMs: wallMs() - createdMs,
       operations: countKeyEncryptions(this.#deps),
     });

@@ -11,9 +11,9 @@ import { changeSealConfiguration, rotateKeyring } from './change-configuration.t
 import { wrapRootKeyWithAutoSeals } from './wrap-with-auto-seals.ts';
 import { keyRotationFields } from '../../request/describe/seal-fields.ts';
 import { requireCapability } from '../../request/require-capability.ts';
-import type { SealContext } from './seal-context.ts';
+import type { SealManagementDependencies } from './seal-context.ts';
 
-type Route = (node: SealContext, request: ApiRequest) => Promise<ApiResponse>;
+type Route = (node: SealManagementDependencies, request: ApiRequest) => Promise<ApiResponse>;
 
 /** Routes for key rotation. The newest key version encrypts new data, and older versions still decrypt. */
 export const keyRotationRoutes: { readonly [operationAndPath: string]: Route } = {
@@ -34,7 +34,7 @@ function buildResponse(request: ApiRequest, data?: JsonObject): ApiResponse {
   return { kind: 'reply', requestId: request.requestId, reply: data === undefined ? {} : { data } };
 }
 
-async function rotate(node: SealContext, request: ApiRequest): Promise<ApiResponse> {
+async function rotate(node: SealManagementDependencies, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['update', 'sudo']);
   await rotateKeyring(node, node.wallMs);
   node.log.named('seal').info('keyring-rotated', { reason: 'requested' });
@@ -42,7 +42,7 @@ async function rotate(node: SealContext, request: ApiRequest): Promise<ApiRespon
 }
 
 /** Rotates the root key without a quorum of share holders. Allowed only if the cluster has no key shares. */
-async function rotateRoot(node: SealContext, request: ApiRequest): Promise<ApiResponse> {
+async function rotateRoot(node: SealManagementDependencies, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['update', 'sudo']);
   const { sealController } = node;
   const rootKey = generateSymmetricKey(randomBytes);
@@ -61,7 +61,7 @@ async function rotateRoot(node: SealContext, request: ApiRequest): Promise<ApiRe
   return buildResponse(request);
 }
 
-async function readConfig(node: SealContext, request: ApiRequest): Promise<ApiResponse> {
+async function readConfig(node: SealManagementDependencies, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['read', 'sudo']);
   const { isEnabled, intervalSeconds, operationsMax } =
     node.sealController.configuration?.rotation ?? defaultKeyRotationPolicy;
@@ -73,7 +73,7 @@ async function readConfig(node: SealContext, request: ApiRequest): Promise<ApiRe
  * Builds the response of `sys/key-status`. Its `encryptions` field is the number of log entries since the last key
  * rotation.
  */
-function buildKeyStatus(node: SealContext): JsonObject {
+function buildKeyStatus(node: SealManagementDependencies): JsonObject {
   const { state } = node.sealController.barrier;
   const newest = state.state === 'unsealed' ? state.keyring.versions().at(-1) : undefined;
   if (newest === undefined) throw new LockstepError('sealed', 'Vault is sealed');
@@ -88,14 +88,14 @@ function buildKeyStatus(node: SealContext): JsonObject {
 export function countKeyEncryptions({
   sealController,
   consensus,
-}: Pick<SealContext, 'sealController' | 'consensus'>): number {
+}: Pick<SealManagementDependencies, 'sealController' | 'consensus'>): number {
   return Math.max(0, consensus.status().raft.commit - (sealController.configuration?.keyFromIndex ?? 0));
 }
 
 /** Minimum automatic rotation interval, as in Vault. */
 const intervalSecondsMin = 86_400;
 
-async function configure(node: SealContext, request: ApiRequest): Promise<ApiResponse> {
+async function configure(node: SealManagementDependencies, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['update', 'sudo']);
   const { enabled, interval, max_operations: operationsMax } = parseFields(keyRotationFields, request.data).values;
   if (interval !== undefined && interval !== 0 && interval < intervalSecondsMin)

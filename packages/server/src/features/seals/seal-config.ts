@@ -6,7 +6,7 @@ import * as kinds from '@lockstep/seal/seals';
 import { z } from 'zod';
 import {
   areUnique,
-  withConfigErrors,
+  withConfigErrorsAsZodIssues,
   createListSchema,
   createPatternSchema,
   nonEmptyStringSchema,
@@ -18,7 +18,7 @@ import {
 export type EnvironmentVariables = SealConfigEntry['env'];
 
 /** Context needed to parse the configuration, such as its file path and the environment variables. */
-export interface ConfigContext {
+export interface ConfigParseOptions {
   /** Path of the configuration file. Relative paths are resolved against its directory. */
   readonly file: string;
   readonly env: EnvironmentVariables;
@@ -30,7 +30,7 @@ export interface ConfigContext {
  * Schema of `seal`: one entry or a list. Missing settings fall back to Vault's environment variables. A Shamir seal needs no
  * configuration, so it is left out of the result.
  */
-export function createSealsSchema(context: ConfigContext): z.ZodType<readonly ConfiguredSeal[]> {
+export function createSealsSchema(context: ConfigParseOptions): z.ZodType<readonly ConfiguredSeal[]> {
   const all: readonly AutoSealDefinition[] = Object.values(kinds);
   const entry = z.discriminatedUnion(
     'type',
@@ -49,7 +49,9 @@ export function createSealsSchema(context: ConfigContext): z.ZodType<readonly Co
             ]),
           ),
         }).transform(
-          withConfigErrors(({ name, ...input }) => kind.configure(buildSealEntry(context, name ?? kind.type, input))),
+          withConfigErrorsAsZodIssues(({ name, ...input }) =>
+            kind.configure(buildSealEntry(context, name ?? kind.type, input)),
+          ),
         ),
       ),
     ],
@@ -63,7 +65,7 @@ export function createSealsSchema(context: ConfigContext): z.ZodType<readonly Co
     )
     .prefault({ type: context.env['LOCKSTEP_SEAL_TYPE'] ?? context.env['VAULT_SEAL_TYPE'] ?? 'shamir' })
     .transform(
-      withConfigErrors((input) => {
+      withConfigErrorsAsZodIssues((input) => {
         const seals = [input].flat().filter((seal) => seal !== undefined);
         return areUnique(seals.map(({ name }) => name))
           ? seals
@@ -73,7 +75,7 @@ export function createSealsSchema(context: ConfigContext): z.ZodType<readonly Co
 }
 
 function buildSealEntry(
-  { file, env, isDev, dataDirectory }: ConfigContext,
+  { file, env, isDev, dataDirectory }: ConfigParseOptions,
   name: string,
   input: { readonly [key: string]: string | undefined },
 ): SealConfigEntry {

@@ -4,7 +4,7 @@ import type { PendingWrites } from '../../apply/pending-writes.ts';
 import type { Logger } from '../../telemetry/log.ts';
 
 /** The parts of a node that seal management and key rotation use. */
-export interface SealContext extends AuthContext {
+export interface SealManagementDependencies extends AuthContext {
   readonly config: Readonly<Record<'http' | 'grpc', { readonly allowsUnauthenticatedGenerateRoot?: boolean }>>;
   readonly consensus: ConsensusNode;
   readonly pendingWrites: PendingWrites;

@@ -1,6 +1,6 @@
-import { findMatchingSeals } from '@lockstep/seal/open-root-key';
+import { findLocalSealsUsedByCluster } from '@lockstep/seal/open-root-key';
 import { unwrapRootKeyWithAutoSeal } from '@lockstep/seal/root-key';
-import { sealCheckIntervalMs, unsealTimeoutMs } from '../../limits.ts';
+import { sealHealthCheckIntervalMs, unsealTimeoutMs } from '../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import type { SealController } from '../../apply/seal-controller.ts';
 
@@ -35,7 +35,7 @@ export class SealHealthMonitor {
 
   #scheduleCheck(): void {
     if (this.#closing.signal.aborted) return;
-    this.#stopTimer = this.#setTimer(sealCheckIntervalMs, () => {
+    this.#stopTimer = this.#setTimer(sealHealthCheckIntervalMs, () => {
       this.#inFlight = this.#checkAll().finally(() => this.#scheduleCheck());
     });
   }
@@ -46,7 +46,7 @@ export class SealHealthMonitor {
     const { clusterId } = configuration;
     const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(unsealTimeoutMs)]);
     await Promise.all(
-      findMatchingSeals(configuration, autoSeals).map(async ({ guarded, seal }) => {
+      findLocalSealsUsedByCluster(configuration, autoSeals).map(async ({ guarded, seal }) => {
         try {
           (await unwrapRootKeyWithAutoSeal({ clusterId, guarded }, seal, signal)).wipe();
         } catch (error) {

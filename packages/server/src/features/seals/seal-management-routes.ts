@@ -15,14 +15,14 @@ import { requestDeadlineMs } from '../../limits.ts';
 import { changeSealConfiguration, rotateKeyring } from './change-configuration.ts';
 import { wrapRootKeyWithAutoSeals } from './wrap-with-auto-seals.ts';
 import { requireCapability } from '../../request/require-capability.ts';
-import type { SealContext } from './seal-context.ts';
+import type { SealManagementDependencies } from './seal-context.ts';
 
 const prefix = 'sys/seals/';
 
 /** Returns the handler for `sys/seals` or `sys/seals/<name>`, or undefined for any other request. */
 export function findSealManagementRoute(
   request: Pick<ApiRequest, 'operation' | 'path'>,
-): ((node: SealContext, request: ApiRequest) => Promise<ApiResponse>) | undefined {
+): ((node: SealManagementDependencies, request: ApiRequest) => Promise<ApiResponse>) | undefined {
   const { operation, path } = request;
   if (path === 'sys/seals' && (operation === 'read' || operation === 'list')) return list;
   const name = path.startsWith(prefix) ? path.slice(prefix.length) : '';
@@ -34,7 +34,7 @@ export function findSealManagementRoute(
     : undefined;
 }
 
-async function list(node: SealContext, request: ApiRequest): Promise<ApiResponse> {
+async function list(node: SealManagementDependencies, request: ApiRequest): Promise<ApiResponse> {
   await requireCapability(node, request, [request.operation === 'list' ? 'list' : 'read']);
   const seals = node.sealController.configuration?.seals ?? [];
   const entries = seals.map(({ name, kind, shares, threshold }): JsonObject => {
@@ -51,7 +51,7 @@ async function list(node: SealContext, request: ApiRequest): Promise<ApiResponse
 }
 
 async function authorizeAndChange(
-  node: SealContext,
+  node: SealManagementDependencies,
   request: ApiRequest,
   change: () => Promise<Reply>,
 ): Promise<ApiResponse> {
@@ -68,7 +68,7 @@ const shareFields = {
  * Adds a seal from this node's configuration by encrypting the root key with it. If the seal was already added,
  * re-encrypts the root key with the seal's current key.
  */
-async function add(node: SealContext, request: ApiRequest, name: string): Promise<Reply> {
+async function add(node: SealManagementDependencies, request: ApiRequest, name: string): Promise<Reply> {
   if (name === shamirSealType) return await addShares(node, request);
   const { sealController, log } = node;
   const seal = sealController.autoSeals.find((candidate) => candidate.name === name);
@@ -94,7 +94,7 @@ function sharesLast(a: WrappedRootKey, b: WrappedRootKey): number {
   return Number(a.kind === shamirSealType) - Number(b.kind === shamirSealType);
 }
 
-async function addShares(node: SealContext, request: ApiRequest): Promise<Reply> {
+async function addShares(node: SealManagementDependencies, request: ApiRequest): Promise<Reply> {
   const { secret_shares: shares, secret_threshold: threshold } = parseFields(shareFields, request.data).values;
   let newShares: readonly Secret[] = [];
   await changeSealConfiguration(node, () =>
@@ -113,7 +113,7 @@ async function addShares(node: SealContext, request: ApiRequest): Promise<Reply>
 }
 
 /** Removes a seal after checking that a remaining one can still unseal the cluster. */
-async function remove(node: SealContext, name: string): Promise<Reply> {
+async function remove(node: SealManagementDependencies, name: string): Promise<Reply> {
   const { sealController, log, wallMs } = node;
   const without = (current: SealConfiguration): readonly WrappedRootKey[] => {
     const remaining = current.seals.filter((seal) => seal.name !== name);

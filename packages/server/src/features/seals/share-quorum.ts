@@ -3,7 +3,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { Random } from '@lockstep/seal/random';
 import { unwrapRootKeyWithShamirKey } from '@lockstep/seal/root-key';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
-import { ShareCollection } from '@lockstep/seal/shamir/share-collection';
+import { UnsealShareCollector } from '@lockstep/seal/shamir/share-collection';
 
 /** Collects the key shares that authorize one rekey or generate-root operation. */
 export class KeyShareQuorum {
@@ -11,12 +11,12 @@ export class KeyShareQuorum {
   readonly nonce: string = randomUUID();
   readonly guarded: WrappedRootKey;
   readonly #clusterId: string;
-  readonly #collection: ShareCollection;
+  readonly #collection: UnsealShareCollector;
 
   constructor(options: { readonly clusterId: string; readonly guarded: WrappedRootKey; readonly random: Random }) {
     this.guarded = options.guarded;
     this.#clusterId = options.clusterId;
-    this.#collection = new ShareCollection(options.guarded, options.random);
+    this.#collection = new UnsealShareCollector(options.guarded, options.random);
   }
 
   get submitted(): number {

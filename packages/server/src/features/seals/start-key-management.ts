@@ -2,11 +2,11 @@ import type { CeremonyRequestHandler } from './ceremony-rpc.ts';
 import { KeyCeremonies } from './ceremonies.ts';
 import { KeyRotator } from './key-rotator.ts';
 import { SealHealthMonitor } from './seal-health-monitor.ts';
-import type { SealContext } from './seal-context.ts';
+import type { SealManagementDependencies } from './seal-context.ts';
 
 /** Starts a node's key management: rekey and generate-root handling, automatic key rotation and seal health checks. */
 export function startKeyManagement(
-  node: SealContext,
+  node: SealManagementDependencies,
   options: {
     readonly ceremonyHandler: CeremonyRequestHandler;
     readonly opened: AsyncDisposableStack;

@@ -18,12 +18,12 @@ import type { PendingRestore } from '../../apply/control-entry.ts';
 
 // Assembles a node's snapshot save and restore components for open-node.ts.
 
-export interface RestoreServices {
+export interface RestoreInstallerAndFileStore {
   readonly restores: RestoreInstaller;
   readonly folder: RestoreFileStore;
 }
 
-export async function openRestoreServices(options: {
+export async function openRestoreInstallerAndFileStore(options: {
   readonly directory: string;
   readonly state: StateDb;
   readonly sealController: SealController;
@@ -31,7 +31,7 @@ export async function openRestoreServices(options: {
   readonly onRestored: (restored: PendingRestore) => void;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   readonly freeBytes: (directory: string) => Promise<number>;
-}): Promise<RestoreServices> {
+}): Promise<RestoreInstallerAndFileStore> {
   const { state, sealController, log, onRestored, setTimer } = options;
   const folder = await RestoreFileStore.open(options.directory, options.freeBytes);
   const restores = new RestoreInstaller({
@@ -81,7 +81,7 @@ function findLeaderAddress({ raft, members }: NodeStatusWithMetrics): string | u
   return address === '' ? undefined : address;
 }
 
-export interface SnapshotDependencies extends RestoreServices {
+export interface SnapshotDependencies extends RestoreInstallerAndFileStore {
   readonly config: {
     readonly clusterId: string;
     readonly dataDirectory: string;

@@ -1,10 +1,10 @@
-import { expiryIndexPrefix, parseExpiryFromIndexKey, tokenCleanupStoragePrefix } from '@lockstep/auth/token/keys';
+import { expiryIndexPrefix, parseExpiryFromIndexKey, revokedTokenCleanupPrefix } from '@lockstep/auth/token/keys';
 import type { ReadableState } from '@lockstep/contract/state';
 import { internalMountId } from '@lockstep/storage/mounts';
-import { parseScheduleKey, schedulePrefix } from '@lockstep/storage/schedule-index';
+import { parseScheduleKey, jobScheduleStoragePrefix } from '@lockstep/storage/schedule-index';
 import { Gauge, type Registry } from 'prom-client';
-import { backlogGaugeValueMax } from '../../limits.ts';
-import type { MountGaugesSource } from './mount-gauges.ts';
+import { overdueKeysCountedPerScrapeMax } from '../../limits.ts';
+import type { GaugeDependencies } from './mount-gauges.ts';
 
 /** An index of background work. */
 interface WorkIndex {
@@ -21,9 +21,17 @@ const keysPerRead = 1_000;
  * Registers the gauges of overdue background work. They read the indexes on each scrape, so they stay correct if the
  * work is stuck. Only the leader reports them.
  */
-export function registerBacklogGauges(registry: Registry, source: MountGaugesSource, isReporting: () => boolean): void {
+export function registerOverdueWorkGauges(
+  registry: Registry,
+  source: GaugeDependencies,
+  isReporting: () => boolean,
+): void {
   const rows = [
-    ['lockstep_expiry_backlog', `Overdue items of background work, up to ${backlogGaugeValueMax}`, countOverdue],
+    [
+      'lockstep_expiry_backlog',
+      `Overdue items of background work, up to ${overdueKeysCountedPerScrapeMax}`,
+      countOverdue,
+    ],
     ['lockstep_expiry_backlog_age_seconds', 'Time since the oldest of these items was due', readAgeSeconds],
   ] as const;
   for (const [name, help, read] of rows) {
@@ -43,24 +51,24 @@ export function registerBacklogGauges(registry: Registry, source: MountGaugesSou
   }
 }
 
-function listWorkIndexes(host: MountGaugesSource['host']): readonly WorkIndex[] {
+function listWorkIndexes(host: GaugeDependencies['host']): readonly WorkIndex[] {
   const [jobs, tokens] = [host.state(internalMountId), host.state(host.mounts.token)];
   return [
-    { kind: 'jobs', state: jobs, prefix: schedulePrefix, parseDueMs: (key) => parseScheduleKey(key).atMs },
+    { kind: 'jobs', state: jobs, prefix: jobScheduleStoragePrefix, parseDueMs: (key) => parseScheduleKey(key).atMs },
     { kind: 'tokens', state: tokens, prefix: expiryIndexPrefix, parseDueMs: parseExpiryFromIndexKey },
-    { kind: 'token_dependents', state: tokens, prefix: tokenCleanupStoragePrefix },
+    { kind: 'token_dependents', state: tokens, prefix: revokedTokenCleanupPrefix },
   ];
 }
 
 async function countOverdue({ state, prefix, parseDueMs }: WorkIndex, nowMs: number): Promise<number> {
   let from = prefix;
-  for (let count = 0; count < backlogGaugeValueMax; count += keysPerRead) {
+  for (let count = 0; count < overdueKeysCountedPerScrapeMax; count += keysPerRead) {
     const keys = await state.keys({ prefix, from, limit: keysPerRead });
     const overdue = keys.findLastIndex((key) => parseDueMs === undefined || parseDueMs(key) <= nowMs) + 1;
     if (overdue < keysPerRead) return count + overdue;
     from = `${keys.at(-1)}\0`;
   }
-  return backlogGaugeValueMax;
+  return overdueKeysCountedPerScrapeMax;
 }
 
 async function readAgeSeconds({ state, prefix, parseDueMs }: WorkIndex, nowMs: number): Promise<number | undefined> {

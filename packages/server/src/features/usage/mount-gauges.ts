@@ -6,7 +6,7 @@ import { Gauge, type Registry } from 'prom-client';
 import * as engines from '../../engines.ts';
 import type { Host } from '../../request/host.ts';
 
-export interface MountGaugesSource {
+export interface GaugeDependencies {
   /** A sealed node cannot read the state, so it omits these gauges. */
   readonly sealController: { readonly isSealed: boolean };
   readonly host: Pick<Host, 'mounts' | 'state'>;
@@ -14,7 +14,7 @@ export interface MountGaugesSource {
 }
 
 /** Registers the gauges that engines define. Each value is summed over all mounts of the engine. */
-export function registerMountGauges(registry: Registry, source: MountGaugesSource): void {
+export function registerMountGauges(registry: Registry, source: GaugeDependencies): void {
   const registered: readonly Engine[] = Object.values(engines);
   for (const engine of registered) {
     for (const { name, help, label, read } of engine.gauges ?? []) {
@@ -38,7 +38,7 @@ export function registerMountGauges(registry: Registry, source: MountGaugesSourc
 async function sumOverMounts(
   engine: Engine,
   read: EngineGauge['read'],
-  { host, wallMs }: MountGaugesSource,
+  { host, wallMs }: GaugeDependencies,
 ): Promise<ReadonlyMap<string, number>> {
   const sums = new Map<string, number>();
   for (const mount of readMountTable(host.state(host.mounts.system)).mounts) {

@@ -3,7 +3,7 @@ import { tokenPrefix } from '@lockstep/auth/token/keys';
 import type { ReadableState } from '@lockstep/contract/state';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import { Gauge, type Registry } from 'prom-client';
-import type { MountGaugesSource } from './mount-gauges.ts';
+import type { GaugeDependencies } from './mount-gauges.ts';
 
 /**
  * How long a count is cached, because counting scans every storage key. Matches the default of Vault's
@@ -20,7 +20,7 @@ const keysPerRead = 1_000;
 /**
  * Registers Vault's lease, token and entity gauges. Only the leader reports them, since dashboards sum over all nodes.
  */
-export function registerUsageGauges(registry: Registry, source: MountGaugesSource, isReporting: () => boolean): void {
+export function registerUsageGauges(registry: Registry, source: GaugeDependencies, isReporting: () => boolean): void {
   const { host, sealController, wallMs } = source;
   const rows = [
     ['vault_expire_num_leases', 'Secret leases', async () => countLeases(host.state(host.mounts.lease))],

@@ -2,7 +2,7 @@ import type { Token } from '@lockstep/auth/token/lookup';
 import type { Reply } from '@lockstep/contract/engine';
 import { wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import type { ApiRequest } from '../../request/api-request.ts';
-import { buildEnvelope } from '../../request/response-format.ts';
+import { buildResponseEnvelope } from '../../request/response-format.ts';
 
 /**
  * Formats the reply for Vault's legacy unwrap method, a read of `cubbyhole/response`. Clients such as the Ruby gem
@@ -14,5 +14,5 @@ export function formatLegacyUnwrapReply(request: ApiRequest, token: Token | unde
   // because writing that data would have consumed its only use.
   if (token?.numUses !== 1 || operation !== 'read' || path !== `cubbyhole/${wrappedResponsePath}`) return reply;
   if (reply.data === undefined) return reply;
-  return { data: { response: JSON.stringify(buildEnvelope({ kind: 'reply', requestId, reply: reply.data })) } };
+  return { data: { response: JSON.stringify(buildResponseEnvelope({ kind: 'reply', requestId, reply: reply.data })) } };
 }

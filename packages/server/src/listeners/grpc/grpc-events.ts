@@ -4,8 +4,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ApiResponse } from '../../request/api-request.ts';
 import { subscriberPingIntervalMs, slowSubscriberTimeoutMs } from '../limits.ts';
 import { toGrpcError } from './grpc-error.ts';
-import { parseCallContext, type GrpcMessage, type RouteRequest } from './grpc-request.ts';
-import { toStreamError, unexpectedResponseError, rejectGrpcCall, type GrpcStreamContext } from './grpc-streams.ts';
+import { parseGrpcCallMetadata, type GrpcMessage, type RouteRequest } from './grpc-request.ts';
+import { toStreamError, unexpectedResponseError, rejectGrpcCall, type GrpcStreamCallbacks } from './grpc-streams.ts';
 import { UndecodableMessage } from './strict-message.ts';
 import type { PublishedEvent, Subscription } from '../../request/subscription.ts';
 
@@ -16,7 +16,7 @@ type Stream = ServerWritableStream<GrpcMessage, GrpcMessage>;
  * identical. Never rejects.
  */
 export async function serveGrpcEventStream(
-  listener: GrpcStreamContext,
+  listener: GrpcStreamCallbacks,
   call: Stream,
   {
     closing,
@@ -29,7 +29,7 @@ export async function serveGrpcEventStream(
   let target: RouteRequest | undefined;
   let reply: ApiResponse;
   try {
-    const context = parseCallContext(call, listener);
+    const context = parseGrpcCallMetadata(call, listener);
     if (call.request instanceof UndecodableMessage) throw call.request.error;
     target = parseTarget(call.request);
     reply = await listener.handle({

@@ -3,9 +3,9 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { parseClientToken, validateHeaderValue } from '../credentials.ts';
 import type { ApiRequest, RejectedRequest, RequestFields } from '../../request/api-request.ts';
 import { parseJsonObject } from '../json-body.ts';
-import { clientTimeoutMsMax, headerValueBytesMax, idempotencyKeyBytesMax } from '../limits.ts';
+import { clientRequestedTimeoutMsMax, headerValueBytesMax, idempotencyKeyBytesMax } from '../limits.ts';
 import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
-import { normalizePathWithFieldError } from './path-template.ts';
+import { normalizePathFromField } from './path-template.ts';
 
 /** A decoded protobuf message. Fields that were not sent are absent. */
 export type GrpcMessage = { readonly [field: string]: unknown };
@@ -45,7 +45,7 @@ export function parseGenericCall(message: GrpcMessage): RouteRequest {
   if (typeof path !== 'string' || path === '') throw fieldError('path', 'is required');
   return {
     operation,
-    path: normalizePathWithFieldError('path', path),
+    path: normalizePathFromField('path', path),
     ...parseJsonField('data_json', message['data_json'] ?? Buffer.alloc(0)),
   };
 }
@@ -63,7 +63,7 @@ export interface GrpcCall {
 export type GrpcClientOriginResolver = (call: Pick<GrpcCall, 'metadata' | 'getPeer'>) => RequestOrigin;
 
 /** Extracts the request properties that come from a call's metadata and connection. */
-export function parseCallContext(
+export function parseGrpcCallMetadata(
   call: GrpcCall,
   listener: { readonly nowMs: () => number; readonly resolveOrigin: GrpcClientOriginResolver },
 ): Omit<ApiRequest, 'operation' | 'path' | 'data' | 'requestId' | 'signal'> {
@@ -132,5 +132,5 @@ function getRemainingMs(deadline: Date | number, nowMs: number): number | undefi
   if (at === Number.POSITIVE_INFINITY) return undefined;
   const left = Math.floor(at - nowMs);
   if (left <= 0) throw new LockstepError('deadline-exceeded', 'the deadline passed before the request was started');
-  return Math.min(left, clientTimeoutMsMax);
+  return Math.min(left, clientRequestedTimeoutMsMax);
 }

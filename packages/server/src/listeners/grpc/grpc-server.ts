@@ -15,7 +15,7 @@ import {
 } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import { withErrorHandler } from '@lockstep/core/peers/with-error-handler';
-import type { RequestHandler, RejectionHandler } from '../../request/api-request.ts';
+import type { RequestHandler, RejectedRequestHandler } from '../../request/api-request.ts';
 import {
   requestBodyBytesMax,
   listenerShutdownGraceMs,
@@ -35,7 +35,7 @@ import { type GrpcAcceptor, startGrpcAcceptor } from './grpc-acceptor.ts';
 import { toGenericCallResponse, createTypedResponseMapper } from './grpc-reply.ts';
 import {
   type GrpcClientOriginResolver,
-  parseCallContext,
+  parseGrpcCallMetadata,
   parseGenericCall,
   type GrpcMessage,
   describeRejectedCall,
@@ -43,7 +43,7 @@ import {
 } from './grpc-request.ts';
 import { serveSnapshotDownload, serveSnapshotUpload } from './grpc-streams.ts';
 import { HealthService } from './health.ts';
-import { createInvalidFieldMapper } from './invalid-field.ts';
+import { createErrorFieldNameMapper } from './invalid-field.ts';
 import { createMessageLimitInterceptor } from './message-limits.ts';
 import { getServiceDefinition, listMethods, loadDescriptors, loadProtos } from './protos.ts';
 import { addReflectionService } from './reflection.ts';
@@ -62,7 +62,7 @@ export interface GrpcListenerOptions {
   readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
   readonly proxy?: ProxyConfig | undefined;
   readonly handle: RequestHandler;
-  readonly onRefused: RejectionHandler;
+  readonly onRefused: RejectedRequestHandler;
   /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
   readonly callers?: TokenChecker;
   /** Returns the status that the health service reports. */
@@ -152,7 +152,7 @@ interface ListenerContext {
   /** Ends the event streams, which would otherwise delay a shutdown. */
   readonly closing: AbortSignal;
   readonly handle: RequestHandler;
-  readonly onRefused: RejectionHandler;
+  readonly onRefused: RejectedRequestHandler;
   readonly resolveOrigin: GrpcClientOriginResolver;
   readonly newRequestId: () => string;
   readonly nowMs: () => number;
@@ -174,7 +174,7 @@ function createHandler(listener: ListenerContext, rpc: DescMethod): Handler {
   if (rpc.methodKind !== 'unary') return createStreamingHandler(listener, rpc);
   const { input, output } = rpc;
   const method: Method = {
-    nameInvalidField: createInvalidFieldMapper(input),
+    nameInvalidField: createErrorFieldNameMapper(input),
     canWrap: output.fields.some(({ name }) => name.startsWith('wrap_info')),
     ...(rpc.name === 'Call'
       ? { target: parseGenericCall, response: toGenericCallResponse }
@@ -254,7 +254,7 @@ async function serve(
     if (!hasResponded) abortController.abort();
   });
   try {
-    const context = parseCallContext(call, listener);
+    const context = parseGrpcCallMetadata(call, listener);
     if (call.request instanceof UndecodableMessage) throw call.request.error;
     if (!method.canWrap && context.wrapTtl !== undefined)
       throw new LockstepError('invalid-input', 'this RPC does not support x-vault-wrap-ttl; use SysService.Call');

@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import type { sendUnaryData, ServerReadableStream, ServerWritableStream } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { ApiResponse, ApiRequest, RequestHandler, RejectionHandler } from '../../request/api-request.ts';
+import type { ApiResponse, ApiRequest, RequestHandler, RejectedRequestHandler } from '../../request/api-request.ts';
 import { toErrorReply } from '../../request/response-format.ts';
 import { toGrpcError } from './grpc-error.ts';
 import {
   type GrpcCall,
   type GrpcClientOriginResolver,
-  parseCallContext,
+  parseGrpcCallMetadata,
   type GrpcMessage,
   describeRejectedCall,
   type RouteRequest,
@@ -16,9 +16,9 @@ import { UndecodableMessage } from './strict-message.ts';
 import { grpcStreamChunkBytes } from '../limits.ts';
 
 /** The listener callbacks that streaming calls use. */
-export interface GrpcStreamContext {
+export interface GrpcStreamCallbacks {
   readonly handle: RequestHandler;
-  readonly onRefused: RejectionHandler;
+  readonly onRefused: RejectedRequestHandler;
   readonly resolveOrigin: GrpcClientOriginResolver;
   readonly newRequestId: () => string;
   readonly nowMs: () => number;
@@ -30,7 +30,7 @@ type UploadCall = ServerReadableStream<GrpcMessage, GrpcMessage>;
 
 /** Serves `SaveSnapshot`, sending the response body in the `data` field of successive messages. Never rejects. */
 export async function serveSnapshotDownload(
-  listener: GrpcStreamContext,
+  listener: GrpcStreamCallbacks,
   call: DownloadCall,
   path: string,
 ): Promise<void> {
@@ -40,7 +40,7 @@ export async function serveSnapshotDownload(
   const abortController = new AbortController();
   call.once('cancelled', () => abortController.abort());
   try {
-    const context = parseCallContext(call, listener);
+    const context = parseGrpcCallMetadata(call, listener);
     reply = await listener.handle({ ...context, ...target, requestId, signal: abortController.signal });
   } catch (error) {
     call.emit('error', await rejectGrpcCall(listener, { call, target, requestId }, error));
@@ -74,7 +74,7 @@ export const unexpectedResponseError = { kind: 'error', code: 'internal', messag
  * path. Never rejects.
  */
 export async function serveSnapshotUpload(
-  listener: GrpcStreamContext,
+  listener: GrpcStreamCallbacks,
   upload: {
     readonly call: UploadCall;
     readonly callback: sendUnaryData<GrpcMessage>;
@@ -87,7 +87,7 @@ export async function serveSnapshotUpload(
   call.once('cancelled', () => abortController.abort());
   let target: RouteRequest | undefined;
   try {
-    const context = parseCallContext(call, listener);
+    const context = parseGrpcCallMetadata(call, listener);
     const messages = call.iterator({ destroyOnReturn: false });
     const first = await readNextMessage(call, messages);
     const firstMessage: GrpcMessage = first.done === true ? {} : first.value;
@@ -146,7 +146,7 @@ async function* readChunks(
 
 /** Audits a call that the listener rejected and returns its gRPC status. */
 export async function rejectGrpcCall(
-  listener: GrpcStreamContext,
+  listener: GrpcStreamCallbacks,
   options: { readonly call: GrpcCall; readonly target: RouteRequest | undefined; readonly requestId: string },
   error: unknown,
 ): Promise<ReturnType<typeof toGrpcError>> {
@@ -165,7 +165,7 @@ export async function rejectGrpcCall(
 
 /** Returns the gRPC status for an error in a response stream that has already started and been audited. */
 export function toStreamError(
-  listener: GrpcStreamContext,
+  listener: GrpcStreamCallbacks,
   error: unknown,
   requestId: string,
 ): ReturnType<typeof toGrpcError> {

@@ -8,7 +8,9 @@ import { isSent } from './typed-request.ts';
  * field names, so it adds the `_json` suffix where needed. If the error names no field of the request, it uses the
  * first required field that was not sent.
  */
-export function createInvalidFieldMapper(input: DescMessage): (reply: ErrorReply, message: GrpcMessage) => ErrorReply {
+export function createErrorFieldNameMapper(
+  input: DescMessage,
+): (reply: ErrorReply, message: GrpcMessage) => ErrorReply {
   const required = input.fields.filter(isRequiredField);
   return (reply, message) => {
     if (reply.code !== 'invalid-input') return reply;

@@ -30,7 +30,7 @@ export function compilePathTemplate(template: string, reservedSegment?: string):
     for (const part of parts) {
       if (typeof part === 'string') path += part;
       else {
-        path = normalizePathWithFieldError(part.field, path + fillPlaceholder(part, fields[part.field]));
+        path = normalizePathFromField(part.field, path + fillPlaceholder(part, fields[part.field]));
         if (reservedSegment !== undefined && path.endsWith(`/${reservedSegment}`))
           throw fieldError(part.field, `must not end with "${reservedSegment}"`);
         delete rest[part.field];
@@ -41,7 +41,7 @@ export function compilePathTemplate(template: string, reservedSegment?: string):
 }
 
 /** Normalizes a partly built path. If it is invalid, the error names `field`, whose value was just appended. */
-export function normalizePathWithFieldError(field: string, path: string): string {
+export function normalizePathFromField(field: string, path: string): string {
   try {
     return normalizeRequestPath(path);
   } catch (cause) {

@@ -9,7 +9,7 @@ import {
   eventBufferBytesMax,
   subscriberPingIntervalMs,
   slowSubscriberTimeoutMs,
-  subscriberBytesPerPingIntervalMax,
+  bytesFromSubscriberBetweenPingsMax,
   subscriberMessageBytesMax,
 } from '../limits.ts';
 import { hasBody } from './http-body.ts';
@@ -122,7 +122,7 @@ export class EventWebSocketServer {
     let receivedBytes = 0;
     request.socket.on('data', (data: Buffer) => {
       receivedBytes += data.length;
-      if (receivedBytes > subscriberBytesPerPingIntervalMax) webSocket.terminate();
+      if (receivedBytes > bytesFromSubscriberBetweenPingsMax) webSocket.terminate();
     });
     const timer = setInterval(() => {
       if (!isAlive) return webSocket.terminate();

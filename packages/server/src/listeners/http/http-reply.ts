@@ -2,7 +2,7 @@ import type { Operation } from '@lockstep/contract/engine';
 import { errorTable } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { UnaryResponse } from '../../request/api-request.ts';
-import { type ErrorReply, isEmptyReadResult, buildEnvelope } from '../../request/response-format.ts';
+import { type ErrorReply, isEmptyReadResult, buildResponseEnvelope } from '../../request/response-format.ts';
 
 /** A buffered HTTP response. An undefined body is sent as empty. */
 export interface HttpReply {
@@ -39,7 +39,7 @@ function buildDefaultReply(operation: Operation, path: string, response: UnaryRe
   if (isEmptyReadResult(operation, reply)) return buildErrorReply({ kind: 'error', code: 'not-found', messages: [] });
   const parts = [reply.data, reply.auth, reply.warnings, reply.lease, reply.wrapped];
   if (parts.every((part) => part === undefined)) return empty;
-  const envelope = buildEnvelope(response);
+  const envelope = buildResponseEnvelope(response);
   // Old clients read these fields at the top level, new ones in `data`. Envelope fields take precedence.
   return buildJsonReply(200, repeatsDataAtTop(path) ? { ...reply.data, ...envelope } : envelope);
 }
@@ -66,7 +66,7 @@ function buildErrorReply(response: ErrorReply): HttpReply {
   const errors = response.messages.length === 0 ? [] : [response.messages.join('\n* ')];
   if (response.body === undefined) return buildJsonReply(status, { errors }, headers);
   // Clients parse a deleted secret's 404 as a normal response with the metadata in `data`.
-  const envelope = buildEnvelope({ kind: 'reply', requestId: '', reply: { data: response.body } });
+  const envelope = buildResponseEnvelope({ kind: 'reply', requestId: '', reply: { data: response.body } });
   return buildJsonReply(status, errors.length === 0 ? envelope : { ...envelope, errors }, headers);
 }
 

@@ -5,7 +5,12 @@ import { parseBoolean } from '@lockstep/contract/fields';
 import { parseClientToken, validateHeaderValue } from '../credentials.ts';
 import type { ApiRequest, RejectedRequest, RequestFields } from '../../request/api-request.ts';
 import { parseJsonObject } from '../json-body.ts';
-import { clientTimeoutMsMax, headerValueBytesMax, idempotencyKeyBytesMax, requestTargetBytesMax } from '../limits.ts';
+import {
+  clientRequestedTimeoutMsMax,
+  headerValueBytesMax,
+  idempotencyKeyBytesMax,
+  requestTargetBytesMax,
+} from '../limits.ts';
 import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
 import { parseQuery } from '../query.ts';
 import { parseRequestPath } from '../request-path.ts';
@@ -230,5 +235,5 @@ function parseTimeoutMs(value: string | readonly string[] | undefined): number |
   const found = typeof value === 'string' ? /^(\d{1,7})(ms|s)$/.exec(value) : null;
   const ms = found === null ? 0 : Number(found[1]) * (found[2] === 's' ? 1000 : 1);
   if (ms <= 0) throw new LockstepError('invalid-input', 'header x-lockstep-timeout must be like 1500ms or 5s');
-  return Math.min(ms, clientTimeoutMsMax);
+  return Math.min(ms, clientRequestedTimeoutMsMax);
 }

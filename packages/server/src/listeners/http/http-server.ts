@@ -9,7 +9,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { formatRemoteAddress } from '@lockstep/net/bounded-connections';
 import { withErrorHandler } from '@lockstep/core/peers/with-error-handler';
-import type { ApiResponse, RequestHandler, RejectionHandler } from '../../request/api-request.ts';
+import type { ApiResponse, RequestHandler, RejectedRequestHandler } from '../../request/api-request.ts';
 import {
   requestBodyBytesMax,
   listenerShutdownGraceMs,
@@ -45,10 +45,10 @@ import {
   CustomVerbSocket,
   wrapSocketForCustomVerb,
   getNetworkSocket,
-  trackRequestStart,
+  notifyCustomVerbSocketOfRequest,
 } from './list-verb.ts';
 import { rejectConnection } from './refused-connection.ts';
-import { enforceVaultIndexHeader, formatVaultIndexHeader, type VaultIndexSource } from './state-index.ts';
+import { enforceVaultIndexHeader, formatVaultIndexHeader, type VaultIndexHeaderInputs } from './state-index.ts';
 
 export interface HttpLimits {
   readonly bodyBytesMax: number;
@@ -74,14 +74,14 @@ export interface HttpListenerOptions {
   readonly contextFor?: (serverName: string) => Promise<SecureContext | undefined>;
   readonly proxy?: ProxyConfig | undefined;
   readonly handle: RequestHandler;
-  readonly onRefused: RejectionHandler;
+  readonly onRefused: RejectedRequestHandler;
   /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
   readonly callers?: TokenChecker;
   readonly limits?: Partial<HttpLimits>;
   /** Handler for the web console. If omitted, only the API is served. */
   readonly pages?: ConsoleHandler | undefined;
   /** Source of `X-Vault-Index`. If omitted, the header is neither sent nor checked. */
-  readonly stateIndex?: VaultIndexSource;
+  readonly stateIndex?: VaultIndexHeaderInputs;
   readonly newRequestId?: () => string;
   /** Receives unexpected errors from `handle`. Their messages are never sent to the client. */
   readonly onFault: (error: unknown, requestId: string) => void;
@@ -163,10 +163,10 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
 
 interface ListenerContext {
   readonly handle: RequestHandler;
-  readonly onRefused: RejectionHandler;
+  readonly onRefused: RejectedRequestHandler;
   readonly bodyBytesMax: number;
   readonly pages: ConsoleHandler | undefined;
-  readonly stateIndex: VaultIndexSource | undefined;
+  readonly stateIndex: VaultIndexHeaderInputs | undefined;
   readonly newRequestId: () => string;
   readonly onFault: (error: unknown, requestId: string) => void;
   readonly uploads: UploadTracker;
@@ -179,7 +179,7 @@ const noBody = Buffer.alloc(0);
 
 /** Serves one request. Rejects only if no response can be sent. */
 async function serve(listener: ListenerContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  trackRequestStart(request, response);
+  notifyCustomVerbSocketOfRequest(request, response);
   if (listener.pages?.(request, response) === true) return;
   const { connections } = listener;
   const remote = formatRemoteAddress(getNetworkSocket(request));

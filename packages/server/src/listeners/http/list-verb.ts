@@ -37,7 +37,7 @@ export function getNetworkSocket(request: IncomingMessage): Socket {
 }
 
 /** Lets a `CustomVerbSocket` track request boundaries. Must be called for every request before responding. */
-export function trackRequestStart(request: IncomingMessage, response: ServerResponse): void {
+export function notifyCustomVerbSocketOfRequest(request: IncomingMessage, response: ServerResponse): void {
   if (request.socket instanceof CustomVerbSocket) request.socket.requestStarted(request, response);
 }
 

@@ -5,7 +5,7 @@ import type { UnaryResponse } from '../../request/api-request.ts';
  * The values from which the `X-Vault-Index` header is built. Vault clients send this header back to read their own
  * writes on any node.
  */
-export interface VaultIndexSource {
+export interface VaultIndexHeaderInputs {
   readonly clusterId: string;
   /** Returns the last log index applied to this node's state. */
   readonly applied: () => number;
@@ -18,7 +18,7 @@ const valuesMax = 8;
  * Returns `v1:CLUSTER:INDEX:0:` in base64. Vault's trailing MAC is omitted, because a forged index affects only its
  * sender.
  */
-export function formatVaultIndexHeader({ clusterId, applied }: VaultIndexSource): string {
+export function formatVaultIndexHeader({ clusterId, applied }: VaultIndexHeaderInputs): string {
   return Buffer.from(`v1:${clusterId}:${applied()}:0:`).toString('base64');
 }
 
@@ -28,7 +28,7 @@ export function formatVaultIndexHeader({ clusterId, applied }: VaultIndexSource)
  */
 export function enforceVaultIndexHeader(
   response: UnaryResponse,
-  state: VaultIndexSource,
+  state: VaultIndexHeaderInputs,
   request: IncomingMessage,
 ): UnaryResponse {
   if (response.kind !== 'reply' || response.reply.lease !== undefined || response.reply.auth !== undefined)

@@ -19,7 +19,7 @@ import { getHealthStatusCode } from '../health-status.ts';
 import { joinCluster } from './join-cluster.ts';
 import { decodeJoinToken, type JoinToken } from '../../features/cluster/join-token.ts';
 import type { NodeIdentity } from './node-identity.ts';
-import { probePinnedConnection } from '../../features/cluster/pinned-request.ts';
+import { findPinnedTlsConnectionError } from '../../features/cluster/pinned-request.ts';
 
 interface WaitingNode {
   readonly config: DynamicMembershipConfig;
@@ -192,7 +192,7 @@ function handleAutoJoin(
 
 /** Reports the token's cluster and which of its members are reachable, without joining. */
 async function dryRunJoin({ clusterId, pin, addresses, expiresMs }: JoinToken): Promise<JsonObject> {
-  const errors = await Promise.all(addresses.map((address) => probePinnedConnection({ address, pin })));
+  const errors = await Promise.all(addresses.map((address) => findPinnedTlsConnectionError({ address, pin })));
   return {
     dry_run: true,
     cluster_id: clusterId,

@@ -3,7 +3,7 @@ import { planForcedMembership } from '@lockstep/core/members/force-membership';
 import type { Member, Membership, SnapshotMeta } from '@lockstep/core/raft/types';
 import { describe, expect, test } from 'vitest';
 import { encodeControlEntry } from '../../apply/control-entry.ts';
-import { type RecoveryDiskState, planRecovery } from './plan-recovery.ts';
+import { type DiskStateBeforeRecovery, planRecovery } from './plan-recovery.ts';
 
 const ids = (...nodes: readonly number[]): readonly NodeId[] => nodes.map((node) => NodeId(node));
 
@@ -29,8 +29,8 @@ const node = NodeId(1);
 
 /** Builds a disk with log entries 11 to 20, commit index 17 and applied index 15. */
 function disk(
-  change: Partial<RecoveryDiskState> & { readonly membership?: Membership; readonly term?: number } = {},
-): RecoveryDiskState {
+  change: Partial<DiskStateBeforeRecovery> & { readonly membership?: Membership; readonly term?: number } = {},
+): DiskStateBeforeRecovery {
   const { membership: members = membership(), term: inTerm = 6, ...overrides } = change;
   const term = Term(inTerm);
   const stored = {
@@ -62,7 +62,7 @@ const installed = (index: number, term: number): SnapshotMeta => ({
   membership: membership(),
 });
 const savedId = 'ab'.repeat(32);
-const restore = (index: number): RecoveryDiskState['controls'][number] => ({
+const restore = (index: number): DiskStateBeforeRecovery['controls'][number] => ({
   index: LogIndex(index),
   term: Term(5),
   type: 'control',
@@ -72,13 +72,13 @@ const restore = (index: number): RecoveryDiskState['controls'][number] => ({
     restore: { savedId, timeMs: 1, versionOffset: 1 },
   }),
 });
-const state = (options: Partial<RecoveryDiskState['state']>): Pick<RecoveryDiskState, 'state'> => ({
+const state = (options: Partial<DiskStateBeforeRecovery['state']>): Pick<DiskStateBeforeRecovery, 'state'> => ({
   state: { ...disk().state, ...options },
 });
 const joint = membership({ voters: ids(1, 4, 5), votersOutgoing: ids(1, 2, 3) });
 
 describe('rejects a recovery', () => {
-  test.each<readonly [string, RecoveryDiskState, readonly string[], RegExp]>([
+  test.each<readonly [string, DiskStateBeforeRecovery, readonly string[], RegExp]>([
     ['if two of three voters survive', disk(), ['node-2'], /^1, 2 are a quorum of the voters/],
     ['if the other survivors form a quorum', disk(), ['2', '3'], /are a quorum/],
     ['if both halves of a joint configuration have a quorum', disk({ membership: joint }), ['4', '2'], /are a quorum/],
@@ -136,7 +136,7 @@ describe('rejects a recovery', () => {
 });
 
 describe('allows a recovery', () => {
-  test.each<readonly [string, RecoveryDiskState, readonly string[]]>([
+  test.each<readonly [string, DiskStateBeforeRecovery, readonly string[]]>([
     ['if this node is the only survivor', disk(), []],
     ['if this node is listed as a survivor', disk(), ['node-1']],
     ['if one of four other voters survives', disk({ membership: membership({ voters: ids(1, 2, 3, 4, 5) }) }), ['5']],

@@ -9,7 +9,7 @@ import { decodeControlEntry } from '../../apply/control-entry.ts';
 import type { StateMetadata } from '@lockstep/storage/state-directory';
 
 /** The on-disk state of a stopped node, as input to recovery planning. */
-export interface RecoveryDiskState extends ForceMembershipPlan {
+export interface DiskStateBeforeRecovery extends ForceMembershipPlan {
   readonly node: NodeId;
   readonly state: Pick<StateMetadata, 'applied' | 'control' | 'installed'>;
   /** Description of the state's corruption, or undefined if it is intact. */
@@ -35,7 +35,7 @@ export interface RecoveryPlan {
  * @param surviving - Ids or names of the other nodes that still exist.
  * @throws {LockstepError} `invalid-input` if a listed node is not a member.
  */
-export function planRecovery(disk: RecoveryDiskState, surviving: readonly string[]): RecoveryPlan {
+export function planRecovery(disk: DiskStateBeforeRecovery, surviving: readonly string[]): RecoveryPlan {
   const { forced, node, state, stored } = disk;
   const { before, lastIndex, commit } = forced;
   const survivors = surviving.map((idOrName) => resolveMember(before, idOrName));
@@ -85,7 +85,7 @@ function checkQuorumLost({ voters, votersOutgoing }: Membership, survivors: read
 }
 
 /** Returns an error message if the state and the log disagree in a way that startup would reject or have to repair. */
-function checkStateMatchesLog({ state, stored }: RecoveryDiskState): string | undefined {
+function checkStateMatchesLog({ state, stored }: DiskStateBeforeRecovery): string | undefined {
   const { applied, installed } = state;
   if (applied > stored.lastIndex)
     return `the state holds entry ${applied}, but the log ends at ${stored.lastIndex}: entries were lost, recover another node`;
@@ -98,14 +98,14 @@ function checkStateMatchesLog({ state, stored }: RecoveryDiskState): string | un
 
 function isUnfinished(
   { index, term }: NonNullable<StateMetadata['installed']>,
-  { snapshot, hardState, lastIndex, termRuns }: RecoveryDiskState['stored'],
+  { snapshot, hardState, lastIndex, termRuns }: DiskStateBeforeRecovery['stored'],
 ): boolean {
   if (index <= snapshot.index || index <= hardState.commit) return false;
   return index > lastIndex || termRuns.findLast((run) => run.firstIndex <= index)?.term !== term;
 }
 
 /** Returns an error message if a pending restore's file is missing, because no peer can supply it after recovery. */
-function checkRestoreFilePresent({ controls, state, hasRestoreFile }: RecoveryDiskState): string | undefined {
+function checkRestoreFilePresent({ controls, state, hasRestoreFile }: DiskStateBeforeRecovery): string | undefined {
   const later = controls.filter(({ index }) => index > (state.control?.index ?? 0));
   const restore = later.map(({ data }) => decodeControlEntry(data).restore).findLast((found) => found !== undefined);
   if (restore === undefined || hasRestoreFile(restore.savedId)) return undefined;

@@ -18,14 +18,14 @@ import { version } from '../../version.ts';
 import { recoveryCommandBytesMax } from './limits.ts';
 import { planRecovery, type RecoveryPlan } from './plan-recovery.ts';
 
-export type RecoveryTarget =
+export type RecoveryConfigFileOrDirectory =
   /** Selects the node by its configuration file. */
   | { readonly configFile: string }
   /** Selects the node by its data directory. */
   | { readonly directory: string };
 
 export interface RecoverOptions {
-  readonly target: RecoveryTarget;
+  readonly target: RecoveryConfigFileOrDirectory;
   /** Ids or names of the other nodes that still exist. */
   readonly surviving: readonly string[];
   /** If false, only the plan is returned and nothing is changed. */
@@ -91,7 +91,7 @@ interface ResolvedTarget {
   readonly members: readonly MemberConfig[];
 }
 
-function resolveTarget(target: RecoveryTarget): ResolvedTarget {
+function resolveTarget(target: RecoveryConfigFileOrDirectory): ResolvedTarget {
   const start = 'configFile' in target ? readStartConfig(target.configFile) : undefined;
   const directory = 'configFile' in target ? (start?.config.dataDirectory ?? '') : target.directory;
   const identity = existsSync(directory) ? DataDirectory.readIdentity(directory) : undefined;

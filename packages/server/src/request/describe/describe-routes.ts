@@ -8,7 +8,7 @@ import { version } from '../../version.ts';
 import type { Host } from '../host.ts';
 import { listMountedEngines } from '../resolve-mount.ts';
 import { nodeLocalRouteDescriptions } from './node-paths.ts';
-import { type ApiDocMount, buildOpenApiDocument, serializeOpenApi } from './openapi.ts';
+import { type DocumentedMount, buildOpenApiDocument, serializeOpenApi } from './openapi.ts';
 import { formatMountHelp, formatPathHelp } from './path-help.ts';
 import { findUnsupportedRequests } from './unsupported-requests.ts';
 
@@ -68,14 +68,14 @@ export function apiDescriptionRoutes(host: Host): readonly Route<never>[] {
   ];
 }
 
-function listVisibleMounts(host: Host, call: Call): Promise<readonly ApiDocMount[]> {
+function listVisibleMounts(host: Host, call: Call): Promise<readonly DocumentedMount[]> {
   return filterYielding(
     [nodeLocalRouteDescriptions, ...listMountedEngines(host)],
     ({ path }) => call.caller?.hasAccessUnder(path) === true,
   );
 }
 
-function buildHelpReply(mounts: readonly ApiDocMount[], path: string): Reply {
+function buildHelpReply(mounts: readonly DocumentedMount[], path: string): Reply {
   const target = `${path.replace(/\/$/, '')}/`;
   const matching = mounts.filter((mount) => target.startsWith(mount.path));
   for (const mount of matching) {

@@ -9,7 +9,7 @@ import {
   keyShareFields,
   unsealFields,
 } from './seal-fields.ts';
-import type { ApiDocMount } from './openapi.ts';
+import type { DocumentedMount } from './openapi.ts';
 
 /** Query fields of `sys/metrics`. */
 export const metricsFields: FieldSpecs<{ readonly format: string }> = {
@@ -98,7 +98,7 @@ const rows: readonly Row[] = [
   ['write', 'storage/raft/compact', 'Compact the Raft log', 'sudo'],
 ];
 
-export const nodeLocalRouteDescriptions: ApiDocMount = {
+export const nodeLocalRouteDescriptions: DocumentedMount = {
   path: 'sys/',
   engine: {
     class: 'secret',

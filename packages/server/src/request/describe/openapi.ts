@@ -5,7 +5,7 @@ import type { FieldSpec, FieldType } from '@lockstep/contract/fields';
 import { isJsonObject, type JsonObject } from '@lockstep/contract/json';
 import { chargeWorkBudget, mapYielding } from '@lockstep/contract/work-budget';
 
-export interface ApiDocMount {
+export interface DocumentedMount {
   /** Mount path with a trailing slash. */
   readonly path: string;
   readonly engine: Pick<Engine, 'class' | 'kind' | 'description' | 'routes'>;
@@ -40,7 +40,7 @@ const documentBytesMax = 16 * 1024 * 1024;
  *
  * @throws {LockstepError} `invalid-input` if the paths exceed 16 MiB.
  */
-export async function serializeOpenApi(mounts: readonly ApiDocMount[], version: string): Promise<Buffer> {
+export async function serializeOpenApi(mounts: readonly DocumentedMount[], version: string): Promise<Buffer> {
   const sorted = [...Map.groupBy(mounts, ({ path }) => path)].toSorted(([a], [b]) => (a < b ? -1 : 1));
   let bytes = 0;
   const chunks = await mapYielding(sorted, ([, group]) => {
@@ -59,7 +59,7 @@ export async function serializeOpenApi(mounts: readonly ApiDocMount[], version: 
 }
 
 /** Builds an OpenAPI 3.0 document, with Vault's extensions, for all routes of the given mounts. */
-export function buildOpenApiDocument(mounts: readonly ApiDocMount[], version: string): JsonObject {
+export function buildOpenApiDocument(mounts: readonly DocumentedMount[], version: string): JsonObject {
   const paths = new Map<string, JsonObject>();
   for (const { path: mountPath, engine } of mounts)
     for (const route of engine.routes) {
@@ -140,7 +140,7 @@ function pathParameters(route: Route<unknown>): JsonObject[] {
   }));
 }
 
-function buildOperation(mountPath: string, route: Route<unknown>, engine: ApiDocMount['engine']): JsonObject {
+function buildOperation(mountPath: string, route: Route<unknown>, engine: DocumentedMount['engine']): JsonObject {
   const inPath = parameterNames(route);
   const fields = Object.entries(route.fields).filter(([name]) => !inPath.has(name));
   const takesBody = route.operation === 'write' || route.operation === 'patch';

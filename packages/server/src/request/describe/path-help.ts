@@ -1,5 +1,5 @@
 import type { Route } from '@lockstep/contract/engine';
-import { type ApiDocMount, toPathTemplate } from './openapi.ts';
+import { type DocumentedMount, toPathTemplate } from './openapi.ts';
 
 /** Formats a path's operations and fields for `bao path-help`. */
 export function formatPathHelp(mountPath: string, routes: readonly Route<unknown>[]): string {
@@ -21,7 +21,7 @@ export function formatPathHelp(mountPath: string, routes: readonly Route<unknown
 }
 
 /** Formats a mount's description and paths for `bao path-help`. */
-export function formatMountHelp({ path, engine }: ApiDocMount): string {
+export function formatMountHelp({ path, engine }: DocumentedMount): string {
   const paths = Map.groupBy(engine.routes, (route) => route.path);
   return [
     '## DESCRIPTION',

@@ -4,10 +4,10 @@ import { RouteTable } from '@lockstep/contract/route-table';
 import type { Host } from '../host.ts';
 import { listMountedEngines } from '../resolve-mount.ts';
 import { nodeLocalRouteDescriptions } from './node-paths.ts';
-import type { ApiDocMount } from './openapi.ts';
+import type { DocumentedMount } from './openapi.ts';
 import { findEngine } from '../../apply/mount-engines.ts';
 
-type DescribedEngine = ApiDocMount['engine'];
+type DescribedEngine = DocumentedMount['engine'];
 
 const operations: readonly Operation[] = ['read', 'write', 'patch', 'delete', 'list', 'scan'];
 /** Built-in mounts, whose routes are resolved by path rather than by engine type. */

@@ -1,7 +1,7 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
 import type { AutoSealAttemptResult } from '@lockstep/seal/retrying-seal';
 import { defineCounters, defineGauges, type MetricsSource, type MetricDefinition } from './metric-rows.ts';
-import type { TraceCounts } from '../tracing/traces.ts';
+import type { TraceExportCounts } from '../tracing/traces.ts';
 import { version } from '../../version.ts';
 
 /** Histogram bucket bounds for request durations, in seconds. */
@@ -83,7 +83,7 @@ export class Metrics {
     this.#registerGauges(defineGauges(source));
   }
 
-  watchTraces(counts: () => TraceCounts): void {
+  watchTraces(counts: () => TraceExportCounts): void {
     this.#registerCounters([
       ['lockstep_traces_sent_total', 'Traces sent to the collector', () => counts().sent],
       [

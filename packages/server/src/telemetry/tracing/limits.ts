@@ -7,7 +7,7 @@ export const traceBatchDelayMs = 1_000;
 /** Timeout of an export request. This is OpenTelemetry's default. */
 export const traceExportTimeoutMs = 10_000;
 /** Maximum size of a collector's response. The body is ignored. */
-export const traceResponseBytesMax: number = 64 * 1024;
+export const traceCollectorResponseBytesMax: number = 64 * 1024;
 /** Minimum interval between log lines about failed exports. */
 export const traceFailureLogIntervalMs = 60_000;
 /** Maximum steps recorded per request. A request whose handler is retried several times has about twenty. */

@@ -1,7 +1,7 @@
 import { Secret } from '@lockstep/contract/secret';
 import { z } from 'zod';
 import {
-  withConfigErrors,
+  withConfigErrorsAsZodIssues,
   nonEmptyStringSchema,
   readReferencedFile,
   rejectConfigValue,
@@ -29,7 +29,7 @@ const settingsSchema = createConfigSectionSchema({
  * configuration file `file`.
  */
 export function createTracesSchema(file: string, env: Environment): z.ZodType<TracesConfig | undefined> {
-  return settingsSchema.transform(withConfigErrors((configured) => readTracesConfig(file, configured, env)));
+  return settingsSchema.transform(withConfigErrorsAsZodIssues((configured) => readTracesConfig(file, configured, env)));
 }
 
 /**

@@ -5,7 +5,7 @@ import { toErrorLogFields, type Logger } from '../log.ts';
 import { version } from '../../version.ts';
 import { outboundFetch } from '../../outbound-fetch.ts';
 import {
-  traceResponseBytesMax,
+  traceCollectorResponseBytesMax,
   traceBatchDelayMs,
   traceFailureLogIntervalMs,
   traceBatchSizeMax,
@@ -29,7 +29,7 @@ export interface TracesConfig {
   readonly followsCaller: boolean;
 }
 
-export interface TraceCounts {
+export interface TraceExportCounts {
   readonly sent: number;
   readonly dropped: number;
 }
@@ -62,7 +62,7 @@ export class TraceExporter {
     this.#options = options;
   }
 
-  get counts(): TraceCounts {
+  get counts(): TraceExportCounts {
     return { sent: this.#sent, dropped: this.#dropped };
   }
 
@@ -139,7 +139,7 @@ export class TraceExporter {
         headers: { ...Object.fromEntries(customHeaders), 'content-type': 'application/json' },
         body,
         timeoutMs: traceExportTimeoutMs,
-        responseBytesMax: traceResponseBytesMax,
+        responseBytesMax: traceCollectorResponseBytesMax,
         ...(ca === undefined ? {} : { ca }),
       },
       this.#stopping.signal,

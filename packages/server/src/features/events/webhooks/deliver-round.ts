@@ -14,7 +14,7 @@ import { webhookProgressStorageKey, readWebhookProgress, readWebhook } from '../
 import { resolveWebhookAcl } from './webhook-acl.ts';
 import type { PublishedEvent } from '../../../request/subscription.ts';
 
-export interface WebhookDeliveryContext {
+export interface WebhookDeliveryDependencies {
   readonly host: Host;
   /** Value of the CloudEvents `source` field, which identifies this cluster. */
   readonly source: string;
@@ -23,7 +23,7 @@ export interface WebhookDeliveryContext {
   readonly signal: AbortSignal;
 }
 
-interface Round extends WebhookDeliveryContext {
+interface Round extends WebhookDeliveryDependencies {
   readonly webhook: Webhook;
   readonly nowMs: () => number;
   readonly mayContinue: () => boolean;
@@ -35,7 +35,10 @@ interface Round extends WebhookDeliveryContext {
  *
  * @returns True if time ran out and the caller should call again immediately.
  */
-export async function deliverPendingWebhookEvents(context: WebhookDeliveryContext, name: string): Promise<boolean> {
+export async function deliverPendingWebhookEvents(
+  context: WebhookDeliveryDependencies,
+  name: string,
+): Promise<boolean> {
   const { host, isDue, signal } = context;
   const mount = host.mounts.event;
   if (!hasWork(host, readWebhookProgress(host.state(mount), name))) return false;

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { type WebhookDeliveryContext, deliverPendingWebhookEvents } from './deliver-round.ts';
+import { type WebhookDeliveryDependencies, deliverPendingWebhookEvents } from './deliver-round.ts';
 import { webhookPollIntervalMs } from './limits.ts';
 import { readWebhookNames } from '../../../apply/webhooks/records.ts';
 
@@ -8,13 +8,13 @@ import { readWebhookNames } from '../../../apply/webhooks/records.ts';
  * webhook.
  */
 export class WebhookSender {
-  readonly #parts: WebhookDeliveryContext;
+  readonly #parts: WebhookDeliveryDependencies;
   readonly #onFault: (error: unknown) => void;
   readonly #closing = new AbortController();
   readonly #running = new Map<string, Promise<void>>();
   readonly #timer: NodeJS.Timeout;
 
-  constructor(parts: Omit<WebhookDeliveryContext, 'signal'>, onFault: (error: unknown) => void) {
+  constructor(parts: Omit<WebhookDeliveryDependencies, 'signal'>, onFault: (error: unknown) => void) {
     this.#parts = { ...parts, signal: this.#closing.signal };
     this.#onFault = (error) => {
       // Ignore expected errors, such as a lost quorum or a sealed node. The next round resumes from the saved position.

@@ -249,7 +249,7 @@ export function formatRestoreFileResourceName(id: string): string {
  * Returns the resource name that means "store this restore file". A peer that receives a request for this name
  * downloads the file, then responds with a one-byte acknowledgment.
  */
-export function formatRestoreDownloadRequestName(id: string): string {
+export function formatRestoreReceiptResourceName(id: string): string {
   return `${receiptPrefix}${id}`;
 }
 
