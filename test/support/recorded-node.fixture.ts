@@ -227,9 +227,7 @@ async function openMachine(
     restores,
     onDivergence: () => undefined,
   });
-  const onUnsealed = (run: () => void): void => {
-    resume = run;
-  };
+  const onUnsealed = (run: () => void): void => void (resume = run);
   return { state, sealController, pendingWrites, machine, restores, folder, failures, onUnsealed };
 }
 

@@ -59,7 +59,7 @@ export interface Member {
 /** A record of a removed member. Its ID cannot be reused, so the node must rejoin under a new one. */
 export interface RemovedMember {
   readonly node: NodeId;
-  /** Hash of the node's public key. It is kept so that the node can be told of its removal if it reconnects. */
+  /** Hash of the node's public key. It authenticates the removed node, so that a peer can notify it of its removal. */
   readonly pin: string;
 }
 
