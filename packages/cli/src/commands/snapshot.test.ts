@@ -323,6 +323,18 @@ describe('restore', () => {
     expect([code, bytes, err]).toEqual([2, 0, expect.stringContaining('permission denied')]);
   });
 
+  test('does not open the file again for a rejected upload', async () => {
+    writeFileSync(file, sample);
+    const address = await startStubNode((request, response) => {
+      if (request.url !== '/v1/sys/leader') return sendJson(response, 403, { errors: ['permission denied'] });
+      // Opening the deleted file would raise an unhandled error, which fails the test run.
+      rmSync(file, { force: true });
+      sendJson(response, 200, leaderResponse());
+    });
+    const { code, err } = await lockstep(['snapshot', 'restore', file], address);
+    expect([code, err]).toEqual([2, expect.stringContaining('permission denied')]);
+  });
+
   test('uploads to the leader, uses the force endpoint for -force, and prompts to unseal', async () => {
     writeFileSync(file, sample);
     const uploads: { readonly url: string | undefined; readonly isWhole: boolean }[] = [];

@@ -1,4 +1,3 @@
-import { createReadStream } from 'node:fs';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
@@ -22,6 +21,7 @@ import {
 import { type UnsealMethod, withRestoredNode } from '../snapshots/temporary-node.ts';
 import { restorePaths } from '../snapshots/restore-paths.ts';
 import type { Terminal } from '../terminal.ts';
+import { readFileChunks } from '../snapshots/read-file-chunks.ts';
 
 /**
  * Builds the `lockstep snapshot` command, which saves, verifies and restores encrypted snapshots of the cluster state.
@@ -229,7 +229,7 @@ async function restoreFull(
   const leader = await connectToLeader(api);
   const response = await leader.upload(force ? `${snapshotApiPath}-force` : snapshotApiPath, {
     bytes,
-    data: createReadStream(file),
+    data: readFileChunks(file),
     headers,
   });
   const restored = response.data ?? {};
@@ -244,7 +244,7 @@ async function restoreFull(
 async function verifyFile(terminal: Terminal, file: string): Promise<string> {
   const { verifySnapshotWithShares } = await import('@lockstep/storage/snapshot-archive/verify-with-shares');
   try {
-    return await verifySnapshotWithShares(() => createReadStream(file), createShareReader(terminal));
+    return await verifySnapshotWithShares(() => readFileChunks(file), createShareReader(terminal));
   } catch (error) {
     throw error instanceof LockstepError ? createLocalError(error.message, 'Nothing was changed.') : error;
   }

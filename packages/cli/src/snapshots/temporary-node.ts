@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { createReadStream, mkdirSync, statSync } from 'node:fs';
+import { mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -12,6 +12,7 @@ import { formatValue } from '../output.ts';
 import { resolveClientSettings, type ClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { withTemporaryFolder } from './temporary-folder.ts';
+import { readFileChunks } from './read-file-chunks.ts';
 
 const timeoutMs = 180_000;
 const pollIntervalMs = 100;
@@ -94,15 +95,13 @@ async function initializeAndRestore(
 /** Uploads the snapshot with retries, because a newly bootstrapped node rejects restores for a short time. */
 async function upload(api: ApiClient, file: string): Promise<void> {
   for (let left = uploadTriesMax; ; left--) {
-    const data = createReadStream(file);
+    const data = readFileChunks(file);
     try {
       await api.upload('sys/storage/raft/snapshot-force', { bytes: statSync(file).size, data });
       return;
     } catch (failure) {
       const isRetryable = failure instanceof CliError && failure.status === 400;
       if (!isRetryable || left === 1) throw failure;
-    } finally {
-      data.destroy();
     }
     await new Promise((done) => setTimeout(done, pollIntervalMs));
   }
