@@ -8,7 +8,6 @@ const levelsByEvent: ReadonlyMap<string, LogLevel> = new Map([
   ['outdated-build', 'error'],
   ['peer-outdated', 'error'],
   ['peer-rolled-back', 'error'],
-  ['protocol-violation', 'error'],
   ['quarantined', 'error'],
   ['snapshot-refused', 'error'],
   ['state-differs', 'error'],
@@ -23,6 +22,9 @@ const levelsByEvent: ReadonlyMap<string, LogLevel> = new Map([
   // messages.
   ['unproven-refusal', 'warn'],
   ['unproven-request', 'warn'],
+  // Only a warning, because a node that has just unsealed rejects membership changes until its leader has proven the
+  // cluster's keys. The leader sends them again.
+  ['protocol-violation', 'warn'],
 ]);
 
 /**
