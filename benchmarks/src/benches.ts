@@ -1,13 +1,12 @@
 import { tmpdir } from 'node:os';
-import { benchDatabaseUsers } from './database/bench-accounts.ts';
 import type { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';
 import { benchLeases } from './leases/bench-leases.ts';
-import { transports } from '@lockstep/test/support/pki-cluster';
 import { benchRaft } from './raft/bench-raft.ts';
 import { benchCatchUp } from './raft/catch-up.ts';
 import { benchEndurance } from './raft/endurance.ts';
 import { benchFailover } from './raft/failover.ts';
 import { benchRaftClusterSize } from './raft/cluster-size.ts';
+import { scaleBenchmarks } from './scale/benches.ts';
 import { benchStorage } from './storage/bench-storage.ts';
 import { vaultApiBenchmarks } from './vault/benches.ts';
 
@@ -27,24 +26,7 @@ const nodesMax = 9;
 
 export const benchmarks: { readonly [name: string]: Benchmark } = {
   ...vaultApiBenchmarks,
-  'database-users': {
-    usage: `  database-users
-              leased PostgreSQL users issued per second by a local three-node cluster
-    --seconds 20      how long to measure, after warming up
-    --concurrency 32  concurrent requests
-    --transport grpc       transport: grpc or http
-`,
-    options: ['seconds', 'concurrency', 'transport'],
-    run: (args, report) =>
-      benchDatabaseUsers(
-        {
-          seconds: args.count('seconds', 20, secondsMax),
-          concurrency: args.count('concurrency', 32, 1_024),
-          transport: args.oneOf('transport', transports),
-        },
-        report,
-      ),
-  },
+  ...scaleBenchmarks,
   leases: {
     usage: `  leases      time to revoke many leases at once, and the effect on other requests
     --leases 100000   number of leases, all owned by one token that is then revoked

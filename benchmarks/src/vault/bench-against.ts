@@ -12,7 +12,8 @@ import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { startOpenBao } from '@lockstep/test/support/targets/start-openbao';
 import { type LoadSummary, summarizeLoadResult } from './summary.ts';
 
-export interface ClusterComparisonOptions extends LoadClientOptions {
+export interface ClusterComparisonOptions {
+  readonly getLoad: (scenario: Scenario) => LoadClientOptions;
   readonly nodes: number;
   readonly scenarios: readonly Scenario[];
   /** Measurement time per cluster and round. */
@@ -37,27 +38,18 @@ export async function runClusterComparison(
     const first = { directory: `${folder.path}/lockstep`, nodes: options.nodes, basePort: basePorts.first };
     targets.push(await startLockstep(first, report));
     targets.push(await startOther(options, `${folder.path}/other`, report));
-    const compared: Comparison[] = [];
-    const [one, other] = targets;
-    if (one === undefined || other === undefined) throw new Error('expected two clusters');
-    await withBenchmarkScenarios(one, options.scenarios, async (firstRequests) => {
-      await withBenchmarkScenarios(other, options.scenarios, async (otherRequests) => {
-        for (const scenario of options.scenarios) {
-          const pair = [
-            new LoadClientPool(one, firstRequests(scenario), options),
-            new LoadClientPool(other, otherRequests(scenario), options),
-          ];
-          compared.push(await compare(scenario, { targets, clients: pair }, { ...options, report }));
-        }
-      });
-    });
-    const { other: _, scenarios: __, ...settings } = options;
+    const compared = await compareClusters(targets, options, report);
+    const { nodes, seconds, rounds, getLoad } = options;
     return {
       result: {
         bench: `against ${targets[1]?.name ?? ''}`,
-        ...settings,
+        nodes,
+        seconds,
+        rounds,
         machine: describeMachine(),
-        scenarios: Object.fromEntries(compared.map(({ scenario, figures }) => [scenario, figures])),
+        scenarios: Object.fromEntries(
+          compared.map(({ scenario, figures }) => [scenario, { ...getLoad(scenario), ...figures }]),
+        ),
       },
       curves: compared.flatMap(({ scenario, results }) =>
         targets.map((target, at) => buildLoadTestPlotSeries(`${scenario}, ${target.name}`, results[at] ?? [])),
@@ -67,6 +59,31 @@ export async function runClusterComparison(
     await Promise.all(targets.map((target) => target.stop()));
     folder.remove();
   }
+}
+
+type RoundOptions = Pick<ClusterComparisonOptions, 'scenarios' | 'seconds' | 'rounds' | 'getLoad'>;
+
+/** Sets up the scenarios on two running clusters, and measures the clusters in turn. */
+export async function compareClusters(
+  targets: readonly RunningBenchmarkCluster[],
+  options: RoundOptions,
+  report: Report,
+): Promise<readonly Comparison[]> {
+  const [one, other] = targets;
+  if (one === undefined || other === undefined) throw new Error('expected two clusters');
+  const compared: Comparison[] = [];
+  await withBenchmarkScenarios(one, options.scenarios, async (firstRequests) => {
+    await withBenchmarkScenarios(other, options.scenarios, async (otherRequests) => {
+      for (const scenario of options.scenarios) {
+        const clients = [
+          new LoadClientPool(one, firstRequests(scenario), options.getLoad(scenario)),
+          new LoadClientPool(other, otherRequests(scenario), options.getLoad(scenario)),
+        ];
+        compared.push(await compare(scenario, { targets, clients }, { ...options, report }));
+      }
+    });
+  });
+  return compared;
 }
 
 async function startOther(
@@ -85,7 +102,7 @@ async function startOther(
   return { ...(await startLockstep({ ...clusterOptions, nodeArguments }, report)), name: nodeArguments.join(' ') };
 }
 
-interface Comparison {
+export interface Comparison {
   readonly scenario: Scenario;
   readonly figures: object;
   /** Results indexed by target, then by round. */
@@ -101,7 +118,7 @@ async function compare(
     targets,
     clients,
   }: { readonly targets: readonly RunningBenchmarkCluster[]; readonly clients: readonly LoadClientPool[] },
-  { seconds, rounds, report }: ClusterComparisonOptions & { readonly report: Report },
+  { seconds, rounds, report }: RoundOptions & { readonly report: Report },
 ): Promise<Comparison> {
   const results: LoadResult[][] = targets.map(() => []);
   const names = targets.map((target) => target.name);

@@ -1,4 +1,5 @@
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
+import { type DevPostgresql, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import type { LoadResult } from '../load.ts';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { measureLoad } from '../measured-load.ts';
@@ -102,20 +103,28 @@ export async function benchExternalCluster(
   }
 }
 
-/** Sets up the scenarios and runs `use` while a fake Kubernetes API server is available. */
+/** Sets up the scenarios and runs `use` while a fake Kubernetes API server and, if needed, PostgreSQL are available. */
 export async function withBenchmarkScenarios<T>(
   target: BenchmarkTarget,
   wanted: readonly Scenario[],
   use: (getRequests: (scenario: Scenario) => RequestFactory) => Promise<T>,
 ): Promise<T> {
+  const postgresql = wanted.includes('database-creds') ? await startPostgresql() : undefined;
   const reviews = await startTokenReviewServer(await createDevCa({ nowMs: Date.now() }), Date.now());
   const admin = await AdminClient.open(target);
   try {
-    return await use(await setUpScenarios(admin, reviews, wanted));
+    return await use(await setUpScenarios(admin, { reviews, postgresql }, wanted));
   } finally {
     admin.close();
     reviews.close();
+    await postgresql?.stop();
   }
+}
+
+async function startPostgresql(): Promise<DevPostgresql> {
+  const postgresql = await startDevPostgresql(18_400);
+  if ('missing' in postgresql) throw new Error(`cannot start PostgreSQL: ${postgresql.missing}`);
+  return postgresql;
 }
 
 async function warmUp(clients: LoadClientPool, report: Report): Promise<void> {

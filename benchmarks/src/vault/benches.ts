@@ -11,7 +11,7 @@ import {
 import { benchClusterSize } from './bench-cluster-size.ts';
 import { findOpenBaoExecutable } from '@lockstep/test/support/targets/find-bao';
 import { renderHtmlReport } from './page.ts';
-import { type Scenario, scenarios } from './scenarios.ts';
+import { getDefaultLoad, httpOnlyScenarios, type Scenario, scenarios } from './scenarios.ts';
 import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
 
 const secondsMax = 3_600;
@@ -27,7 +27,9 @@ const usage = `  ${scenarios.join(' | ')}
               throughput and latency: from real processes on this machine with TLS and audit on, or from any
               address that speaks Vault's API. pki-issue generates P-256 keys on the server; mixed is half reads, and has no transit;
               pki-sign-rsa* sign a CSR with an RSA CA; kv-list lists 1,000 keys; tls-connect is kv-read with a full
-              TLS handshake for each request (HTTP only)
+              TLS handshake for each request (HTTP only); *-single have one client; database-creds creates PostgreSQL users;
+              fleet is 1,000 clients that each connect, log in by Kubernetes, have a CSR signed and disconnect, 500 times
+              a second in total (HTTP only)
     --seconds 20      how long to measure, after warming up
     --connections 64  concurrent clients, one connection each (gRPC clients share one per node)
     --rate N          an open loop: N requests a second, sent when they are due; a latency counts from then.
@@ -68,11 +70,15 @@ export const vaultApiBenchmarks: { readonly [name: string]: Benchmark } = {
   },
 };
 
-function parseLoadShape(args: BenchmarkArgs): Pick<ScenarioOptions, 'connections' | 'transport' | 'perSecond'> {
+function parseLoadShape(
+  args: BenchmarkArgs,
+  scenario: Scenario,
+): Pick<ScenarioOptions, 'connections' | 'transport' | 'perSecond'> {
+  const { connections, perSecond } = getDefaultLoad(scenario);
   return {
-    connections: args.count('connections', 64, connectionsMax),
+    connections: args.count('connections', connections, connectionsMax),
     transport: args.oneOf('transport', ['http', 'grpc']),
-    perSecond: args.has('rate') ? args.count('rate', 1, perSecondMax) : undefined,
+    perSecond: args.has('rate') ? args.count('rate', 1, perSecondMax) : perSecond,
   };
 }
 
@@ -83,7 +89,7 @@ async function runScenario(args: BenchmarkArgs, report: (line: string) => void):
   args.requireAtMostOne(['against-nodes', 'disk-delay']);
   args.requireAtMostOne(['against-nodes', 'html']);
   const scenario = args.oneOf('name', scenarios);
-  const options = { scenario, seconds: args.count('seconds', 20, secondsMax), ...parseLoadShape(args) };
+  const options = { scenario, seconds: args.count('seconds', 20, secondsMax), ...parseLoadShape(args, scenario) };
   requireSupportedTransport(options.transport, [scenario]);
   if (args.has('address')) {
     if (options.transport === 'grpc') throw new UsageError('--address supports only HTTP');
@@ -108,7 +114,8 @@ async function runScenario(args: BenchmarkArgs, report: (line: string) => void):
 }
 
 function requireSupportedTransport(transport: ScenarioOptions['transport'], wanted: readonly Scenario[]): void {
-  if (transport === 'grpc' && wanted.includes('tls-connect')) throw new UsageError('tls-connect supports only HTTP');
+  const httpOnly = wanted.find((scenario) => httpOnlyScenarios.includes(scenario));
+  if (transport === 'grpc' && httpOnly !== undefined) throw new UsageError(`${httpOnly} supports only HTTP`);
 }
 
 function parseTarget(args: BenchmarkArgs): BenchmarkTarget {
@@ -124,15 +131,17 @@ function parseTarget(args: BenchmarkArgs): BenchmarkTarget {
 
 async function runAgainst(args: BenchmarkArgs, report: (line: string) => void): Promise<object> {
   const options: ClusterComparisonOptions = {
-    ...parseLoadShape(args),
+    getLoad: (scenario) => parseLoadShape(args, scenario),
     nodes: args.count('nodes', 3, nodesMax),
     seconds: args.count('seconds', 5, secondsMax),
     rounds: args.count('rounds', 3, roundsMax),
     scenarios: parseScenarios(args),
     other: parseComparisonTarget(args),
   };
-  requireSupportedTransport(options.transport, options.scenarios);
-  if ('bao' in options.other && options.transport === 'grpc') throw new UsageError('OpenBao supports only HTTP');
+  // Parse the load options now, so that a usage error is reported before the clusters start.
+  const { transport } = options.getLoad('mixed');
+  requireSupportedTransport(transport, options.scenarios);
+  if ('bao' in options.other && transport === 'grpc') throw new UsageError('OpenBao supports only HTTP');
   return writeHtmlIfRequested(args, await runClusterComparison(options, report));
 }
 
@@ -153,7 +162,9 @@ function parseComparisonTarget(args: BenchmarkArgs): ClusterComparisonOptions['o
 
 function parseScenarios(args: BenchmarkArgs): readonly Scenario[] {
   if (!args.has('scenarios'))
-    return scenarios.filter((scenario) => scenario !== 'tls-connect' || args.text('transport', 'http') === 'http');
+    return scenarios.filter(
+      (scenario) => !httpOnlyScenarios.includes(scenario) || args.text('transport', 'http') === 'http',
+    );
   return args
     .text('scenarios', '')
     .split(',')

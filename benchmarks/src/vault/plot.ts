@@ -16,7 +16,7 @@ const size = { width: 900, height: 260, left: 70, bottom: 46, top: 34, right: 12
 const colours = ['#0072b2', '#d55e00', '#009e73', '#cc79a7', '#e69f00', '#56b4e9', '#000000'] as const;
 const ticks = 4;
 
-/** Renders a line chart as an HTML heading and inline SVG. */
+/** Renders a line chart as SVG, for an HTML page or a file of its own. */
 export function renderSvgPlot({ title, unit, xLabel: across, lines }: Plot): string {
   const all = lines.flatMap(({ points }) => points.filter(([x, y]) => Number.isFinite(x) && Number.isFinite(y)));
   const xMax = Math.max(1e-9, ...all.map(([x]) => x));
@@ -40,7 +40,8 @@ export function renderSvgPlot({ title, unit, xLabel: across, lines }: Plot): str
     ({ name }, at) =>
       `<tspan fill="${colours[at % colours.length]}" dx="${at === 0 ? 0 : 14}">${escapeXml(name)}</tspan>`,
   );
-  return `<h2>${escapeXml(title)}</h2><svg viewBox="0 0 ${size.width} ${size.height}" font-size="12" role="img" aria-label="${escapeXml(title)}">
+  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${size.width} ${size.height}" font-family="sans-serif" font-size="12" role="img" aria-label="${escapeXml(title)}">
+<rect width="100%" height="100%" fill="#fff"/><text x="${right}" y="16" text-anchor="end" font-weight="bold">${escapeXml(title)}</text>
 <text x="${size.left}" y="16">${names.join('')}</text>${grid.join('')}${paths.join('')}
 <text x="${right}" y="${size.height - 8}" text-anchor="end">${escapeXml(across)}</text></svg>`;
 }

@@ -1,3 +1,4 @@
+import type { DevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import type { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import type { TokenReviewServer } from './review-server.ts';
 import type { VaultRequest } from '@lockstep/test/support/targets/target';
@@ -9,15 +10,35 @@ export const scenarios = [
   'pki-sign-rsa4096',
   'kv-read',
   'kv-write',
+  'kv-read-single',
+  'kv-write-single',
   'kv-list',
   'tls-connect',
   'transit-encrypt',
   'transit-sign',
   'approle-login',
   'kubernetes-login',
+  'database-creds',
+  'fleet',
   'mixed',
 ] as const;
 export type Scenario = (typeof scenarios)[number];
+
+/** Scenarios that open a connection for each operation, which the gRPC client does not do. */
+export const httpOnlyScenarios: readonly Scenario[] = ['tls-connect', 'fleet'];
+
+/** Returns a scenario's default number of clients, and its default rate if it is an open loop. */
+export function getDefaultLoad(scenario: Scenario): { readonly connections: number; readonly perSecond?: number } {
+  if (scenario === 'fleet') return { connections: 1_000, perSecond: 500 };
+  return { connections: scenario.endsWith('-single') ? 1 : 64 };
+}
+
+/** The servers that the cluster under test calls. */
+export interface ScenarioServers {
+  readonly reviews: TokenReviewServer;
+  /** Set only if `database-creds` is measured. */
+  readonly postgresql: DevPostgresql | undefined;
+}
 
 /** Builds the `n`th request of a load test. */
 export type RequestFactory = (n: number) => VaultRequest;
@@ -37,6 +58,7 @@ const mounts = {
   rsa4096: `sys/mounts/${namePrefix}-rsa4096`,
   kv: `sys/mounts/${namePrefix}-kv`,
   transit: `sys/mounts/${namePrefix}-transit`,
+  database: `sys/mounts/${namePrefix}-database`,
   approle: `sys/auth/${namePrefix}-approle`,
   kubernetes: `sys/auth/${namePrefix}-kubernetes`,
 } as const;
@@ -44,6 +66,7 @@ const mounts = {
 const policy = `path "${namePrefix}-pki/*" { capabilities = ["create", "update"] }
 path "${namePrefix}-rsa*" { capabilities = ["create", "update"] }
 path "${namePrefix}-kv/metadata/*" { capabilities = ["list"] }
+path "${namePrefix}-database/creds/load" { capabilities = ["read"] }
 path "${namePrefix}-transit/*" { capabilities = ["update"] }
 path "${namePrefix}-kv/data/*" { capabilities = ["create", "read", "update"] }`;
 
@@ -53,7 +76,7 @@ path "${namePrefix}-kv/data/*" { capabilities = ["create", "read", "update"] }`;
  */
 export async function setUpScenarios(
   admin: AdminClient,
-  reviews: TokenReviewServer,
+  { reviews, postgresql }: ScenarioServers,
   wanted: readonly Scenario[],
 ): Promise<(scenario: Scenario) => RequestFactory> {
   await admin.request('POST', `sys/policies/acl/${namePrefix}`, { policy });
@@ -68,18 +91,25 @@ export async function setUpScenarios(
   if (wanted.includes('pki-sign-rsa2048')) await setUpCa(admin, 'rsa2048', { key_type: 'rsa', key_bits: 2048 });
   if (wanted.includes('pki-sign-rsa4096')) await setUpCa(admin, 'rsa4096', { key_type: 'rsa', key_bits: 4096 });
   if (wanted.includes('kv-list')) await writeListedSecrets(admin);
+  if (postgresql !== undefined) await setUpDatabase(admin, postgresql);
+  const logInByKubernetes = await setUpKubernetes(admin, reviews);
+  const writeSecrets: RequestFactory = (n) => writeSecret(`written-${n % secretCount}`, n, token);
   const factories: { readonly [scenario in Single]: RequestFactory } = {
     'pki-issue': requestCertificates('pki/issue', {}, token),
     'pki-sign': requestCertificates('pki/sign', { csr }, token),
     'pki-sign-rsa2048': requestCertificates('rsa2048/sign', { csr }, token),
     'pki-sign-rsa4096': requestCertificates('rsa4096/sign', { csr }, token),
     'kv-read': readSecret,
-    'kv-write': (n: number) => writeSecret(`written-${n % secretCount}`, n, token),
+    'kv-write': writeSecrets,
+    'kv-read-single': readSecret,
+    'kv-write-single': writeSecrets,
     'kv-list': () => ({ method: 'LIST', path: `${namePrefix}-kv/metadata/listed`, token }),
     'tls-connect': (n) => ({ ...readSecret(n), closesConnection: true }),
     ...(await setUpTransit(admin, token)),
     'approle-login': await setUpAppRole(admin),
-    'kubernetes-login': await setUpKubernetes(admin, reviews),
+    'kubernetes-login': logInByKubernetes,
+    'database-creds': () => ({ method: 'GET', path: `${namePrefix}-database/creds/load`, token }),
+    fleet: (n) => ({ ...logInByKubernetes(n), next: (body) => buildSignRequestAfterLogin(body, csr, n) }),
   };
   return (scenario) => (scenario === 'mixed' ? mixRequests(factories) : factories[scenario]);
 }
@@ -114,6 +144,27 @@ function requestCertificates(endpoint: string, fields: { readonly csr?: string }
     path: `${namePrefix}-${endpoint}/load`,
     data: { ...fields, common_name: `n${n}.load.example.com`, ttl: '1h' },
     token,
+  });
+}
+
+/** Builds the second request of a `fleet` client: it has a CSR signed with its new token, and disconnects. */
+function buildSignRequestAfterLogin(loginResponse: string, csr: string, n: number): VaultRequest {
+  const [, token = ''] = /"client_token": ?"([^"]+)"/.exec(loginResponse) ?? [];
+  return { ...requestCertificates('pki/sign', { csr }, token)(n), closesConnection: true };
+}
+
+async function setUpDatabase(admin: AdminClient, { port, login }: DevPostgresql): Promise<void> {
+  await admin.request('POST', mounts.database, { type: 'database' });
+  await admin.request('POST', `${namePrefix}-database/config/load`, {
+    plugin_name: 'postgresql-database-plugin',
+    connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${port}/postgres?sslmode=disable`,
+    ...login,
+    allowed_roles: 'load',
+  });
+  await admin.request('POST', `${namePrefix}-database/roles/load`, {
+    db_name: 'load',
+    creation_statements: [`CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`],
+    default_ttl: '24h',
   });
 }
 

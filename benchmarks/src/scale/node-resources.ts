@@ -1,0 +1,27 @@
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+
+/**
+ * Returns the largest memory use among the running nodes, in MiB (see proc(5)). `anonymous` is the memory that a node
+ * needs. `resident` also counts LevelDB's mapped files, which the kernel can evict.
+ */
+export function readLargestNodeMemory(cluster: DevCluster): { readonly anonymous: number; readonly resident: number } {
+  const statuses = cluster.nodes.flatMap(({ process: { pid } }) =>
+    pid === undefined ? [] : [readFileSync(`/proc/${pid}/status`, 'utf8')],
+  );
+  const largest = (field: RegExp): number =>
+    Math.round(Math.max(...statuses.map((status) => Number(field.exec(status)?.[1]))) / 1024);
+  return { anonymous: largest(/^RssAnon:\s+(\d+)/m), resident: largest(/^VmRSS:\s+(\d+)/m) };
+}
+
+/** Returns the size of each node's data directory, in MiB. */
+export function readNodeDiskMebibytes(cluster: DevCluster): readonly number[] {
+  return cluster.nodes.map(({ configFile }) => {
+    const directory = join(dirname(configFile), 'data');
+    const sizes = readdirSync(directory, { recursive: true, encoding: 'utf8' }).map(
+      (name) => statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0,
+    );
+    return Math.round(sizes.reduce((sum, size) => sum + size, 0) / 2 ** 20);
+  });
+}
