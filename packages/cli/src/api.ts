@@ -12,6 +12,7 @@ import { subscribeToEvents, type SubscriptionResult } from '@lockstep/client/htt
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
 import { isRawNumber, parseExactJson } from '@lockstep/contract/json';
 import { remoteErrorExitCode, CliError, CliTlsError, createLocalError } from './failure.ts';
+import { resolveNamespacePath } from './namespace-path.ts';
 import type { ClientSettings } from './settings.ts';
 
 /** A successful API response. */
@@ -38,6 +39,8 @@ interface UploadBody {
 export interface ApiClient {
   readonly address: string;
   readonly hasToken: boolean;
+  /** The namespace of the requests, such as `team/web/`. Empty for the root namespace. */
+  readonly namespace: string;
   readonly call: (operation: Operation, path: string, data?: JsonObject) => Promise<NodeResponse>;
   /** Streams a response body in chunks and returns its size in bytes. */
   readonly download: (
@@ -59,6 +62,8 @@ export interface ApiClient {
   readonly at: (address: string) => ApiClient;
   /** Returns a client for the same node that uses another token. */
   readonly withToken: (token: string | undefined) => ApiClient;
+  /** Returns a client for another namespace, by a path relative to this one: `child`, `..`, or `/` for the root. */
+  readonly inNamespace: (path: string) => ApiClient;
 }
 
 const defaultPort = 8200;
@@ -69,6 +74,7 @@ export function createApiClient(settings: ClientSettings): ApiClient {
   const apiFor = (current: ClientSettings): ApiClient => ({
     address: current.address,
     hasToken: current.token !== undefined,
+    namespace: current.namespace,
     call: async (operation, path, data) => await call({ node, settings: current }, operation, path, data ?? {}),
     download: async (path, onChunk, query = {}) =>
       await downloadFrom({ node, settings: current }, buildRequestTarget(path, query), onChunk),
@@ -77,6 +83,7 @@ export function createApiClient(settings: ClientSettings): ApiClient {
       await listenTo({ node, settings: current }, buildRequestTarget(path, query), options),
     at: (address) => createApiClient({ ...current, address }),
     withToken: (token) => apiFor({ ...current, token }),
+    inNamespace: (path) => apiFor({ ...current, namespace: resolveNamespacePath(current.namespace, path) }),
   });
   return apiFor(settings);
 }
@@ -221,11 +228,16 @@ function buildHeaders(settings: ClientSettings, operation: Operation): { [name: 
     'X-Vault-Request': 'true',
     'X-Lockstep-Timeout': `${settings.timeoutMs}ms`,
     ...(settings.token === undefined ? {} : { 'X-Vault-Token': settings.token.trim() }),
-    ...(settings.namespace === undefined ? {} : { 'X-Vault-Namespace': settings.namespace }),
+    ...buildNamespaceHeader(settings),
     ...(settings.wrapTtl === undefined ? {} : { 'X-Vault-Wrap-TTL': settings.wrapTtl }),
     ...(operation === 'patch' ? { 'Content-Type': 'application/merge-patch+json' } : {}),
     ...(operation === 'write' ? { 'Content-Type': 'application/json' } : {}),
   };
+}
+
+export function buildNamespaceHeader({ namespace }: ClientSettings): { readonly [name: string]: string } {
+  if (/[^ -~]/.test(namespace)) throw createLocalError('a namespace must contain only printable ASCII characters');
+  return namespace === '' ? {} : { 'X-Vault-Namespace': namespace.slice(0, -1) };
 }
 
 interface RawResponse {
@@ -306,7 +318,8 @@ function buildRequestFailure(
   settings: ClientSettings,
 ): CliError {
   const lines = errors.length === 0 ? [notFoundText(status)] : errors.map((item) => `* ${String(item)}`);
-  const message = `${request}\nCode: ${status}${code === '' ? '' : ` (${code}${field === '' ? '' : `, field ${field}`})`}. Errors:\n\n${lines.join('\n')}`;
+  const namespace = settings.namespace === '' ? '' : `Namespace: ${settings.namespace}\n`;
+  const message = `${namespace}${request}\nCode: ${status}${code === '' ? '' : ` (${code}${field === '' ? '' : `, field ${field}`})`}. Errors:\n\n${lines.join('\n')}`;
   return new CliError(
     remoteErrorExitCode,
     message,

@@ -76,9 +76,8 @@ function buildProgram(terminal: Terminal, exitWith: (code: number) => void): Com
       new Option('--client-cert <file>', 'the TLS client certificate (LOCKSTEP_CLIENT_CERT, VAULT_CLIENT_CERT)'),
     )
     .addOption(new Option('--client-key <file>', 'its private key (LOCKSTEP_CLIENT_KEY, VAULT_CLIENT_KEY)'))
-    .addOption(
-      new Option('--namespace <name>', 'only the root namespace is supported (LOCKSTEP_NAMESPACE, VAULT_NAMESPACE)'),
-    )
+    .addOption(new Option('--namespace <path>', 'the namespace (LOCKSTEP_NAMESPACE, BAO_NAMESPACE, VAULT_NAMESPACE)'))
+    .addOption(new Option('--ns <path>', 'short for --namespace'))
     .addOption(
       new Option('--tls-skip-verify', "don't check the node's certificate (LOCKSTEP_SKIP_VERIFY, VAULT_SKIP_VERIFY)"),
     )

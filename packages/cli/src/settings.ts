@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createLocalError } from './failure.ts';
+import { parseNamespacePath } from './namespace-path.ts';
 import type { Terminal } from './terminal.ts';
 
 /** Options that every command accepts. */
@@ -10,6 +11,8 @@ export interface GlobalOptions {
   readonly clientCert?: string;
   readonly clientKey?: string;
   readonly namespace?: string;
+  /** Short form of `namespace`. */
+  readonly ns?: string;
   readonly format?: string;
   readonly tlsSkipVerify?: boolean;
   readonly wrapTtl?: string;
@@ -21,7 +24,8 @@ export interface ClientSettings {
   readonly caFile: string | undefined;
   readonly certFile: string | undefined;
   readonly keyFile: string | undefined;
-  readonly namespace: string | undefined;
+  /** Path with a trailing slash, or the empty string for the root namespace. */
+  readonly namespace: string;
   readonly skipVerify: boolean;
   readonly serverName: string | undefined;
   readonly timeoutMs: number;
@@ -46,12 +50,18 @@ export function resolveClientSettings(options: GlobalOptions, terminal: Terminal
     caFile: options.caCert ?? fromEnvironment('CACERT'),
     certFile: options.clientCert ?? fromEnvironment('CLIENT_CERT'),
     keyFile: options.clientKey ?? fromEnvironment('CLIENT_KEY'),
-    namespace: options.namespace ?? fromEnvironment('NAMESPACE'),
+    namespace: parseNamespacePath(findNamespaceSetting(options, terminal)),
     skipVerify: options.tlsSkipVerify ?? parseBoolean('SKIP_VERIFY', fromEnvironment('SKIP_VERIFY')),
     serverName: fromEnvironment('TLS_SERVER_NAME'),
     timeoutMs: parseTimeoutMs(fromEnvironment('CLIENT_TIMEOUT')),
     wrapTtl: options.wrapTtl ?? fromEnvironment('WRAP_TTL'),
   };
+}
+
+/** Returns the namespace that an option or variable names, as it was given. */
+export function findNamespaceSetting(options: GlobalOptions, { environment }: Terminal): string | undefined {
+  const { LOCKSTEP_NAMESPACE, BAO_NAMESPACE, VAULT_NAMESPACE } = environment;
+  return options.namespace ?? options.ns ?? (LOCKSTEP_NAMESPACE || BAO_NAMESPACE || VAULT_NAMESPACE || undefined);
 }
 
 export function resolveOutputFormat(options: GlobalOptions, terminal: Terminal): OutputFormat {

@@ -3,25 +3,25 @@ import { readFileOrStdin } from '../api.ts';
 import { command } from '../command.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { readImportSecretsFile } from '../import/supplied-secrets.ts';
-import { importIdentity } from '../import/identity.ts';
-import { reportSkippedSettings } from '../import/skipped-settings.ts';
 import { importConcurrencyDefault, importConcurrencyMax } from '../import/limits.ts';
 import { forwardMountsToSourceVault, importMounts } from '../import/mounts.ts';
-import { type MigrationContext, runImportStepAndReportFailure } from '../import/migration.ts';
-import { importObjects } from '../import/objects.ts';
-import { importPolicies } from '../import/policies.ts';
+import type { MigrationContext } from '../import/migration.ts';
+import { importAll, importChildNamespaces, reportUnforwardedNamespaces } from '../import/namespaces.ts';
 import { reportUnsupportedPathsInAuditLog } from '../import/used-paths.ts';
 import { reportPathsMissingFromSourceVault, switchOverMount } from '../import/switch-over.ts';
 import { ImportReport } from '../import/report.ts';
-import { ResponseError, createClientFromSettings } from '../import/migration-client.ts';
+import { type MigrationClient, ResponseError, createClientFromSettings } from '../import/migration-client.ts';
+import { parseNamespacePath } from '../namespace-path.ts';
 import { formatJson } from '../output.ts';
-import { type GlobalOptions, resolveOutputFormat, resolveClientSettings } from '../settings.ts';
+import { findNamespaceSetting, type GlobalOptions, resolveOutputFormat, resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface ImportOptions extends GlobalOptions {
   readonly from?: string;
   readonly fromCaCert?: string;
   readonly fromTokenFile?: string;
+  readonly fromNamespace?: string;
+  readonly recursive: boolean;
   readonly mount?: string;
   readonly secrets?: string;
   readonly used?: string;
@@ -43,12 +43,15 @@ export function buildImportCommand(terminal: Terminal, exitWith: (code: number) 
     [
       'lockstep import vault --dry-run',
       'lockstep import vault --mount secret',
+      'lockstep import vault --from-namespace admin/shop --namespace shop',
       'lockstep import vault --secrets passwords.yaml --json',
     ],
   )
     .option('--from <url>', "the source Vault's address (VAULT_ADDR)")
     .option('--from-ca-cert <file>', "the source's CA certificate (VAULT_CACERT)")
     .option('--from-token-file <file>', "a file with the source's token; - reads stdin (VAULT_TOKEN)")
+    .option('--from-namespace <path>', "the source's namespace (VAULT_NAMESPACE), and the default of --namespace")
+    .option('--no-recursive', 'do not import child namespaces')
     .option('--mount <path>', 'import only this mount, such as secret or auth/approle', singleMount)
     .option('--forward', "forward requests for the source's mounts to it instead of copying data")
     .option('--switch', 'with --mount: stop forwarding the mount and serve it from this cluster')
@@ -68,16 +71,18 @@ export function buildImportCommand(terminal: Terminal, exitWith: (code: number) 
     .addHelpText('after', '\nSet the destination with LOCKSTEP_ADDR or --address, and its token with LOCKSTEP_TOKEN.')
     .action(async (_options: object, self: Command) => {
       const options: ImportOptions = self.optsWithGlobals();
-      const migration = await createMigration(options, terminal);
-      await runImport(migration, options, terminal).catch((error: unknown) => {
-        throw error instanceof ResponseError ? new CliError(remoteErrorExitCode, error.message) : error;
-      });
+      const migration = await createMigration(options, terminal).catch(rethrowAsCliError);
+      await runImport(migration, options, terminal).catch(rethrowAsCliError);
       const isJson = options.json === true || resolveOutputFormat(options, terminal) === 'json';
       const { report, isDryRun } = migration;
       terminal.print(isJson ? formatJson(report.asJson(isDryRun)) : report.asText(isDryRun));
       if (!report.isConsistent) exitWith(remoteErrorExitCode);
     });
   return command('import', 'import data from another server', []).addCommand(vault);
+}
+
+function rethrowAsCliError(error: unknown): never {
+  throw error instanceof ResponseError ? new CliError(remoteErrorExitCode, error.message) : error;
 }
 
 function singleMount(path: string, previous: string | undefined): string {
@@ -90,17 +95,15 @@ async function runImport(migration: MigrationContext, options: ImportOptions, te
     if (options.mount === undefined || migration.isDryRun)
       throw createLocalError('--switch needs --mount, and no --dry-run');
     await switchOverMount(migration, options.mount, (line) => terminal.printError(`${line}\n`));
-  } else if (options.forward === true) await forwardMountsToSourceVault(migration, options.mount);
-  else {
-    if (options.mount === undefined) await importPolicies(migration);
+  } else if (options.forward === true) {
+    await forwardMountsToSourceVault(migration, options.mount);
+    if (options.mount === undefined) await reportUnforwardedNamespaces(migration);
+  } else if (options.mount === undefined) {
+    await importAll(migration);
+    if (options.recursive) await importChildNamespaces(migration);
+  } else {
     await importMounts(migration, options.mount);
-    if (options.mount === undefined) {
-      await runImportStepAndReportFailure(migration.report, 'auth/token/roles', () =>
-        importObjects(migration, 'auth/token/', { path: 'roles', is: 'many' }),
-      );
-      await importIdentity(migration);
-      await reportSkippedSettings(migration);
-    } else if (migration.isDryRun) await reportPathsMissingFromSourceVault(migration, options.mount);
+    if (migration.isDryRun) await reportPathsMissingFromSourceVault(migration, options.mount);
   }
   if (options.used !== undefined) await reportUnsupportedPathsInAuditLog(migration, options.used);
 }
@@ -109,10 +112,18 @@ async function createMigration(options: ImportOptions, terminal: Terminal): Prom
   const parallel = Number(options.parallel);
   if (!Number.isInteger(parallel) || parallel < 1 || parallel > importConcurrencyMax)
     throw createLocalError(`--parallel must be from 1 to ${importConcurrencyMax}, not "${options.parallel}"`);
-  const { VAULT_ADDR, VAULT_TOKEN, VAULT_CACERT, ...environment } = terminal.environment;
-  // In this command, VAULT_ADDR, VAULT_TOKEN and VAULT_CACERT describe the Vault server to import from, not the
-  // Lockstep cluster.
-  const settings = resolveClientSettings(options, { ...terminal, environment });
+  const { VAULT_ADDR, VAULT_TOKEN, VAULT_CACERT, VAULT_NAMESPACE, BAO_NAMESPACE, ...environment } =
+    terminal.environment;
+  // In this command, these variables describe the Vault server to import from, not the Lockstep cluster.
+  const sourceNamespace = parseNamespacePath(options.fromNamespace ?? (BAO_NAMESPACE || VAULT_NAMESPACE));
+  // A tenant's policies and logins must not reach the root namespace by default: there they would govern the cluster.
+  const namespace = findNamespaceSetting(options, { ...terminal, environment }) ?? sourceNamespace;
+  const settings = resolveClientSettings({ ...options, namespace }, { ...terminal, environment });
+  if ((options.forward === true || options.switch === true) && `${sourceNamespace}${settings.namespace}` !== '')
+    throw createLocalError(
+      '--forward and --switch work only in the root namespace',
+      "Stop writes to the source's namespace, import it again, and then give its clients the new address.",
+    );
   const address = options.from ?? VAULT_ADDR;
   if (address === undefined) throw createLocalError('no source Vault is specified', 'Set VAULT_ADDR or --from.');
   const token =
@@ -120,15 +131,19 @@ async function createMigration(options: ImportOptions, terminal: Terminal): Prom
       ? VAULT_TOKEN
       : (await readFileOrStdin(options.fromTokenFile, terminal.readStdin)).trim();
   const caFile = options.fromCaCert ?? VAULT_CACERT;
-  const from = createClientFromSettings({ ...settings, address, token, caFile, serverName: undefined }, 'VAULT_TOKEN');
+  const source = { address, token, caFile, serverName: undefined, namespace: sourceNamespace };
+  const from = createClientFromSettings({ ...settings, ...source }, 'VAULT_TOKEN');
   // During a migration, Lockstep may proxy a mount to the source Vault. This header bypasses the proxy, so the imported
   // data is stored in Lockstep.
   const to = createClientFromSettings(settings, 'LOCKSTEP_TOKEN', { 'X-Vault-No-Request-Forwarding': 'true' });
   if (from.address === to.address)
     throw createLocalError(`the source and the destination are both ${to.address}`, 'Set LOCKSTEP_ADDR or --address.');
+  await requireNamespace(from, sourceNamespace, 'Check VAULT_NAMESPACE or --from-namespace.');
+  await requireNamespace(to, settings.namespace, `Create it: lockstep namespace create ${settings.namespace}`);
   return {
     from,
     to,
+    sourceNamespace,
     parallel,
     report: new ImportReport((line) => terminal.printError(`${line}\n`)),
     isDryRun: options.dryRun === true,
@@ -137,4 +152,10 @@ async function createMigration(options: ImportOptions, terminal: Terminal): Prom
     trustsTimestamps: options.trustTimestamps === true,
     given: readImportSecretsFile(options.secrets, environment),
   };
+}
+
+/** Throws if the client's namespace does not exist. The import would otherwise take every 404 for an empty list. */
+async function requireNamespace(server: MigrationClient, namespace: string, hint: string): Promise<void> {
+  if (namespace !== '' && (await server.request('GET', 'sys/mounts')) === undefined)
+    throw new CliError(remoteErrorExitCode, `${server.address} has no namespace ${namespace}`, hint);
 }

@@ -3,8 +3,11 @@ import { type ApiClient, isObject } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
 
-/** Types of the built-in mounts, which cannot be removed. */
-const builtInTypes = new Set(['system', 'identity', 'cubbyhole', 'token', 'ns_system', 'ns_identity', 'ns_cubbyhole']);
+/** Returns whether every namespace has a mount of this type. Outside the root namespace, the types start with `ns_`. */
+export function isBuiltInMountType(type: string): boolean {
+  return /^(?:ns_)?(?:system|identity|cubbyhole|token)$/.test(type);
+}
+
 export const builtInPolicies: ReadonlySet<string> = new Set(['root', 'default']);
 
 /**
@@ -18,7 +21,7 @@ export async function listNonBuiltInMounts(
   const { data = {} } = await api.call('read', table);
   return Object.fromEntries(
     Object.entries(data).flatMap(([path, mount]) =>
-      isObject(mount) && !builtInTypes.has(formatValue(mount['type'])) ? [[path.replace(/\/$/, ''), mount]] : [],
+      isObject(mount) && !isBuiltInMountType(formatValue(mount['type'])) ? [[path.replace(/\/$/, ''), mount]] : [],
     ),
   );
 }

@@ -101,17 +101,27 @@ async function importGroup(migration: MigrationContext, name: string): Promise<b
 
 /** Maps source ids to target ids by name, omitting entries that the target lacks. */
 async function mapToTargetIds(
-  { from, to }: MigrationContext,
+  migration: MigrationContext,
   kind: 'entity' | 'group',
   ids: readonly string[],
 ): Promise<readonly string[]> {
   const found: string[] = [];
   for (const id of ids) {
-    const name = getStringField(await from.request('GET', `identity/${kind}/id/${id}`), 'name');
-    const target = name === '' ? undefined : await to.request('GET', `identity/${kind}/name/${name}`);
+    const target = await findOnTarget(migration, kind, id);
     if (target !== undefined) found.push(getStringField(target, 'id'));
   }
   return found;
+}
+
+/** Finds the target's copy of a group member, which may belong to an ancestor namespace. */
+async function findOnTarget(
+  { from, to, parent }: MigrationContext,
+  kind: 'entity' | 'group',
+  id: string,
+): Promise<JsonObject | undefined> {
+  const name = getStringField(await from.request('GET', `identity/${kind}/id/${id}`), 'name');
+  if (name !== '') return await to.request('GET', `identity/${kind}/name/${name}`);
+  return parent === undefined ? undefined : await findOnTarget(parent, kind, id);
 }
 
 async function readAuthAccessors(to: MigrationClient): Promise<ReadonlyMap<string, string>> {

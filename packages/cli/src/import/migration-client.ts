@@ -9,6 +9,7 @@ import {
   openHttpNodeConnectionPool,
 } from '@lockstep/client/http-exchange';
 import { parseExactJson } from '@lockstep/contract/json';
+import { buildNamespaceHeader } from '../api.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { importResponseTimeoutMs, importRetryInitialBackoffMs, importRequestAttemptsMax } from './limits.ts';
 import type { ClientSettings } from '../settings.ts';
@@ -83,7 +84,7 @@ export function createClientFromSettings(
     return createMigrationClient({
       node: openHttpNodeConnectionPool(parseAddress(address, portDefault), tls),
       token,
-      headers,
+      headers: { ...buildNamespaceHeader(settings), ...headers },
     });
   } catch (error) {
     throw createLocalError(error instanceof Error ? error.message : String(error));

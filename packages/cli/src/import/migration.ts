@@ -7,6 +7,10 @@ export interface MigrationContext {
   readonly from: MigrationClient;
   readonly to: MigrationClient;
   readonly report: ImportReport;
+  /** Path of the source's namespace, with a trailing slash. Empty or absent for the root namespace. */
+  readonly sourceNamespace?: string;
+  /** The import of the parent namespace, if this one is part of it. */
+  readonly parent?: MigrationContext;
   readonly isDryRun: boolean;
   /** Whether to overwrite differing target values with the source's. */
   readonly overwrites: boolean;

@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { isSecretField } from '@lockstep/contract/secret-fields';
+import { isBuiltInMountType } from '../declarative/list-resources.ts';
 import { importIssuers, importTransitKeys } from './keys.ts';
 import { importableObjectsByAuthType, importableObjectsByEngineType } from './kinds.ts';
 import { importKvSecrets } from './kv-secrets.ts';
@@ -13,9 +14,6 @@ export interface Mount {
   readonly type: string;
   readonly info: JsonObject;
 }
-
-/** Mount types that are built into every server. */
-const builtIn: ReadonlySet<string> = new Set(['system', 'identity', 'cubbyhole', 'token', 'ns_system', 'ns_identity']);
 
 /** Configures the target to forward requests for the source's mounts. `only` restricts this to one mount. */
 export async function forwardMountsToSourceVault(migration: MigrationContext, only: string | undefined): Promise<void> {
@@ -33,7 +31,7 @@ export async function listSourceMounts(
   const source = [
     ...parseMounts(await from.request('GET', 'sys/auth'), 'auth/'),
     ...parseMounts(await from.request('GET', 'sys/mounts'), ''),
-  ].filter(({ path, type }) => !builtIn.has(type) && (desired === undefined || path === desired));
+  ].filter(({ path, type }) => !isBuiltInMountType(type) && (desired === undefined || path === desired));
   if (desired !== undefined && source.length === 0)
     report.addFinding(desired, 'failed', 'the old Vault has no mount there');
   return source;

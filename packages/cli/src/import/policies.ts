@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
+import { defaultPolicyText } from '@lockstep/policy/built-in';
 import { type CompiledPolicy, compilePolicy } from '@lockstep/policy/compile';
 import { type Mount, parseMounts, ensureTargetMount } from './mounts.ts';
 import { forEachConcurrently, type MigrationContext, listNames, reportUnenforcedRestriction } from './migration.ts';
@@ -44,7 +45,9 @@ export async function importPolicies(migration: MigrationContext): Promise<void>
     if (compiled === undefined) return;
     reportTemplateRisks(migration, path, compiled);
     if (path === `${acls}/default`) {
-      const edited = editedPaths(compiled, compilePolicy(await readPolicyText(migration.to, path)));
+      // In a dry run, the target's namespace may not exist yet.
+      const current = (await readPolicyText(migration.to, path)) || defaultPolicyText;
+      const edited = editedPaths(compiled, compilePolicy(current));
       if (edited.length === 0) return;
       if (!migration.overwrites)
         return migration.report.addFinding(

@@ -11,7 +11,8 @@ import { importReportFindingsMax, importProgressIntervalMs } from './limits.ts';
  * - `failed`: a server rejected a request.
  * - `unsupported`: clients use a path that Lockstep does not support.
  */
-export type ImportFindingKind = 'unsupported' | 'cannot-move' | 'incomplete' | 'differs' | 'failed';
+export type ImportFindingKind = (typeof importFindingKinds)[number];
+const importFindingKinds = ['unsupported', 'cannot-move', 'incomplete', 'differs', 'failed'] as const;
 
 export interface ImportFinding {
   readonly path: string;
@@ -56,6 +57,19 @@ export class ImportReport {
   addFinding(path: string, kind: ImportFindingKind, reason: string): void {
     this.#counts[kind] += 1;
     if (this.#findings.length < importReportFindingsMax) this.#findings.push({ path, kind, reason });
+  }
+
+  /** Returns an empty report for a child namespace. `prefix` is its name with a trailing slash. */
+  createChild(prefix: string): ImportReport {
+    return new ImportReport((line) => this.#progress(`${prefix}${line}`));
+  }
+
+  /** Adds the contents of a child namespace's report, with `prefix` before each path. */
+  merge(child: ImportReport, prefix: string): void {
+    for (const [group, tally] of child.#tallies) this.#tallies.set(`${prefix}${group}`, tally);
+    for (const kind of importFindingKinds) this.#counts[kind] += child.#counts[kind];
+    for (const finding of child.#findings.slice(0, importReportFindingsMax - this.#findings.length))
+      this.#findings.push({ ...finding, path: `${prefix}${finding.path}` });
   }
 
   /** Removes the failures and differences recorded for a path. Used when the path is imported again. */

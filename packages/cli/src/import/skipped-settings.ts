@@ -19,7 +19,7 @@ const defaults: ReadonlySet<string> = new Set(['"default-service"', '"hidden"', 
  * not copy them.
  */
 export async function reportSkippedSettings(migration: MigrationContext): Promise<void> {
-  const { from, report } = migration;
+  const { from, report, sourceNamespace = '' } = migration;
   await reportUnsupportedSecurityFeatures(migration);
   for (const path of ['sys/quotas/rate-limit', 'sys/quotas/lease-count', 'sys/audit']) {
     try {
@@ -31,6 +31,8 @@ export async function reportSkippedSettings(migration: MigrationContext): Promis
         );
     } catch (error) {
       if (!(error instanceof ResponseError)) throw error;
+      // OpenBao has these settings only in the root namespace.
+      if (sourceNamespace !== '' && error.status === 400) continue;
       report.addFinding(path, 'cannot-move', `it is not copied, and could not be listed: ${error.message}`);
     }
   }

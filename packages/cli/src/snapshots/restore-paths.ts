@@ -31,7 +31,7 @@ export async function restorePaths(
   // Validate the token before prompting for key shares.
   await to.request('GET', 'auth/token/lookup-self').catch(rethrowTokenError);
   await withRestoredNode(terminal, options, async (temporarySettings) => {
-    const from = createClientFromSettings(temporarySettings, 'LOCKSTEP_TOKEN');
+    const from = createClientFromSettings({ ...temporarySettings, namespace: settings.namespace }, 'LOCKSTEP_TOKEN');
     const { isDryRun, overwrites } = options;
     const rest = { parallel: importConcurrencyDefault, trustsTimestamps: false, given: new Map() };
     const migration: MigrationContext = { from, to, report, isDryRun, overwrites, ...rest };
