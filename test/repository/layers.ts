@@ -17,7 +17,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   contract: [],
 
   // Outbound HTTP, connection limits and IP addresses.
-  net: ['contract/cidr', 'contract/work-budget'],
+  net: ['contract/cidr', 'contract/outbound-network', 'contract/until-aborted', 'contract/work-budget'],
 
   // Consensus is independent of secrets management.
   core: ['contract/ids', 'contract/errors', 'net/bounded-connections'],

@@ -17,6 +17,16 @@ export const tidyExceptions: readonly TidyException[] = [
     because: 'named after the renewalInfo resource of RFC 9773',
   },
   {
+    rule: 'engine-isolation',
+    path: 'packages/auth/src/kubernetes/pod.ts',
+    because: "reads the pod's files only with the node's environment, which a tenant does not have",
+  },
+  {
+    rule: 'engine-isolation',
+    path: 'packages/engine-pki/src/acme/challenge-validators.ts',
+    because: 'checks the DNS server with call.network, and starts TLS only on a socket from call.network',
+  },
+  {
     rule: 'environment',
     path: 'packages/dev-cluster/src/node-process.ts',
     because: 'a node process inherits the environment of the command that starts it',

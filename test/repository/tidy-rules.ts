@@ -121,6 +121,15 @@ export const tidyRules: readonly TidyRule[] = [
       !/^(packages\/cli|scripts|benchmarks|examples|test(?!\/simulator))\//.test(path) &&
       !isTestFile(path),
   }),
+  createSearchRule({
+    name: 'engine-isolation',
+    because:
+      "a tenant must not reach the node's network, files or identity: use call.network, call.fetch and call.environment",
+    in: 'code',
+    pattern:
+      /(from |import\()'(node:(fs|dns|dgram|https?|http2|child_process|os)(\/promises)?|undici|@(aws-sdk|azure|google-cloud)\/.*|@lockstep\/net\/http-client)'|import \{[^}]*(?<!type )\b(connect|createConnection|Socket)\b[^}]*\} from 'node:(net|tls)'|(?<![.#\w]|async )fetch\(|\bconnectSocket\(/g,
+    where: (path) => /^packages\/(auth|policy|engine-\w+)\//.test(path) && !isTestFile(path),
+  }),
   {
     name: 'determinism',
     because: 'replicas must reach the same state, and simulations must be reproducible',

@@ -9,6 +9,8 @@ import type { EngineEvent } from './engine-event.ts';
 import type { PluginFile } from './plugin-file.ts';
 import type { JsonObject } from './json.ts';
 import type { LockoutSettings } from './lockout.ts';
+import type { NodeEnvironment } from './node-environment.ts';
+import type { OutboundNetwork } from './outbound-network.ts';
 import type { OutboundRequest } from './outbound-request.ts';
 import type { ScheduledJob } from './scheduled-job.ts';
 import type { Secret } from './secret.ts';
@@ -264,18 +266,17 @@ export interface Call {
   readonly lease: { readonly id: string; readonly expiresMs: TimeMs } | undefined;
   /** Aborts at the request's deadline or when the client disconnects. Pass it to every external call. */
   readonly signal: AbortSignal;
-  /** Makes an outbound HTTP request. Rejects with `unavailable` if there is no response. */
+  /** Opens connections to the addresses that the mount's namespace may use. */
+  readonly network: OutboundNetwork;
+  /** Makes an outbound HTTP request through `network`. Rejects with `unavailable` if there is no response. */
   readonly fetch: (url: string, request?: OutboundRequest) => Promise<Response>;
   /** Returns this node's cached resource `name` for the mount, creating it with `make` if needed. */
   readonly keep: <T extends CachedMountResource>(name: string, make: () => T) => T;
   /** Returns a policy from `sys/policies/password`. Throws `not-found` if it doesn't exist. */
   readonly passwordPolicy: (name: string) => PasswordPolicy;
-  /**
-   * The node's Kubernetes settings. The keys are `KUBERNETES_SERVICE_HOST`, `KUBERNETES_SERVICE_PORT`,
-   * `LOCKSTEP_POD_FILES` and `pod_token_hosts` (a comma-separated list).
-   */
-  readonly environment: { readonly [name: string]: string | undefined };
-  /** Database plugins from the node's configuration and the catalog. Returns the same array until they change. */
+  /** The node's settings and identity. Undefined outside the root namespace; see `requireNodeEnvironment`. */
+  readonly environment: NodeEnvironment | undefined;
+  /** The database plugins that the mount's namespace may use. Returns the same array until they change. */
   readonly databasePlugins: () => readonly PluginFile[];
   /**
    * Runs CPU-intensive work in a worker thread. The worker imports `module` and calls its `exportName` function with

@@ -22,6 +22,7 @@ import { emptyIdentity } from './identity-template.ts';
 import { LogIndex, MountId, rootNamespace, TimeMs } from './ids.ts';
 import type { JsonObject } from './json.ts';
 import { MemoryState } from './memory-state.ts';
+import { unrestrictedNetwork } from './outbound-network.ts';
 import { RouteTable } from './route-table.ts';
 import type { Secret } from './secret.ts';
 import { type ReadableState, trackReadVersions } from './state.ts';
@@ -42,7 +43,11 @@ export interface TryEngineOptions {
   /** Origin of the requests. Defaults to 127.0.0.1 without a client certificate. */
   readonly from?: Call['from'];
   readonly fetch?: Call['fetch'];
+  /** Defaults to a network without restrictions. */
+  readonly network?: Call['network'];
   readonly environment?: Call['environment'];
+  /** Withholds the node's environment, as in a namespace other than root. */
+  readonly isTenant?: boolean;
   /** Cluster information for the engine. By default, every accessor resolves to a mount at `auth/<accessor>/`. */
   readonly cluster?: Call['cluster'];
   readonly databasePlugins?: ReturnType<Call['databasePlugins']>;
@@ -302,7 +307,8 @@ class EngineRunner {
           Promise.reject(new LockstepError('unavailable', 'outbound requests are not configured in this harness'))),
       keep: (name, make) => this.#getResource(name, make),
       passwordPolicy: passwordPolicy ?? throwPolicyNotFound,
-      environment: environment ?? {},
+      network: this.#options.network ?? unrestrictedNetwork,
+      environment: this.#options.isTenant === true ? undefined : (environment ?? {}),
       databasePlugins: () => this.#options.databasePlugins ?? [],
       offload: async ({ module, exportName, argument }) => {
         const loaded = await import(module.href);

@@ -1,4 +1,5 @@
 import type { JsonObject } from '@lockstep/contract/json';
+import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
 import type { Secret } from '@lockstep/contract/secret';
 
 /**
@@ -119,6 +120,11 @@ export interface Database {
 export interface ConnectionDetails {
   readonly fields: JsonObject;
   readonly password: Secret | undefined;
+  /**
+   * The network of the mount, through which built-in types connect. It has no restrictions by default. A plugin's
+   * process opens its own sockets, which is why a namespace needs a grant for each plugin.
+   */
+  readonly network?: OutboundNetwork;
 }
 
 /** Receives each statement sent to the database, with secrets masked. Used by `lockstep database try`. */

@@ -20,8 +20,8 @@ export async function checkPluginFile(file: PluginFile): Promise<void> {
   await verifyPluginFile(file);
 }
 
-/** The part of a `Call` needed to look up database plugins. */
-export type PluginCatalog = Pick<Call, 'keep' | 'databasePlugins'>;
+/** The part of a `Call` needed to look up and open databases. */
+export type PluginCatalog = Pick<Call, 'keep' | 'databasePlugins' | 'network'>;
 
 export interface PluginReference {
   readonly pluginName: string;

@@ -1,6 +1,8 @@
 import { createRequire } from 'node:module';
 import type { Socket } from 'node:net';
-import type { Client, Dispatcher } from 'undici';
+import { addAbortSignal } from 'node:stream';
+import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
+import type { buildConnector, Client, Dispatcher } from 'undici';
 import { SecureContextCache } from './tls-options.ts';
 
 /**
@@ -48,11 +50,13 @@ export class HttpClient {
     for (const connection of [...this.#active, ...this.#idle.splice(0)]) connection.destroy();
   }
 
-  #acquire({ origin }: URL, { ca, localAddress, socket }: HttpRequest): Connection {
-    const key = JSON.stringify([origin, localAddress, ca]);
+  #acquire({ origin }: URL, { ca, localAddress, socket, network }: HttpRequest): Connection {
+    const key = JSON.stringify([origin, localAddress, ca, network?.id]);
     const idle = socket === undefined ? this.#takeIdle((each) => each.key === key) : undefined;
     if (idle !== undefined) return idle;
     const closed = new AbortController();
+    const tls = ca === undefined ? {} : { secureContext: this.#contexts.get({ ca }) };
+    const options = { signal: closed.signal, ...tls };
     const UndiciClient = loadClient();
     const client = new UndiciClient(origin, {
       allowH2: false,
@@ -64,7 +68,9 @@ export class HttpClient {
       ...(localAddress === undefined ? {} : { localAddress }),
       connect:
         socket === undefined
-          ? { signal: closed.signal, ...(ca === undefined ? {} : { secureContext: this.#contexts.get({ ca }) }) }
+          ? network === undefined
+            ? options
+            : createConnector(network, options)
           : (_, done) =>
               queueMicrotask(() =>
                 socket.destroyed ? done(new Error('connection closed'), null) : done(null, socket),
@@ -109,6 +115,8 @@ export interface HttpRequest {
   readonly ca?: string | undefined;
   /** Source address of the connection. */
   readonly localAddress?: string | undefined;
+  /** Opens the connection, instead of node:net. Cannot be combined with `localAddress`. */
+  readonly network?: OutboundNetwork | undefined;
   /** An already open and authenticated connection to use for this request only, instead of a pooled one. */
   readonly socket?: Socket;
 }
@@ -126,7 +134,7 @@ const idleConnectionsMax = 256;
 const idleMsMax = 4_000;
 
 interface Connection {
-  /** Pool key. Requests share a connection only if they have the same origin, source address and trusted CAs. */
+  /** Pool key. Requests share a connection only if they have the same origin, source address, CAs and network. */
   readonly key: string;
   readonly client: Client;
   readonly destroy: () => void;
@@ -142,6 +150,28 @@ function loadClient(): typeof Client {
 }
 
 const requireClient: (specifier: string) => typeof Client = createRequire(import.meta.url);
+
+const requireConnector: (specifier: string) => typeof buildConnector = createRequire(import.meta.url);
+
+/** Returns a connector that opens the socket through `network`, and leaves the TLS handshake to undici. */
+function createConnector(
+  network: OutboundNetwork,
+  options: buildConnector.BuildOptions & { readonly signal: AbortSignal },
+): buildConnector.connector {
+  const connectTls = requireConnector('undici/lib/core/connect.js')({ ...options, allowH2: false, timeout: 0 });
+  return (target, done) => {
+    const isSecure = target.protocol === 'https:';
+    const port = Number(target.port || (isSecure ? 443 : 80));
+    network
+      .connect({ host: target.hostname, port }, options.signal)
+      .then((socket) => {
+        addAbortSignal(options.signal, socket);
+        if (isSecure) connectTls({ ...target, httpSocket: socket }, done);
+        else done(null, socket);
+      })
+      .catch((error: Error) => done(error, null));
+  };
+}
 
 function dispatch(connection: Connection, url: URL, request: HttpRequest): Promise<HttpResponse> {
   const { method, body = null, responseBytesMax } = request;

@@ -1,4 +1,5 @@
 import type { OutboundRequest } from '@lockstep/contract/outbound-request';
+import { AddressDeniedError, type OutboundNetwork } from '@lockstep/contract/outbound-network';
 import { LockstepError } from '@lockstep/contract/errors';
 import { HttpClient, ResponseTooLargeError } from '@lockstep/net/http-client';
 import { outboundResponseBytesMax } from './limits.ts';
@@ -9,14 +10,21 @@ const client = new HttpClient();
  * Sends an HTTP request to an external system and resolves for any valid status. Unlike the global `fetch`, it accepts
  * custom CA certificates.
  *
+ * @param network - Restricts the addresses. Requests of the server itself have no restriction.
  * @throws {LockstepError} `unavailable` on a network error, a timeout or an oversized response.
  */
-export async function outboundFetch(url: string, init: OutboundRequest, deadline: AbortSignal): Promise<Response> {
+export async function outboundFetch(
+  url: string,
+  init: OutboundRequest,
+  deadline: AbortSignal,
+  network?: OutboundNetwork,
+): Promise<Response> {
   const target = requireUrl(url);
   const { method = 'GET', body, ca, timeoutMs, responseBytesMax: bytesMax = outboundResponseBytesMax } = init;
   const signal = timeoutMs === undefined ? deadline : AbortSignal.any([deadline, AbortSignal.timeout(timeoutMs)]);
-  const request = { method, headers: { accept: 'application/json', ...init.headers }, body, ca, signal };
+  const request = { method, headers: { accept: 'application/json', ...init.headers }, body, ca, signal, network };
   const response = await client.request(target, { ...request, responseBytesMax: bytesMax }).catch((cause: unknown) => {
+    if (cause instanceof AddressDeniedError) throw cause;
     if (cause instanceof ResponseTooLargeError)
       throw new LockstepError('unavailable', `${target.host} returned more than ${bytesMax} bytes`);
     throw new LockstepError('unavailable', `no answer from ${target.host}${describeFailure(cause, signal)}`, { cause });

@@ -1,4 +1,5 @@
 import { type Call, type Decision, type Expectation, observe } from '@lockstep/contract/engine';
+import { requireNodeEnvironment } from '@lockstep/contract/node-environment';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -95,6 +96,7 @@ export async function writeConfig(
     throw fieldError('token_reviewer_jwt', 'must be one line of printable ASCII without spaces');
   checkTlsCertificates(config.caCertificate, 'kubernetes_ca_cert');
   parsePemKeys('pem_keys', config.publicKeys);
+  if (config.host === '') requireNodeEnvironment(call, 'set kubernetes_host and kubernetes_ca_cert');
   const { url, isPodTokenWithheld } = await resolveApiServerConnection(call.environment, config);
   if (url === undefined) throw new LockstepError('invalid-input', 'no host provided');
   return {
@@ -141,6 +143,7 @@ const defaultConfig: KubernetesConfig = { ...kubernetesConfigCodec.initial, igno
 export async function resolveKubernetesCluster(call: Call): Promise<KubernetesCluster> {
   const { value, unchanged } = observe(call.state, configStorageKey);
   const config = value === undefined ? defaultConfig : decodeConfig(value);
+  if (config.host === '') requireNodeEnvironment(call, 'configure kubernetes_host for this mount');
   const { url, ca, token } = await resolveApiServerConnection(call.environment, config);
   if (url === undefined)
     throw new LockstepError(

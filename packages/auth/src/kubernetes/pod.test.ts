@@ -51,3 +51,23 @@ it.each([
     expect(warnings.join().includes('pod_token_hosts')).toBe(token === jwt);
   }
 });
+
+it("gives a tenant neither the pod's API server, nor its token, nor its CA", async () => {
+  const requests: unknown[] = [];
+  const mount = tryEngine(kubernetes, {
+    random: randomBytes,
+    environment,
+    isTenant: true,
+    fetch: (_url, request) => {
+      requests.push([request?.headers?.['authorization'], request?.ca]);
+      return Promise.resolve(new Response('{}', { status: 401 }));
+    },
+  });
+  const logIn = () => mount.logIn('login', { role: 'web', jwt });
+  await mount.request('write', 'role/web', { bound_service_account_names: '*', bound_service_account_namespaces: 'a' });
+  await expect(logIn()).rejects.toThrow('only the root namespace may use');
+  await expect(mount.request('write', 'config', {})).rejects.toThrow('set kubernetes_host');
+  await mount.request('write', 'config', { kubernetes_host: 'https://127.0.0.1:443' });
+  await expect(logIn()).rejects.toThrow();
+  expect(requests).toEqual([[`Bearer ${jwt}`, undefined]]);
+});

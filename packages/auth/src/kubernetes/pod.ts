@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Call } from '@lockstep/contract/engine';
+import type { NodeEnvironment } from '@lockstep/contract/node-environment';
 import type { KubernetesConfig } from './facts.generated.ts';
 
 /** A mount's connection to its API server. A field is undefined if neither the mount nor the pod provides it. */
@@ -25,11 +25,20 @@ const inClusterUrls: readonly string[] = [
  * A mount administrator must not be able to steal the pod's token. The token is therefore sent only to:
  * - the pod's own API server, verified with the pod's CA
  * - the HTTPS URLs in `pod_token_hosts`
+ *
+ * @param environment - Undefined outside the root namespace, where nothing is taken from the pod.
  */
 export async function resolveApiServerConnection(
-  environment: Call['environment'],
+  environment: NodeEnvironment | undefined,
   config: KubernetesConfig,
 ): Promise<ApiServerConnection> {
+  if (environment === undefined)
+    return {
+      url: config.host || undefined,
+      ca: config.caCertificate || undefined,
+      token: config.reviewerToken || undefined,
+      isPodTokenWithheld: false,
+    };
   const [podCa, podToken] = config.ignoresPod
     ? []
     : await Promise.all(['ca.crt', 'token'].map((name) => readPodFile(environment, name)));
@@ -56,14 +65,14 @@ function isListed(url: string, allowed: readonly string[]): boolean {
 }
 
 /** Returns the URL of the pod's own API server, or undefined outside a pod. */
-export function getLocalApiServerUrl(environment: Call['environment']): string | undefined {
+export function getLocalApiServerUrl(environment: NodeEnvironment): string | undefined {
   const address = environment['KUBERNETES_SERVICE_HOST'];
   const port = environment['KUBERNETES_SERVICE_PORT'] ?? '443';
   return address === undefined ? undefined : `https://${address.includes(':') ? `[${address}]` : address}:${port}`;
 }
 
 /** Reads a service account file. The content is not cached, because Kubernetes rotates the token. */
-export async function readPodFile(environment: Call['environment'], name: string): Promise<string | undefined> {
+export async function readPodFile(environment: NodeEnvironment, name: string): Promise<string | undefined> {
   const folder = environment['LOCKSTEP_POD_FILES'] ?? '/var/run/secrets/kubernetes.io/serviceaccount';
   const text = (await readFile(join(folder, name), 'utf8').catch(() => '')).trim();
   return text === '' ? undefined : text;

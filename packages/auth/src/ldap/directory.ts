@@ -1,7 +1,9 @@
 // LDAP connection handling. Each login or renewal opens its own connection and closes it afterwards.
-import { connect as connectPlainly } from 'node:net';
-import { type ConnectionOptions, type SecureVersion, connect as connectSecurely } from 'node:tls';
+import type { Socket } from 'node:net';
+import type { ConnectionOptions, SecureVersion, TLSSocket } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
+import { AddressDeniedError } from '@lockstep/contract/outbound-network';
+import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import { redactError } from '@lockstep/contract/redact';
 import { Client, type Entry, ResultCodeError } from 'ldapts';
@@ -19,7 +21,7 @@ const secureVersions: { readonly [version: string]: SecureVersion } = {
 
 /** Runs `operation` against each configured server until one responds. Throws `unavailable` if none does. */
 export async function withLdapConnection<T>(
-  call: Pick<Call, 'signal' | 'keep'>,
+  call: Pick<Call, 'signal' | 'keep' | 'network'>,
   config: LdapConfig,
   operation: (directory: LdapConnection) => Promise<T>,
 ): Promise<T> {
@@ -27,51 +29,71 @@ export async function withLdapConnection<T>(
   let cause: unknown;
   for (const url of config.urls) {
     if (call.signal.aborted) break;
-    const client = createClient(config, url, contexts);
-    const disconnect = (): void => void client.unbind().catch(() => undefined);
-    call.signal.addEventListener('abort', disconnect, { once: true });
     try {
-      if (config.startsTls && !url.startsWith('ldaps:')) await client.startTLS(buildTlsOptions(config, url, contexts));
-      return await operation(client);
+      const tls = (): ConnectionOptions => buildTlsOptions(config, url, contexts);
+      const socket = await openSocket(call, config, { url, tls });
+      const client = createClient(config, url, socket);
+      const disconnect = (): Promise<void> => client.unbind().catch(() => undefined);
+      const abort = (): void => void disconnect();
+      call.signal.addEventListener('abort', abort, { once: true });
+      try {
+        if (config.startsTls && !url.startsWith('ldaps:')) await client.startTLS(tls());
+        return await operation(client);
+      } finally {
+        call.signal.removeEventListener('abort', abort);
+        await disconnect();
+        socket.destroy();
+      }
     } catch (error) {
-      if (error instanceof LockstepError) throw error;
-      cause = redactError(error, [config.bindPassword]);
-    } finally {
-      call.signal.removeEventListener('abort', disconnect);
-      await client.unbind().catch(() => undefined);
+      if (error instanceof AddressDeniedError) cause ??= error;
+      else if (error instanceof LockstepError) throw error;
+      else cause = redactError(error, [config.bindPassword]);
     }
   }
   // The message reaches unauthenticated clients, so it does not name the servers.
+  if (cause instanceof AddressDeniedError) throw new AddressDeniedError('the LDAP server');
   throw new LockstepError('unavailable', 'no LDAP server responded', { cause });
 }
 
-function createClient(config: LdapConfig, url: string, contexts: SecureContextCache): Client {
+/** Connects to a server. For an `ldaps` URL, also completes the TLS handshake. */
+async function openSocket(
+  call: Pick<Call, 'signal' | 'network'>,
+  { connectSeconds }: LdapConfig,
+  server: { readonly url: string; readonly tls: () => ConnectionOptions },
+): Promise<Socket> {
+  const { protocol, port } = new URL(server.url);
+  const tls = protocol === 'ldaps:' ? server.tls() : undefined;
+  const timeouts = connectSeconds > 0 ? [AbortSignal.timeout(connectSeconds * 1000)] : [];
+  const signal = AbortSignal.any([call.signal, ...timeouts]);
+  const target = { host: getHost(server.url), port: Number(port || (tls === undefined ? 389 : 636)) };
+  const socket = await call.network.connect(target, signal);
+  return tls === undefined ? socket : await upgradeToTls(socket, tls, signal);
+}
+
+function createClient(config: LdapConfig, url: string, socket: Socket): Client {
   let isUsed = false;
   // Block the library's automatic reconnect: the new connection would be anonymous and would send passwords without
   // StartTLS.
-  const preventReconnect = (): void => {
-    if (isUsed) throw new Error('the connection has ended');
+  const takeSocket = (): Socket => {
+    if (isUsed || socket.readyState !== 'open') throw new Error('the connection has ended');
     isUsed = true;
+    return socket;
   };
   return new Client({
     url,
     timeout: config.requestSeconds * 1000,
-    connectTimeout: config.connectSeconds * 1000,
-    ...(url.startsWith('ldaps:') ? { tlsOptions: buildTlsOptions(config, url, contexts) } : {}),
-    createConnection: ((port: number, host: string) => {
-      preventReconnect();
-      return connectPlainly(port, host);
-    }) as typeof connectPlainly,
-    createSecureConnection: ((...args: Parameters<typeof connectSecurely>) => {
-      if (url.startsWith('ldaps:')) preventReconnect();
-      return connectSecurely(...args);
-    }) as typeof connectSecurely,
+    createConnection: takeSocket,
+    ...(url.startsWith('ldaps:') ? { createSecureConnection: takeSocket as () => TLSSocket } : {}),
   });
+}
+
+function getHost(url: string): string {
+  return new URL(url).hostname.replace(/^\[(.*)\]$/, '$1');
 }
 
 function buildTlsOptions(config: LdapConfig, url: string, contexts: SecureContextCache): ConnectionOptions {
   return normalizeTlsOptions({
-    host: new URL(url).hostname.replace(/^\[(.*)\]$/, '$1'),
+    host: getHost(url),
     rejectUnauthorized: !config.insecureTls,
     secureContext: contexts.get({
       minVersion: secureVersions[config.tlsMin] ?? 'TLSv1.2',

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { createServer } from 'node:net';
 import { defaultLockout } from '@lockstep/contract/lockout';
+import { createTestNetwork } from '@lockstep/net/restricted-network.fixture';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { ldap } from './engine.ts';
@@ -35,6 +36,21 @@ describe('with a real directory', () => {
     await tried.request('write', 'config', { url: server.url, ...searchBases, ...server.admin, ...config });
     return { harness: tried, server };
   };
+
+  it('connects only to the servers that the namespace may use', async () => {
+    const { server } = await createConfiguredMount();
+    const logIn = async (allowed: string): Promise<unknown> => {
+      const tried = tryEngine(ldap, { random: randomBytes, network: createTestNetwork(allowed) });
+      await tried.request('write', 'config', {
+        url: `ldap://127.0.0.2,${server.url}`,
+        ...searchBases,
+        ...server.admin,
+      });
+      return (await tried.logIn('login/ann', { password: 'ann-password' })).metadata;
+    };
+    await expect(logIn('0.0.0.0/0')).rejects.toThrow('this namespace may not connect to the LDAP server');
+    expect(await logIn('127.0.0.1')).toEqual({ username: 'ann' });
+  });
 
   it("grants the mount's, the groups' and the user's policies on login", async () => {
     const { harness: tried } = await createConfiguredMount({ token_policies: 'all' });

@@ -25,7 +25,11 @@ export function openDatabase(
   const secrets = [secret?.revealText(), ...listSecretSettings(fields), ...listUrlPasswords(fields)];
   const kind = requireDatabaseKind(call, { pluginName, pluginVersion });
   try {
-    return guardDatabase(pluginName, kind.open({ fields, password: secret }, logStatement), secrets);
+    return guardDatabase(
+      pluginName,
+      kind.open({ fields, password: secret, network: call.network }, logStatement),
+      secrets,
+    );
   } catch (error) {
     throw redactError(error, secrets);
   }
@@ -66,6 +70,7 @@ function guardDatabase(name: string, database: Database, secrets: readonly unkno
 interface CacheEntry {
   readonly config: ConnectionConfig;
   readonly kind: DatabaseKind;
+  readonly networkId: string;
   readonly database: Database;
 }
 
@@ -80,12 +85,14 @@ class DatabaseCache implements CachedMountResource {
   get(call: PluginCatalog, connection: ConnectionConfig, slot: 'current' | 'next'): Database {
     const cacheKey = `${slot}/${connection.name}`;
     const cached = this.#open.get(cacheKey);
-    // Reuse the cached database only if its plugin instance and configuration are unchanged. Reloading a plugin
-    // invalidates its connections.
+    // Reuse the cached database only if its plugin instance, network and configuration are unchanged. Reloading a
+    // plugin or changing the allowed addresses invalidates the connections.
     const kind = requireDatabaseKind(call, connection);
-    if (cached !== undefined && cached.kind === kind && isSameConfig(cached.config, connection)) return cached.database;
+    const networkId = call.network.id;
+    if (cached?.kind === kind && cached.networkId === networkId && isSameConfig(cached.config, connection))
+      return cached.database;
     const database = openDatabase(call, connection);
-    this.#open.set(cacheKey, { config: connection, kind, database });
+    this.#open.set(cacheKey, { config: connection, kind, networkId, database });
     // Close the replaced database in the background. Its calls in flight may finish.
     if (cached !== undefined) this.#closing = Promise.allSettled([this.#closing, cached.database.close()]);
     return database;

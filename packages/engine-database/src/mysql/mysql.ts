@@ -1,4 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import { unrestrictedNetwork } from '@lockstep/contract/outbound-network';
 import type {
   ChangeUserParams,
   ConnectionDetails,
@@ -58,7 +59,10 @@ export const legacyMysql: DatabaseKind = {
 class MysqlDatabase implements Database {
   readonly #sessions: MysqlSessionPool;
 
-  constructor({ fields, password }: ConnectionDetails, logStatement: StatementLogger | undefined) {
+  constructor(
+    { fields, password, network = unrestrictedNetwork }: ConnectionDetails,
+    logStatement: StatementLogger | undefined,
+  ) {
     const login = { username: readStringSetting(fields, 'username'), password: password?.revealText() ?? '' };
     const address = parseConnectionUrl(readStringSetting(fields, 'connection_url'), login, {
       ca: markTrustAnchors(checkTlsCertificates(readStringSetting(fields, 'tls_ca'), 'tls_ca')),
@@ -68,7 +72,7 @@ class MysqlDatabase implements Database {
       serverName: readStringSetting(fields, 'tls_server_name'),
       isUnverified: readBooleanSetting(fields, 'tls_skip_verify'),
     });
-    this.#sessions = new MysqlSessionPool(address, parsePoolLimits(fields), logStatement);
+    this.#sessions = new MysqlSessionPool({ ...address, network }, parsePoolLimits(fields), logStatement);
   }
 
   async verify(signal: AbortSignal): Promise<void> {

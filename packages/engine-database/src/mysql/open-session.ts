@@ -41,7 +41,11 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
   const { host, port, socketPath, serverName } = server;
   const { user, password, database = '', ssl, enableCleartextPlugin } = address;
   const login = { user, password, database, enableCleartextPlugin, ...(ssl === undefined ? {} : { ssl }) };
-  const socket = await openSocket(socketPath === undefined ? { host, port } : { path: socketPath }, signal);
+  const socket = await openSocket(
+    address.network,
+    socketPath === undefined ? { host, port } : { path: socketPath },
+    signal,
+  );
   // Set `_host` so that Node.js verifies the server certificate against `serverName`. The MySQL driver does not pass
   // that name to TLS if it is an IP address.
   const stream = Object.assign(socket, { _host: serverName });

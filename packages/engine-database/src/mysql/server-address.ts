@@ -1,5 +1,6 @@
 import { isIPv6 } from 'node:net';
 import { tryParseDuration } from '@lockstep/contract/duration';
+import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
 import { fieldError } from '@lockstep/contract/errors';
 import type { SslOptions } from 'mysql2/promise';
 import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
@@ -20,6 +21,7 @@ export interface TlsFields {
 
 /** Addresses, TLS settings and credentials for a MySQL server and its replicas. */
 export interface ServerAddress {
+  readonly network: OutboundNetwork;
   readonly hosts: readonly ServerHost[];
   /** Whether to skip read-only servers. */
   readonly requiresWritable: boolean;
@@ -51,7 +53,11 @@ type DsnParameters = ReadonlyMap<string, string>;
  * Parses a data source name of go-sql-driver/mysql: `{{username}}:{{password}}@tcp(host:3306)/database?tls=true`. The
  * address may list several hosts. Throws `invalid-input` for unsupported parameters, without revealing the password.
  */
-export function parseConnectionUrl(connectionUrl: string, login: Login, tls: TlsFields): ServerAddress {
+export function parseConnectionUrl(
+  connectionUrl: string,
+  login: Login,
+  tls: TlsFields,
+): Omit<ServerAddress, 'network'> {
   if (connectionUrl === '') throw fieldError('connection_url', 'cannot be empty');
   // Split at the last `@`, because the password may contain one.
   const match = /^(?:(.*)@)?(tcp[46]?|unix)?(?:\(([^()]*)\))?\/([^/?]*)(?:\?(.*))?$/s.exec(connectionUrl.trim());

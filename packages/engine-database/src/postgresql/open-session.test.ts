@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { openSession } from './open-session.ts';
+import { unrestrictedNetwork } from '@lockstep/contract/outbound-network';
 import { parseConnectionUrl } from './server-address.ts';
 
 it("does not send the node's PGPASSWORD when a connection has no password", async () => {
@@ -26,7 +27,11 @@ it("does not send the node's PGPASSWORD when a connection has no password", asyn
   const port = typeof bound === 'object' ? (bound?.port ?? 0) : 0;
   const login = { username: 'admin', password: '', isEscaped: false };
   const address = parseConnectionUrl('sslmode=disable', login, { ca: '', certificate: '', privateKey: '' });
-  const session = openSession({ host: '127.0.0.1', port, serverName: '' }, address, AbortSignal.timeout(10_000));
+  const session = openSession(
+    { host: '127.0.0.1', port, serverName: '' },
+    { ...address, network: unrestrictedNetwork },
+    AbortSignal.timeout(10_000),
+  );
   await expect(session).rejects.toThrow(/terminated/);
   expect(received).toBe('p\0\0\0\u0005\0');
 });

@@ -2,13 +2,13 @@ import { isIP, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { Client, type QueryResult } from 'pg';
 import { untilAborted } from '@lockstep/contract/until-aborted';
+import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
 import { type PooledConnection } from '../connections/connection-pool.ts';
-import { openSocket, upgradeToTls } from '../connections/open-socket.ts';
+import { openSocket } from '../connections/open-socket.ts';
 import { enforceAuthenticationPolicy } from './authentication.ts';
 import { patchPgBufferReader } from './patch-reader.ts';
 import { enableStandardStringsSql } from './run-transaction.ts';
 import type { ServerAddress, ServerHost } from './server-address.ts';
-import type { TlsMode } from './tls-mode.ts';
 
 patchPgBufferReader();
 
@@ -29,7 +29,7 @@ export async function openSession(
   address: ServerAddress,
   signal: AbortSignal,
 ): Promise<PostgresqlSession> {
-  const socket = await openStream(host, address.tls, signal);
+  const socket = await openStream(host, address, signal);
   try {
     const session = await logIn(socket, address, signal);
     await requireTargetSessionAttrs(session, address.target, signal);
@@ -107,9 +107,13 @@ async function logIn(socket: Socket, address: ServerAddress, signal: AbortSignal
   };
 }
 
-async function openStream({ host, port, serverName }: ServerHost, tls: TlsMode, signal: AbortSignal): Promise<Socket> {
+async function openStream(
+  { host, port, serverName }: ServerHost,
+  { network, tls }: ServerAddress,
+  signal: AbortSignal,
+): Promise<Socket> {
   const isLocal = host.startsWith('/');
-  const socket = await openSocket(isLocal ? { path: `${host}/.s.PGSQL.${port}` } : { host, port }, signal);
+  const socket = await openSocket(network, isLocal ? { path: `${host}/.s.PGSQL.${port}` } : { host, port }, signal);
   if (isLocal || tls.kind === 'off') return socket;
   try {
     if (tls.kind !== 'direct' && !(await requestTls(socket, signal))) {

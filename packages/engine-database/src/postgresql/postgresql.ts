@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { unrestrictedNetwork } from '@lockstep/contract/outbound-network';
 import type {
   ChangeUserParams,
   ConnectionDetails,
@@ -45,7 +46,10 @@ class PostgresqlDatabase implements Database {
   readonly #sessions: PostgresqlSessionPool;
   readonly #passwordEncoding: PasswordEncoding;
 
-  constructor({ fields, password }: ConnectionDetails, logStatement: StatementLogger | undefined) {
+  constructor(
+    { fields, password, network = unrestrictedNetwork }: ConnectionDetails,
+    logStatement: StatementLogger | undefined,
+  ) {
     const address = parseConnectionUrl(
       readStringSetting(fields, 'connection_url'),
       {
@@ -60,7 +64,7 @@ class PostgresqlDatabase implements Database {
       },
     );
     this.#passwordEncoding = parsePasswordEncoding(readStringSetting(fields, 'password_authentication'));
-    this.#sessions = new PostgresqlSessionPool(address, parsePoolLimits(fields), logStatement);
+    this.#sessions = new PostgresqlSessionPool({ ...address, network }, parsePoolLimits(fields), logStatement);
   }
 
   async verify(signal: AbortSignal): Promise<void> {

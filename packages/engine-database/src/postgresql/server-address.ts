@@ -1,5 +1,6 @@
 import { unescape } from 'node:querystring';
 import { fieldError } from '@lockstep/contract/errors';
+import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
 import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
 import { parsePort, readEnumUrlParameter, throwUnsupportedUrlParameter } from '../connections/url-parts.ts';
 import { type AuthenticationPolicy, parseAuthenticationPolicy } from './authentication.ts';
@@ -8,6 +9,7 @@ import { parseTlsMode, type TlsFields, type TlsMode } from './tls-mode.ts';
 
 /** Addresses, TLS settings and credentials for a PostgreSQL server and its replicas. */
 export interface ServerAddress {
+  readonly network: OutboundNetwork;
   readonly hosts: readonly ServerHost[];
   /** Sessions to accept, as in libpq's `target_session_attrs`. */
   readonly target: 'any' | 'primary' | 'read-write';
@@ -41,7 +43,11 @@ interface Login {
  * Parses a `connection_url` in URL or `key=value` form. Unlike libpq, it reads no files or environment variables.
  * Throws `invalid-input` for unsupported parameters, without revealing the password.
  */
-export function parseConnectionUrl(connectionUrl: string, login: Login, tls: TlsFields): ServerAddress {
+export function parseConnectionUrl(
+  connectionUrl: string,
+  login: Login,
+  tls: TlsFields,
+): Omit<ServerAddress, 'network'> {
   if (connectionUrl.trim() === '') throw fieldError('connection_url', 'cannot be empty');
   const decode = (value: string): string =>
     login.isEscaped && isConnectionUri(connectionUrl) ? unescape(value) : value;

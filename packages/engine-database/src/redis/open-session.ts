@@ -1,6 +1,7 @@
 import { untilAborted } from '@lockstep/contract/until-aborted';
+import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
 import type { PooledConnection } from '../connections/connection-pool.ts';
-import { openSocket, upgradeToTls } from '../connections/open-socket.ts';
+import { openSocket } from '../connections/open-socket.ts';
 import { SocketReader, readRedisReply, encodeRedisCommand } from './resp.ts';
 import type { RedisAddress, RedisLogin } from './sessions.ts';
 
@@ -11,11 +12,11 @@ export interface RedisSession extends PooledConnection {
 
 /** Connects to Redis and authenticates. */
 export async function openSession(
-  { host, port, tls }: RedisAddress,
+  { network, host, port, tls }: RedisAddress,
   { username, password }: RedisLogin,
   signal: AbortSignal,
 ): Promise<RedisSession> {
-  const socket = await openSocket({ host, port }, signal);
+  const socket = await openSocket(network, { host, port }, signal);
   try {
     const stream = tls === undefined ? socket : await upgradeToTls(socket, { host, ...tls }, signal);
     const reader = new SocketReader(stream);

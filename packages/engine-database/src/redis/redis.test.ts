@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
+import { unrestrictedNetwork } from '@lockstep/contract/outbound-network';
 import { Secret } from '@lockstep/contract/secret';
 import { createConformanceChecks } from '@lockstep/database-plugin/conformance';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -49,7 +50,11 @@ test('closes sessions on revocation, and rotates a disabled account and the admi
     password: 'old',
   });
   const { user, password } = await engine.issue('+ping');
-  const session = await openSession(address, { username: user, password }, context.signal);
+  const session = await openSession(
+    { ...address, network: unrestrictedNetwork },
+    { username: user, password },
+    context.signal,
+  );
   await engine.request('write', 'rotate-root/db');
 
   await server.command('ACL', 'SETUSER', 'disabled', 'off', '>old');
@@ -67,7 +72,7 @@ test.for(['', '["~*", "+ping"]', btoa('["~*", "+ping"]'), 'allkeys +ping'])(
   'accepts a URL and the rules %s',
   async (rules, context) => {
     if (server === undefined) return context.skip('neither valkey-server nor redis-server is installed');
-    const address = { host: '127.0.0.1', port: server.port, tls: undefined };
+    const address = { network: unrestrictedNetwork, host: '127.0.0.1', port: server.port, tls: undefined };
     const connection = {
       plugin_name: 'valkey-database-plugin',
       connection_url: `valkey://{{username}}:{{password}}@127.0.0.1:${server.port}/0`,

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
+import { unrestrictedNetwork } from '@lockstep/contract/outbound-network';
 import type {
   ChangeUserParams,
   ConnectionDetails,
@@ -31,9 +32,16 @@ const defaultRules: readonly string[] = ['~*', '+@read'];
 class RedisDatabase implements Database {
   readonly #sessions: RedisSessionPool;
 
-  constructor({ fields, password }: ConnectionDetails, logStatement: StatementLogger | undefined) {
+  constructor(
+    { fields, password, network = unrestrictedNetwork }: ConnectionDetails,
+    logStatement: StatementLogger | undefined,
+  ) {
     const { address, login } = parseRedisSettings(fields, password?.revealText() ?? '');
-    this.#sessions = new RedisSessionPool(address, { login, size: parsePoolLimits(fields) }, logStatement);
+    this.#sessions = new RedisSessionPool(
+      { ...address, network },
+      { login, size: parsePoolLimits(fields) },
+      logStatement,
+    );
   }
 
   async verify(signal: AbortSignal): Promise<void> {

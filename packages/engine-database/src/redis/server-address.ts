@@ -8,7 +8,7 @@ import { parsePort, percentDecode } from '../connections/url-parts.ts';
 import type { RedisAddress, RedisLogin } from './sessions.ts';
 
 interface RedisSettings {
-  readonly address: RedisAddress;
+  readonly address: Omit<RedisAddress, 'network'>;
   readonly login: RedisLogin;
 }
 

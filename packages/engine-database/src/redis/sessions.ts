@@ -1,5 +1,6 @@
 import type { ConnectionOptions } from 'node:tls';
 import { LockstepError } from '@lockstep/contract/errors';
+import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
 import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
@@ -9,6 +10,7 @@ import { RedisReplyError } from './resp.ts';
 import { openSession, type RedisSession } from './open-session.ts';
 
 export interface RedisAddress {
+  readonly network: OutboundNetwork;
   readonly host: string;
   readonly port: number;
   readonly tls: ConnectionOptions | undefined;

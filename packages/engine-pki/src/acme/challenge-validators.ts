@@ -1,8 +1,9 @@
 // Validators for the DNS-01, HTTP-01 and TLS-ALPN-01 challenges.
 import { lookup, Resolver } from 'node:dns/promises';
-import { isIP } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import { connect } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
+import { AddressDeniedError } from '@lockstep/contract/outbound-network';
 import { LockstepError } from '@lockstep/contract/errors';
 import { DerReader } from '@lockstep/x509/der-reader';
 import { parseIpAddress, isIpInNetwork, type IpNetwork, parseIpNetwork } from '@lockstep/x509/general-names';
@@ -20,6 +21,7 @@ export interface ChallengeParams {
   readonly keyAuthorization: string;
   readonly digest: Buffer;
   readonly config: AcmeConfig;
+  readonly network: Call['network'];
   /** Aborts when the validation attempt times out. */
   readonly signal: AbortSignal;
 }
@@ -31,21 +33,28 @@ export interface ChallengeError {
 }
 const createError = (type: string, detail: string): ChallengeError => ({ type, detail });
 
-export async function validateDns01({ name, digest, config }: ChallengeParams): Promise<ChallengeError | undefined> {
+export async function validateDns01(challenge: ChallengeParams): Promise<ChallengeError | undefined> {
+  const { name, digest } = challenge;
   const record = `_acme-challenge.${name}`;
   try {
-    const found = await createResolver(config).resolveTxt(record);
+    const found = await (await createResolver(challenge)).resolveTxt(record);
     const wanted = digest.toString('base64url');
     if (found.some((parts) => parts.join('') === wanted)) return undefined;
     return createError('incorrectResponse', `the TXT records of ${record} do not have the expected value`);
   } catch (cause) {
+    if (cause instanceof AddressDeniedError) return createError('dns', cause.message);
     return createError('dns', `${record} has no TXT record${formatErrorCode(cause)}`);
   }
 }
 
-function createResolver({ dnsResolver }: AcmeConfig): Resolver {
+/** Throws `AddressDeniedError` if the mount's namespace may not use the configured DNS server. */
+async function createResolver({ config: { dnsResolver }, network }: ChallengeParams): Promise<Resolver> {
   const resolver = new Resolver({ timeout: challengeTimeoutMs / 4, tries: 2 });
-  if (dnsResolver !== '') resolver.setServers([dnsResolver]);
+  if (dnsResolver === '') return resolver;
+  resolver.setServers([dnsResolver]);
+  const [, host = '', port] = /^\[?(.*?)\]?:(\d+)$/.exec(dnsResolver) ?? [];
+  // node:dns sends to port 53 if the port is 0.
+  if (!(await network.allows({ host, port: Number(port) || 53 }))) throw new AddressDeniedError('the DNS server');
   return resolver;
 }
 
@@ -61,7 +70,7 @@ export async function validateHttp01(call: Call, challenge: ChallengeParams): Pr
     // Connect only to HTTP on port 80. A redirect could otherwise target another service's port.
     if (url.protocol !== 'http:' || url.port !== '')
       return createError('connection', `${url.origin} does not use http on port 80`);
-    const address = await resolveAllowedAddress(url.hostname.replaceAll(/[[\]]/g, ''), challenge.config);
+    const address = await resolveAllowedAddress(url.hostname.replaceAll(/[[\]]/g, ''), challenge);
     if (typeof address !== 'string') return address;
     const pinned = `http://${formatHost(address)}${url.pathname}${url.search}`;
     try {
@@ -74,11 +83,16 @@ export async function validateHttp01(call: Call, challenge: ChallengeParams): Pr
       url = next;
     } catch (cause) {
       if (!(cause instanceof LockstepError)) throw cause;
+      if (cause instanceof AddressDeniedError) return createDeniedError(url.host);
       return createError('connection', `no response from ${url.host}`);
     }
   }
   return createError('connection', `${challenge.name} redirects more than ${challengeRedirectsMax} times`);
 }
+
+/** The error names the host instead of its address, because any ACME client can read it. */
+const createDeniedError = (name: string): ChallengeError =>
+  createError('connection', new AddressDeniedError(name).message);
 
 const formatHost = (address: string): string => (address.includes(':') ? `[${address}]` : address);
 
@@ -93,20 +107,21 @@ async function checkResponse(
 }
 
 /** Resolves a name to an allowed IP address. Callers connect to that address, which prevents DNS rebinding. */
-async function resolveAllowedAddress(name: string, config: AcmeConfig): Promise<string | ChallengeError> {
+async function resolveAllowedAddress(name: string, challenge: ChallengeParams): Promise<string | ChallengeError> {
   let found: readonly string[];
   try {
-    found = isIP(name) === 0 ? await resolveAddresses(name, config) : [name];
+    found = isIP(name) === 0 ? await resolveAddresses(name, challenge) : [name];
   } catch (cause) {
+    if (cause instanceof AddressDeniedError) return createError('dns', cause.message);
     return createError('dns', `${name} has no address${formatErrorCode(cause)}`);
   }
-  const allowed = found.find((address) => isAllowedAddress(address, config));
+  const allowed = found.find((address) => isAllowedAddress(address, challenge.config));
   return allowed ?? createError('connection', `${name} resolves to an address that is not allowed for challenges`);
 }
 
-async function resolveAddresses(name: string, config: AcmeConfig): Promise<readonly string[]> {
-  if (config.dnsResolver === '') return (await lookup(name, { all: true })).map(({ address }) => address);
-  const resolver = createResolver(config);
+async function resolveAddresses(name: string, challenge: ChallengeParams): Promise<readonly string[]> {
+  if (challenge.config.dnsResolver === '') return (await lookup(name, { all: true })).map(({ address }) => address);
+  const resolver = await createResolver(challenge);
   const [ipv4, ipv6] = await Promise.allSettled([resolver.resolve4(name), resolver.resolve6(name)]);
   const found = [ipv4, ipv6].flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
   if (found.length === 0 && ipv4.status === 'rejected') throw ipv4.reason;
@@ -152,10 +167,17 @@ function isAllowedAddress(address: string, { challengeNetworks }: AcmeConfig): b
  * Checks that the certificate served for the `acme-tls/1` protocol contains the key authorization digest (RFC 8737).
  */
 export async function validateTlsAlpn01(challenge: ChallengeParams): Promise<ChallengeError | undefined> {
-  const address = await resolveAllowedAddress(challenge.name, challenge.config);
+  const address = await resolveAllowedAddress(challenge.name, challenge);
   if (typeof address !== 'string') return address;
   const servername = challenge.isAddress ? toReverseDnsName(address) : challenge.name;
-  const shown = await fetchPeerCertificate({ host: address, servername }, challenge.signal);
+  let shown: Buffer | undefined;
+  try {
+    const deadline = AbortSignal.any([challenge.signal, AbortSignal.timeout(challengeTimeoutMs)]);
+    const socket = await challenge.network.connect({ host: address, port: 443 }, deadline);
+    shown = await fetchPeerCertificate({ socket, servername }, challenge.signal);
+  } catch (cause) {
+    if (cause instanceof AddressDeniedError) return createDeniedError(challenge.name);
+  }
   if (shown === undefined)
     return createError('tls', `${challenge.name} presented no certificate for acme-tls/1 on port 443`);
   return hasDigest(shown, challenge)
@@ -164,12 +186,12 @@ export async function validateTlsAlpn01(challenge: ChallengeParams): Promise<Cha
 }
 
 function fetchPeerCertificate(
-  target: { readonly host: string; readonly servername: string },
+  target: { readonly socket: Socket; readonly servername: string },
   signal: AbortSignal,
 ): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     // The challenge certificate is self-signed, so only its content is checked.
-    const socket = connect({ ...target, port: 443, ALPNProtocols: ['acme-tls/1'], rejectUnauthorized: false });
+    const socket = connect({ ...target, ALPNProtocols: ['acme-tls/1'], rejectUnauthorized: false });
     const end = (certificate?: Buffer): void => {
       resolve(certificate);
       socket.destroy();

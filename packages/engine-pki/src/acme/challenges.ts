@@ -82,6 +82,7 @@ async function validateWithTimeout(call: Call, authorization: AcmeAuthorization,
     keyAuthorization,
     digest: createHash('sha256').update(keyAuthorization).digest(),
     config: getAcmeConfig(call.state),
+    network: call.network,
     signal,
   };
   // Time out the validation before the scheduler aborts the whole job. An aborted job does not count as an attempt, so

@@ -4,6 +4,7 @@ import { type Token, buildTokenUsedFact } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, RequestNetworkOrigin, Engine, MountView } from '@lockstep/contract/engine';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { type MountId, type NamespaceId, rootNamespace, TimeMs } from '@lockstep/contract/ids';
+import { unrestrictedNetwork } from '@lockstep/contract/outbound-network';
 import type { Secret } from '@lockstep/contract/secret';
 import { type ReadableState, trackReadVersions } from '@lockstep/contract/state';
 import type { StateRollback } from '@lockstep/contract/rollback';
@@ -241,6 +242,7 @@ export class Host {
       body: options.body,
       lease: undefined,
       signal,
+      network: unrestrictedNetwork,
       fetch: (url, requestOptions = {}) => outboundFetch(url, requestOptions, signal),
       keep: this.#options.resources.forMount(options.mount.view.id),
       passwordPolicy: (name) => loadPasswordPolicy(this.state(this.mounts.policy), name),

@@ -73,3 +73,28 @@ it('gives a free slot to the group with the fewest running jobs', async () => {
   end('a1');
   await expect.poll(() => started).toEqual(['a1', 'a2', 'b1', 'b2', 'c1']);
 });
+
+it('limits a tenant however many groups it has, but does not limit the root namespace', () => {
+  const { begun: started, work } = createTestJobs();
+  const queue = new FairQueue({ ...bounds, runningMax: 20, runningPerTenantMax: 2 }, () => undefined);
+  for (const name of ['a1', 'a2', 'a3', 'a4']) queue.add({ ...work(name, name), tenant: 'a' });
+  queue.add({ ...work('b1', 'b1'), tenant: 'b' });
+  for (const name of ['r1', 'r2', 'r3']) queue.add(work(name, name));
+  expect(started).toEqual(['a1', 'a2', 'b1', 'r1', 'r2', 'r3']);
+});
+
+it('reserves half of the slots for tenants with no running job', () => {
+  const { begun: started, work } = createTestJobs();
+  const queue = new FairQueue({ ...bounds, runningPerTenantMax: 3 }, () => undefined);
+  for (const name of ['a1', 'a2', 'a3', 'b1', 'b2', 'b3', 'c1', 'c2', 'd1'])
+    queue.add({ ...work(name, name), tenant: name.charAt(0) });
+  expect(started).toEqual(['a1', 'a2', 'a3', 'b1', 'c1', 'd1']);
+});
+
+it('gives a free slot to the least busy tenant', async () => {
+  const { begun: started, work, end } = createTestJobs();
+  const queue = new FairQueue({ ...bounds, runningMax: 2 }, () => undefined);
+  for (const name of ['a1', 'a2', 'a3', 'b1']) queue.add({ ...work(name, name), tenant: name.charAt(0) });
+  end('a1');
+  await expect.poll(() => started).toEqual(['a1', 'a2', 'b1']);
+});

@@ -2,6 +2,8 @@
 export interface QueuedJob {
   readonly name: string;
   readonly group: string;
+  /** The top-level namespace that the job belongs to. Undefined for the root namespace. */
+  readonly tenant?: string | undefined;
   /** Runs the job. Must not reject. */
   readonly run: () => Promise<void>;
 }
@@ -12,6 +14,11 @@ export interface FairQueueLimits {
   readonly sharedMax: number;
   readonly runningPerGroupMax: number;
   readonly waitingPerGroupMax: number;
+  /**
+   * Concurrency limit of each tenant. While half of `runningMax` is in use, the limit is 1, which reserves the other half
+   * for tenants with no running job and for the root namespace. Omit it if jobs cannot hang.
+   */
+  readonly runningPerTenantMax?: number;
 }
 
 interface Group {
@@ -19,11 +26,19 @@ interface Group {
   running: number;
 }
 
-/** Runs jobs concurrently and shares the slots between groups, so that groups with hung jobs cannot starve the others. */
+interface Tenant {
+  readonly groups: Map<string, Group>;
+  running: number;
+}
+
+/**
+ * Runs jobs concurrently. It shares the slots between tenants, and each tenant's slots between its groups, so that hung
+ * jobs cannot starve the others.
+ */
 export class FairQueue {
   readonly #bounds: FairQueueLimits;
   readonly #onDrained: () => void;
-  readonly #groups = new Map<string, Group>();
+  readonly #tenants = new Map<string | undefined, Tenant>();
   /** Waiting and running jobs, by name. */
   readonly #jobs = new Map<string, Promise<void>>();
   #running = 0;
@@ -41,9 +56,11 @@ export class FairQueue {
   /** Queues a job unless it is already waiting or running. Returns false if its group is full. */
   add(job: QueuedJob): boolean {
     if (this.#jobs.has(job.name)) return true;
-    const group = this.#groups.get(job.group) ?? { waiting: [], running: 0 };
+    const tenant = this.#tenants.get(job.tenant) ?? { groups: new Map<string, Group>(), running: 0 };
+    const group = tenant.groups.get(job.group) ?? { waiting: [], running: 0 };
     if (group.waiting.length >= this.#bounds.waitingPerGroupMax) return false;
-    this.#groups.set(job.group, group);
+    this.#tenants.set(job.tenant, tenant);
+    tenant.groups.set(job.group, group);
     this.#jobs.set(job.name, Promise.resolve());
     group.waiting.push(job);
     this.#startMore();
@@ -52,45 +69,69 @@ export class FairQueue {
 
   /** Drops waiting jobs and waits for running jobs to finish. */
   async close(): Promise<void> {
-    for (const group of this.#groups.values()) group.waiting.length = 0;
+    for (const { groups } of this.#tenants.values()) for (const group of groups.values()) group.waiting.length = 0;
     await Promise.all(this.#jobs.values());
   }
 
   #startMore(): void {
-    const { runningMax, sharedMax, runningPerGroupMax } = this.#bounds;
-    while (this.#running < runningMax) {
-      const group = this.#leastBusyGroup(this.#running < sharedMax ? runningPerGroupMax : 1);
-      const job = group?.waiting.shift();
-      if (group === undefined || job === undefined) return;
-      // Move the group to the end of the map, so that equally busy groups take turns.
-      this.#groups.delete(job.group);
-      this.#groups.set(job.group, group);
-      this.#start(job, group);
+    while (this.#running < this.#bounds.runningMax) {
+      const next = this.#selectNext();
+      const job = next?.group.waiting.shift();
+      if (next === undefined || job === undefined) return;
+      // Equally busy tenants take turns, and so do a tenant's groups.
+      moveToEnd(this.#tenants, job.tenant, next.tenant);
+      moveToEnd(next.tenant.groups, job.group, next.group);
+      this.#start(job, next.tenant, next.group);
     }
   }
 
-  /**
-   * Returns the group with the fewest running jobs among those that have waiting jobs and fewer than `limit` running.
-   */
-  #leastBusyGroup(limit: number): Group | undefined {
-    let best: Group | undefined;
-    for (const group of this.#groups.values())
-      if (group.waiting.length > 0 && group.running < (best?.running ?? limit)) best = group;
+  /** Returns the least busy tenant that may start a job, and its least busy group. */
+  #selectNext(): { readonly tenant: Tenant; readonly group: Group } | undefined {
+    const { runningMax, sharedMax, runningPerGroupMax, runningPerTenantMax } = this.#bounds;
+    const groupLimit = this.#running < sharedMax ? runningPerGroupMax : 1;
+    const tenantLimit =
+      runningPerTenantMax === undefined ? runningMax : this.#running < runningMax / 2 ? runningPerTenantMax : 1;
+    let best: { readonly tenant: Tenant; readonly group: Group } | undefined;
+    for (const [id, tenant] of this.#tenants) {
+      if (tenant.running >= Math.min(best?.tenant.running ?? runningMax, id === undefined ? runningMax : tenantLimit))
+        continue;
+      const group = findLeastBusyGroup(tenant, groupLimit);
+      if (group !== undefined) best = { tenant, group };
+      if (best?.tenant.running === 0) break;
+    }
     return best;
   }
 
-  #start(job: QueuedJob, group: Group): void {
+  #start(job: QueuedJob, tenant: Tenant, group: Group): void {
     this.#running += 1;
+    tenant.running += 1;
     group.running += 1;
     const done = job.run().finally(() => {
       this.#running -= 1;
+      tenant.running -= 1;
       group.running -= 1;
       this.#jobs.delete(job.name);
       const isEmpty = group.waiting.length === 0;
-      if (isEmpty && group.running === 0) this.#groups.delete(job.group);
+      if (isEmpty && group.running === 0) tenant.groups.delete(job.group);
+      if (tenant.groups.size === 0) this.#tenants.delete(job.tenant);
       this.#startMore();
       if (isEmpty) this.#onDrained();
     });
     this.#jobs.set(job.name, done);
   }
+}
+
+/** Returns the group with the fewest running jobs among those that have waiting jobs and fewer than `limit` running. */
+function findLeastBusyGroup({ groups }: Tenant, limit: number): Group | undefined {
+  let best: Group | undefined;
+  for (const group of groups.values()) {
+    if (group.waiting.length > 0 && group.running < (best?.running ?? limit)) best = group;
+    if (best?.running === 0) break;
+  }
+  return best;
+}
+
+function moveToEnd<K, V>(map: Map<K, V>, key: K, value: V): void {
+  map.delete(key);
+  map.set(key, value);
 }

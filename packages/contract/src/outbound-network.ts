@@ -1,0 +1,82 @@
+import { type LookupFunction, Socket } from 'node:net';
+import { LockstepError } from './errors.ts';
+import { untilAborted } from './until-aborted.ts';
+
+/** A TCP endpoint. `host` is a name, or an IP address without brackets. */
+export interface TcpEndpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** A TCP endpoint, or the path of a Unix socket. */
+export type SocketTarget = TcpEndpoint | { readonly path: string };
+
+/**
+ * The network as a mount may use it. Outside the root namespace, it contains only the addresses that the operator
+ * allows. Engines open every connection through it.
+ */
+export interface OutboundNetwork {
+  /** Identifies the rules. A pooled connection may be reused only by a caller whose network has the same id. */
+  readonly id: string;
+  /**
+   * Opens a connection. A name is resolved once, and only its allowed addresses are tried.
+   *
+   * @param signal - Aborts the attempt. It has no effect on the returned socket.
+   * @throws {AddressDeniedError} If the target has no allowed address.
+   */
+  readonly connect: (target: SocketTarget, signal: AbortSignal) => Promise<Socket>;
+  /** Reports whether an IP address is allowed, for protocols that do not use TCP. Pass an address, not a name. */
+  readonly allows: (endpoint: TcpEndpoint) => Promise<boolean>;
+}
+
+/**
+ * A namespace may not connect to a target. The code is `unavailable`, so that engines treat the target like any other
+ * unreachable server, and retry revocations until the operator allows it again.
+ */
+export class AddressDeniedError extends LockstepError {
+  /** @param target - The target as the tenant named it. It must not reveal the addresses that a name resolves to. */
+  constructor(target: string) {
+    super(
+      'unavailable',
+      `this namespace may not connect to ${target}; an operator sets the allowed addresses in sys/config/namespace-access`,
+    );
+  }
+}
+
+/** The network of the root namespace. */
+export const unrestrictedNetwork: OutboundNetwork = {
+  id: '',
+  connect: (target, signal) => connectSocket(target, signal),
+  allows: () => Promise.resolve(true),
+};
+
+/** Opens a socket without any restriction. Engines use `call.network` instead. */
+export async function connectSocket(
+  target: SocketTarget & { readonly lookup?: LookupFunction },
+  signal: AbortSignal,
+): Promise<Socket> {
+  signal.throwIfAborted();
+  return await waitForSocket(new Socket().setNoDelay(true).connect(target), 'connect', signal);
+}
+
+/** Waits until a socket emits `event`. Destroys the socket if it fails or `signal` aborts first. */
+export async function waitForSocket<S extends Socket>(
+  socket: S,
+  event: 'connect' | 'secureConnect',
+  signal: AbortSignal,
+): Promise<S> {
+  const { promise, resolve, reject } = Promise.withResolvers<undefined>();
+  const onClose = (): void => reject(new Error('the connection was closed'));
+  socket.once(event, resolve).once('error', reject).once('close', onClose);
+  // Prevent unhandled error events. The caller attaches its own listener for later errors.
+  socket.on('error', () => undefined);
+  try {
+    await untilAborted(promise, signal);
+    return socket;
+  } catch (error) {
+    socket.destroy();
+    throw error;
+  } finally {
+    socket.off('error', reject).off('close', onClose);
+  }
+}

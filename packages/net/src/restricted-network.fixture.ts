@@ -1,0 +1,12 @@
+import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
+import { parseAddressRule } from './address-rules.ts';
+import { createRestrictedNetwork } from './restricted-network.ts';
+
+/** Returns the network of a namespace with the given `allowed_addresses`. */
+export function createTestNetwork(...allowed: readonly string[]): OutboundNetwork {
+  return createRestrictedNetwork({
+    id: JSON.stringify(allowed),
+    rules: { allowed: allowed.flatMap((text) => parseAddressRule(text) ?? []), denied: [] },
+    listClusterAddresses: () => Promise.resolve([]),
+  });
+}

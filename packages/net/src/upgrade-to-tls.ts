@@ -1,0 +1,13 @@
+import type { Socket } from 'node:net';
+import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
+import { waitForSocket } from '@lockstep/contract/outbound-network';
+import { normalizeTlsOptions } from './tls-options.ts';
+
+/** Performs a client's TLS handshake on a connected socket. Destroys the socket if it fails or `signal` aborts first. */
+export async function upgradeToTls(
+  socket: Socket,
+  options: ConnectionOptions,
+  signal: AbortSignal,
+): Promise<TLSSocket> {
+  return await waitForSocket(connect({ ...normalizeTlsOptions(options), socket }), 'secureConnect', signal);
+}
