@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { LogIndex, MountId, rootNamespace } from '@lockstep/contract/ids';
+import { LogIndex, MountId } from '@lockstep/contract/ids';
 import { openLevelLog } from '@lockstep/core/log/level-log';
 import type { Entry } from '@lockstep/core/raft/types';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
@@ -51,7 +51,7 @@ async function unseal(barrier: Barrier, state: StateDb, { seals: [seal] }: NodeC
 }
 
 async function dumpState(state: StateDb): Promise<Buffer> {
-  const { mounts } = readMountTable(state.mountState(rootNamespace, rootNamespaceMounts.system));
+  const { mounts } = readMountTable(state.mountState(rootNamespaceMounts.system));
   const chunks: Uint8Array[] = [];
   for (const id of [
     internalMountId,
@@ -60,7 +60,7 @@ async function dumpState(state: StateDb): Promise<Buffer> {
     rootNamespaceMounts.token,
     ...mounts.map((mount) => MountId(mount.id)),
   ]) {
-    const mount = state.mountState(rootNamespace, id);
+    const mount = state.mountState(id);
     for (const key of await mount.keys({ prefix: '', limit: keysMax }))
       chunks.push(Buffer.from(`\n${id} ${key} `), mount.get(key) ?? Buffer.alloc(0));
   }

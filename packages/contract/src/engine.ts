@@ -18,6 +18,7 @@ import type { ReadableState, WritableState } from './state.ts';
 import type { TokenKind, TokenSettings } from './token-terms.ts';
 import type { Codec } from './wire.ts';
 import type { LoginRoleAndUser } from './login-failure.ts';
+import type { NamespaceView } from './namespace-view.ts';
 
 /**
  * Whether an engine is a secrets engine or an auth method. A secrets engine and an auth method may share a type name.
@@ -238,6 +239,8 @@ export interface Call {
   readonly now: TimeMs;
   readonly random: (size: number) => Buffer;
   readonly mount: MountView;
+  /** The mount's namespace. The mount's full API path is `namespace.path + mount.path`. */
+  readonly namespace: NamespaceView;
   readonly cluster: ClusterView;
   readonly caller: Caller | undefined;
   /** The token that the caller sent. Used by endpoints that include the token in their response. */

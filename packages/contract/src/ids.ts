@@ -9,9 +9,9 @@ export type Term = Branded<number, 'Term'>;
 export type NodeId = Branded<number, 'NodeId'>;
 /** Milliseconds since the Unix epoch, on the cluster clock that timestamps Raft log entries. */
 export type TimeMs = Branded<number, 'TimeMs'>;
-/** A mount's permanent id. It does not change when the mount moves to another path. */
+/** A mount's permanent id. It includes the mount's namespace, and does not change when the mount moves. */
 export type MountId = Branded<string, 'MountId'>;
-/** The id of a namespace (tenant). Only `root` exists so far. */
+/** The id of a namespace (tenant). It is never reused and contains no dot or slash. */
 export type NamespaceId = Branded<string, 'NamespaceId'>;
 
 function requireUnsigned(n: number, label: string): number {
@@ -26,5 +26,21 @@ export const TimeMs = (n: number): TimeMs => requireUnsigned(n, 'time') as TimeM
 export const MountId = (s: string): MountId => s as MountId;
 export const NamespaceId = (s: string): NamespaceId => s as NamespaceId;
 
-/** The only namespace so far. It contains every mount, policy, token and lease. */
+/** The namespace that every cluster has. It contains all other namespaces. */
 export const rootNamespace: NamespaceId = NamespaceId('root');
+
+/** Builds the id of a mount in a namespace: `<namespace>.<localId>`, or `localId` alone in the root namespace. */
+export function qualifyMountId(namespace: NamespaceId, localId: string): MountId {
+  return MountId(namespace === rootNamespace ? localId : `${namespace}.${localId}`);
+}
+
+/** The inverse of {@link qualifyMountId}. */
+export function splitMountId(mount: string): { readonly namespace: NamespaceId; readonly localId: string } {
+  const dot = mount.indexOf('.');
+  return { namespace: dot < 0 ? rootNamespace : NamespaceId(mount.slice(0, dot)), localId: mount.slice(dot + 1) };
+}
+
+/** Returns the namespace that owns a mount's state. */
+export function getMountNamespace(mount: string): NamespaceId {
+  return splitMountId(mount).namespace;
+}

@@ -19,7 +19,7 @@ import { newestFactVersion } from './fact-version.ts';
 import { neverRolledBack } from './rollback.ts';
 import { parseFields } from './fields.ts';
 import { emptyIdentity } from './identity-template.ts';
-import { LogIndex, MountId, rootNamespace, TimeMs } from './ids.ts';
+import { LogIndex, MountId, TimeMs } from './ids.ts';
 import type { JsonObject } from './json.ts';
 import { MemoryState } from './memory-state.ts';
 import { unrestrictedNetwork } from './outbound-network.ts';
@@ -27,9 +27,12 @@ import { RouteTable } from './route-table.ts';
 import type { Secret } from './secret.ts';
 import { type ReadableState, trackReadVersions } from './state.ts';
 import { calculateTtl } from './ttl.ts';
+import { type NamespaceView, rootNamespaceView } from './namespace-view.ts';
 
 export interface TryEngineOptions {
   readonly mountPath?: string;
+  /** The mount's namespace. Defaults to the root namespace. */
+  readonly namespace?: NamespaceView;
   readonly options?: { readonly [key: string]: string };
   readonly caller?: Caller;
   readonly presentedToken?: Secret;
@@ -117,7 +120,7 @@ const harnessCluster: Omit<Call['cluster'], 'rollback'> = {
 function buildMountView(options: TryEngineOptions): MountView {
   return {
     id: MountId('trial'),
-    namespace: rootNamespace,
+    namespace: (options.namespace ?? rootNamespaceView).id,
     path: options.mountPath ?? 'trial/',
     accessor: 'trial_00000000',
     options: options.options ?? {},
@@ -291,6 +294,7 @@ class EngineRunner {
       now: TimeMs(this.nowMs),
       random,
       mount: buildMountView(this.#options),
+      namespace: this.#options.namespace ?? rootNamespaceView,
       cluster: this.#options.cluster ?? { ...harnessCluster, rollback: () => this.#rollback },
       caller: caller ?? harnessCaller,
       presentedToken,

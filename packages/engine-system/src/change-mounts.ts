@@ -3,6 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
+import { qualifyMountId } from '@lockstep/contract/ids';
 import { readTokenMount, tokenMountRecord } from './built-in-mounts.ts';
 import { mountDefaults, type CompatibilityOnlyMountSettings } from './facts.ts';
 import type { MountRecord, SystemFact } from './facts.generated.ts';
@@ -51,7 +52,7 @@ export function enableMount(
   if (isLocal || isSealWrapped) requireFactVersion(call, 3, isLocal ? 'local' : 'seal_wrap');
   const accessorPrefix = values.class === 'auth' ? `auth_${kind}` : kind;
   const mount: MountRecord = {
-    id: call.random(12).toString('hex'),
+    id: qualifyMountId(call.namespace.id, call.random(12).toString('hex')),
     kind,
     path,
     namespace: call.mount.namespace,

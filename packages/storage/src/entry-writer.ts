@@ -1,5 +1,5 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
-import { type MountId, type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import type { MountId } from '@lockstep/contract/ids';
 import type { WritableState } from '@lockstep/contract/state';
 import { stateValueBytesMax } from './limits.ts';
 import { validateStateKey, mountPrefix } from './state-key.ts';
@@ -65,23 +65,23 @@ export class LogEntryWriteBuffer {
    * Returns a mount's writable state. `put` and `delete` validate keys and values against limits that are identical on
    * every node.
    */
-  mount(mount: MountId, namespace: NamespaceId = rootNamespace): WritableState {
-    const prefix = mountPrefix(namespace, mount);
-    const cached = this.#mounts.get(prefix);
+  mount(mount: MountId): WritableState {
+    const cached = this.#mounts.get(mount);
     if (cached !== undefined) return cached;
+    const prefix = mountPrefix(mount);
     const state: WritableState = {
       get: (key) => this.#read(prefix + key),
       put: (key, value) => this.#put(prefix, key, value),
       delete: (key) => this.#write(prefix, key, undefined),
-      wake: (key, atMs) => setJobRunTime(this.mount(internalMountId, namespace), { mount, key }, atMs),
+      wake: (key, atMs) => setJobRunTime(this.mount(internalMountId), { mount, key }, atMs),
     };
-    this.#mounts.set(prefix, state);
+    this.#mounts.set(mount, state);
     return state;
   }
 
   /** Returns a key's version, including this entry's writes, or 0 if the key is absent. */
-  version(mount: MountId, key: string, namespace: NamespaceId = rootNamespace): number {
-    const fullKey = mountPrefix(namespace, mount) + key;
+  version(mount: MountId, key: string): number {
+    const fullKey = mountPrefix(mount) + key;
     const written = this.#writes.get(fullKey);
     if (written !== undefined) return written.value === undefined ? 0 : this.#version;
     return this.before(fullKey)?.version ?? 0;

@@ -3,7 +3,7 @@ import type { KeyObject } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { MountId, rootNamespace } from '@lockstep/contract/ids';
+import { MountId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { Keyring } from '@lockstep/seal/keyring';
 import { createPooledRandom } from '@lockstep/seal/random';
@@ -63,7 +63,7 @@ it('stops at the first failed write on a full disk and loses no durable entry', 
     throw error;
   };
   const state = await openStateDb({ directory, clusterId, values: () => sealer, hashKey, onFatal });
-  const kv = state.mountState(rootNamespace, MountId('kv'));
+  const kv = state.mountState(MountId('kv'));
   // The failed write may have reached the disk, but no later write can have.
   expect([synced, synced + 1]).toContain(state.appliedIndex);
   for (let n = 1; n <= synced; n++) expect(kv.get(`k${n}`)?.length, `k${n}`).toBe(1000);

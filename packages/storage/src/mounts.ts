@@ -1,16 +1,24 @@
-import { MountId } from '@lockstep/contract/ids';
+import { getMountNamespace, MountId, type NamespaceId, qualifyMountId, rootNamespace } from '@lockstep/contract/ids';
 
-/** The built-in mounts of a namespace. Their ids never change. */
-export interface BuiltInMounts {
-  readonly system: MountId;
+/** The built-in mounts that each namespace has. Their ids never change. */
+export type NamespaceMounts = {
   readonly policy: MountId;
-  readonly token: MountId;
   /** Leases of issued credentials. */
   readonly lease: MountId;
   /** Private storage of each token. */
   readonly cubbyhole: MountId;
   /** Entities, aliases and groups. */
   readonly identity: MountId;
+  /** The mount table. */
+  readonly system: MountId;
+};
+
+/** The built-in mounts that exist once in a cluster. Their ids never change. */
+export interface ClusterMounts {
+  /** The root namespace's system mount, which also holds the fact version, members, plugins and quotas. */
+  readonly system: MountId;
+  /** The tokens of all namespaces. They share one store because a token's parent can be in another namespace. */
+  readonly token: MountId;
   /** Audit device configuration and the latest hash of each audit log chain. */
   readonly audit: MountId;
   /** Forwarding configuration for a migration from Vault. */
@@ -19,21 +27,39 @@ export interface BuiltInMounts {
   readonly event: MountId;
 }
 
-/** Built-in mounts of the root namespace, currently the only one. Request handling should use `host.mounts` instead. */
-export const rootNamespaceMounts: BuiltInMounts = {
+export const clusterMounts: ClusterMounts = {
   system: MountId('sys'),
-  policy: MountId('policy'),
   token: MountId('token'),
-  lease: MountId('lease'),
-  cubbyhole: MountId('cubbyhole'),
-  identity: MountId('identity'),
   audit: MountId('audit'),
   forwarding: MountId('forwarding'),
   event: MountId('event'),
 };
 
+/** All built-in mounts of the root namespace. Request handlers use `scope.mounts` or `clusterMounts` instead. */
+export const rootNamespaceMounts: NamespaceMounts & ClusterMounts = {
+  ...getNamespaceMounts(rootNamespace),
+  ...clusterMounts,
+};
+
 /**
- * Internal mount for idempotency records, the timestamp of the last applied log entry, and the job schedule. Clients
- * cannot access it.
+ * Internal mount for idempotency records, the timestamp of the last applied log entry, and the job schedule of all
+ * namespaces. Clients cannot access it.
  */
 export const internalMountId: MountId = MountId('host');
+
+/** Returns the ids of a namespace's built-in mounts, whether or not the namespace exists. */
+export function getNamespaceMounts(namespace: NamespaceId): NamespaceMounts {
+  return {
+    policy: qualifyMountId(namespace, 'policy'),
+    lease: qualifyMountId(namespace, 'lease'),
+    cubbyhole: qualifyMountId(namespace, 'cubbyhole'),
+    identity: qualifyMountId(namespace, 'identity'),
+    system: qualifyMountId(namespace, 'sys'),
+  };
+}
+
+/** Returns the built-in mounts of the namespace that contains `mount`. */
+export function getSiblingMounts(mount: string): NamespaceMounts {
+  const namespace = getMountNamespace(mount);
+  return namespace === rootNamespace ? rootNamespaceMounts : getNamespaceMounts(namespace);
+}

@@ -2,7 +2,7 @@ import type { KeyObject } from 'node:crypto';
 import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LogIndex, MountId, NamespaceId, NodeId, rootNamespace, Term } from '@lockstep/contract/ids';
+import { LogIndex, MountId, NamespaceId, NodeId, Term, qualifyMountId } from '@lockstep/contract/ids';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { Keyring, createKeyring } from '@lockstep/seal/keyring';
@@ -55,7 +55,7 @@ afterEach(async () => {
 
 const text = (bytes: Uint8Array | undefined): string | undefined =>
   bytes === undefined ? undefined : Buffer.from(bytes).toString();
-const getKvState = (state: StateDb): ReadableState => state.mountState(rootNamespace, kv);
+const getKvState = (state: StateDb): ReadableState => state.mountState(kv);
 const apply = (state: StateDb, fold: (writer: LogEntryWriteBuffer) => void): void =>
   state.applyEntry(LogIndex(state.appliedIndex + 1), fold);
 const put = (state: StateDb, entries: Readonly<Record<string, string>>): void =>
@@ -228,8 +228,8 @@ describe('key and value limits', () => {
 
   it('rejects namespace and mount IDs that are empty or contain a slash', async () => {
     const state = await open(createDirectory());
-    expect(() => state.mountState(NamespaceId('a/b'), kv)).toThrow(/invalid namespace or mount id/);
-    expect(() => state.mountState(rootNamespace, MountId(''))).toThrow(/invalid namespace or mount id/);
+    expect(() => state.mountState(qualifyMountId(NamespaceId('a/b'), kv))).toThrow(/invalid namespace or mount id/);
+    expect(() => state.mountState(MountId(''))).toThrow(/invalid namespace or mount id/);
   });
 });
 
@@ -271,14 +271,14 @@ describe('reads', () => {
   it('are isolated by mount and namespace', async () => {
     const state = await open(createDirectory());
     const other = MountId('kv2');
-    const tenant = NamespaceId('tenant');
+    const tenant = qualifyMountId(NamespaceId('tenant'), kv);
     apply(state, (writer) => {
       writer.mount(kv).put('a', Buffer.from('kv'));
       writer.mount(other).put('a', Buffer.from('kv2'));
-      writer.mount(kv, tenant).put('a', Buffer.from('tenant'));
+      writer.mount(tenant).put('a', Buffer.from('tenant'));
     });
     const keys = await Promise.all(
-      [getKvState(state), state.mountState(rootNamespace, other), state.mountState(tenant, kv)].map(async (mount) => [
+      [getKvState(state), state.mountState(other), state.mountState(tenant)].map(async (mount) => [
         text(mount.get('a')),
         await mount.keys({ prefix: '', limit: 9 }),
       ]),

@@ -1,6 +1,6 @@
 import { type FileHandle, rm } from 'node:fs/promises';
 import { assert, LockstepError } from '@lockstep/contract/errors';
-import { LogIndex, type MountId, type NamespaceId } from '@lockstep/contract/ids';
+import { LogIndex, type MountId } from '@lockstep/contract/ids';
 import type { KeyRange, ReadableState } from '@lockstep/contract/state';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { LogEntryWriteBuffer } from './entry-writer.ts';
@@ -144,17 +144,17 @@ export class StateDb {
    * Returns a read-only view of a mount's state. Reads throw `sealed` on a sealed node, and `unavailable` once
    * corruption is detected.
    */
-  mountState(namespace: NamespaceId, mount: MountId): ReadableState {
-    const prefix = mountPrefix(namespace, mount);
-    const cached = this.#mounts.get(prefix);
+  mountState(mount: MountId): ReadableState {
+    const cached = this.#mounts.get(mount);
     if (cached !== undefined) return cached;
+    const prefix = mountPrefix(mount);
     const state: ReadableState = {
       get: (key) => this.#read(prefix + key)?.value,
       version: (key) => this.#read(prefix + key)?.version ?? 0,
       keys: (range) => this.#listKeys(prefix, range),
     };
     if (this.#mounts.size >= cachedMountStatesMax) this.#mounts.clear();
-    this.#mounts.set(prefix, state);
+    this.#mounts.set(mount, state);
     return state;
   }
 

@@ -2,7 +2,7 @@ import { createHash, type KeyObject } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LogIndex, MountId, NodeId, rootNamespace, Term } from '@lockstep/contract/ids';
+import { LogIndex, MountId, NodeId, Term } from '@lockstep/contract/ids';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { createKeyring } from '@lockstep/seal/keyring';
 import { createPooledRandom } from '@lockstep/seal/random';
@@ -400,7 +400,7 @@ describe('a corrupt state', () => {
     expect(await transferSnapshot(good, bad, meta)).toBe(true);
     expect([bad.appliedIndex, bad.integrity.corruption]).toEqual([1, undefined]);
     expect(bad.integrity.digest).toEqual(good.integrity.digest);
-    expect(bad.mountState(rootNamespace, kv).get('b')).toBeUndefined();
+    expect(bad.mountState(kv).get('b')).toBeUndefined();
     put(bad, 'a', '2');
     await close(bad);
     const reopened = await open(directory);

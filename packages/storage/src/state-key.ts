@@ -1,5 +1,5 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
-import type { MountId, NamespaceId } from '@lockstep/contract/ids';
+import { type MountId, splitMountId } from '@lockstep/contract/ids';
 import { namespaceOrMountIdCharsMax, storageKeyBytesMax } from './limits.ts';
 
 // LevelDB key layout:
@@ -15,13 +15,14 @@ export const lastRestoreStorageKey = 'm/restored';
 export const stateDigestStorageKey = 'm/digest';
 
 /** Returns the prefix of all keys of a mount. */
-export function mountPrefix(namespace: NamespaceId, mount: MountId): string {
-  for (const id of [namespace, mount])
+export function mountPrefix(mount: MountId): string {
+  const { namespace, localId } = splitMountId(mount);
+  for (const id of [namespace, localId])
     assert(
       /^[^/]+$/.test(id) && id.length <= namespaceOrMountIdCharsMax && id.isWellFormed(),
       `invalid namespace or mount id: ${id}`,
     );
-  return `${stateStorageKeyPrefix}${namespace}/${mount}/`;
+  return `${stateStorageKeyPrefix}${namespace}/${localId}/`;
 }
 
 /** Throws if a storage key is empty, malformed or too long. The check is deterministic across nodes. */

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { playRecording } from '../../support/play-recording.fixture.ts';
 import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
 
@@ -27,5 +28,5 @@ test.each([
   });
   await expect(node.send({ operation: 'write', path, token })).rejects.toThrow('lockstep upgrade finish');
   await node.send({ operation: 'delete', path, token });
-  expect(await host.state(host.mounts.event).keys({ prefix: '', limit: 1 })).toEqual([]);
+  expect(await host.state(clusterMounts.event).keys({ prefix: '', limit: 1 })).toEqual([]);
 });

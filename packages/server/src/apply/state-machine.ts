@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { type LogIndex, LogIndex as toLogIndex, type MountId, rootNamespace, TimeMs } from '@lockstep/contract/ids';
+import { type LogIndex, LogIndex as toLogIndex, type MountId, TimeMs } from '@lockstep/contract/ids';
 import { withoutWorkBudget } from '@lockstep/contract/work-budget';
 import type { CommittedEntry, StateMachine } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
@@ -222,7 +222,7 @@ export class NodeStateMachine implements StateMachine {
   #requireKnownFacts(): void {
     try {
       requireSupportedFactVersion(
-        readFactVersion(this.#state.mountState(rootNamespace, rootNamespaceMounts.system)),
+        readFactVersion(this.#state.mountState(rootNamespaceMounts.system)),
         rootNamespaceMounts.system,
       );
     } catch (error) {
@@ -232,7 +232,7 @@ export class NodeStateMachine implements StateMachine {
 
   #readStoredTime(): Uint8Array | undefined {
     try {
-      return this.#state.mountState(rootNamespace, internalMountId).get(timeKey);
+      return this.#state.mountState(internalMountId).get(timeKey);
     } catch (error) {
       // Ignore the error if the state is corrupt. The node reads the timestamp again after fetching a snapshot from a
       // peer.
@@ -332,7 +332,7 @@ export class NodeStateMachine implements StateMachine {
    * replay.
    */
   #isBootstrapped(): boolean {
-    const hasLogTime = this.#state.mountState(rootNamespace, internalMountId).get(timeKey) !== undefined;
+    const hasLogTime = this.#state.mountState(internalMountId).get(timeKey) !== undefined;
     return hasLogTime || this.#state.restored !== undefined;
   }
 
@@ -340,7 +340,7 @@ export class NodeStateMachine implements StateMachine {
   readonly neededVersion = (): number => {
     const isReadable =
       !this.#sealController.isSealed && !this.isCorrupt() && this.#restores.pending?.seal === undefined;
-    return isReadable ? readFactVersion(this.#state.mountState(rootNamespace, rootNamespaceMounts.system)) : 0;
+    return isReadable ? readFactVersion(this.#state.mountState(rootNamespaceMounts.system)) : 0;
   };
 
   readonly installedSnapshot = (): ReturnType<NonNullable<StateMachine['installedSnapshot']>> =>

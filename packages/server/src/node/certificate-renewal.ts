@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
 import { isIssuedBy, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { isRenewalDue, issueNodeCertificate } from '../features/cluster/cluster-ca.ts';
 import { certificateRenewalIntervalMs } from '../features/cluster/limits.ts';
 import { logTaskFailure } from '../telemetry/log.ts';
@@ -44,7 +45,7 @@ async function renewIfDue({ config, sealController, stateCorruption, host, log, 
   const missing = listHostsNotInCertificate(certificatePem, config.certificateNames ?? []);
   if (missing.length === 0 && !isRenewalDue(current, issuer, nowMs)) return;
   // Sign only with the CA whose certificate is in ca.pem, because that is the CA that clients trust.
-  const ca = [readClusterCa(host.state(host.mounts.system)), createBootstrapCaReader(config)()].find(
+  const ca = [readClusterCa(host.state(clusterMounts.system)), createBootstrapCaReader(config)()].find(
     (candidate) => candidate !== undefined && Buffer.compare(candidate.certificate, issuer.der) === 0,
   );
   // Renew only a certificate that the cluster CA signed. The new certificate copies the old one's key and names, so an

@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { dirname } from 'node:path';
 import type { Engine } from '@lockstep/contract/engine';
-import { rootNamespace } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { readAuditDevices, readAuditedHeaders } from '@lockstep/engine-system/audit/records';
 import type { NodeConfig } from './config.ts';
@@ -52,7 +51,7 @@ export async function openAudit(options: {
 }): Promise<AuditSubsystem> {
   const { config, sealController, state, consensus, opened, log, wallMs } = options;
   const isReadable = (): boolean => !sealController.isSealed && state.integrity.corruption === undefined;
-  const auditState = state.mountState(rootNamespace, rootNamespaceMounts.audit);
+  const auditState = state.mountState(rootNamespaceMounts.audit);
   const enabled = (): ReturnType<typeof readAuditDevices> | undefined =>
     isReadable() ? readAuditDevices(auditState) : undefined;
   const devices = await openNodeAuditDevices(config.audit, { bounds: config.auditBounds, enabled, log, wallMs });

@@ -1,5 +1,4 @@
 import { randomBytes, randomUUID } from 'node:crypto';
-import { rootNamespace } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
@@ -166,7 +165,7 @@ function createAutopilot({ state, sealController, snapshots }: StateComponents, 
   return new AuditedAutopilotHost({
     state: createSystemStateGetter({
       isReadable: () => !sealController.isSealed && state.integrity.corruption === undefined,
-      state: (mount) => state.mountState(rootNamespace, mount),
+      state: (mount) => state.mountState(mount),
     }),
     isRestoring: () => snapshots.restores.pending !== undefined,
     newId: randomUUID,

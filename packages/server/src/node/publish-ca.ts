@@ -4,6 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
 import { sendRequest } from '@lockstep/net/http-client';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { caConfigMapWriteIntervalMs, caConfigMapWriteRetryMs, caConfigMapWriteTimeoutMs } from '../limits.ts';
 import type { CaConfigMap } from './config.ts';
 import { getHealthCondition, type NodeContext } from './node-context.ts';
@@ -73,7 +74,7 @@ async function publishCa(node: NodeContext, { name, caFile }: CaConfigMap, signa
  * one node's disk cannot change which CA clients trust.
  */
 function getClusterCaCertificate({ host, config }: NodeContext): Uint8Array {
-  const ca = readClusterCa(host.state(host.mounts.system)) ?? createBootstrapCaReader(config)();
+  const ca = readClusterCa(host.state(clusterMounts.system)) ?? createBootstrapCaReader(config)();
   if (ca === undefined) throw new LockstepError('failed-precondition', 'the cluster has no CA; set ca_file');
   return ca.certificate;
 }

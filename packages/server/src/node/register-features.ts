@@ -7,7 +7,7 @@ import { createSystemEngine } from '@lockstep/engine-system/engine';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { toolsEngine } from '@lockstep/engine-transit/tools-engine';
 import { policyEngine } from '@lockstep/policy/engine';
-import { internalMountId } from '@lockstep/storage/mounts';
+import { internalMountId, clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { registeredEngines } from '../apply/mount-engines.ts';
 import { type MemberRouteDependencies, memberRoutes } from '../features/cluster/member-routes.ts';
 import { createWebhookRoutes } from '../features/events/webhooks/routes.ts';
@@ -37,9 +37,9 @@ export interface FeatureOptions {
 
 /** Creates the features of one node and returns their routes and hooks. */
 export function registerFeatures(host: Host, options: FeatureOptions): HostFeatures {
-  const { mounts } = host;
+  const mounts = rootNamespaceMounts;
   const forwarding = new ForwardingLimitersAndCaches(host, () => performance.now());
-  const plugins = new PluginCatalog(options.plugins, () => host.state(mounts.system));
+  const plugins = new PluginCatalog(options.plugins, () => host.state(clusterMounts.system));
   const leases = leaseRoutes(host, (revocation) => forwardPrefixRevocation(forwarding, revocation));
   const system = createSystemEngine(registeredEngines, (call, mount) => waitForUnmount(host, call, mount));
   return {
@@ -73,7 +73,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
 }
 
 function clusterRoutes(host: Host, { consensus, members }: FeatureOptions): Engine {
-  const mount = host.mounts.system;
+  const mount = clusterMounts.system;
   return memberRoutes({
     ...members,
     consensus,

@@ -3,6 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leaseKey } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
+import { getSiblingMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import { leaseRevocationRetryDelayMs, requestDeadlineMs } from '../limits.ts';
 import type { Host } from './host.ts';
@@ -26,15 +27,17 @@ export async function revokeUndeliveredLease(host: Host, lease: Lease): Promise<
 
 async function recordAbandoned(host: Host, lease: Lease, deadline: number): Promise<void> {
   const record = async (fact: LeaseFact, expects: readonly TransactionExpectation[]): Promise<void> => {
-    const facts = [{ mount: host.mounts.lease, factVersion: host.factVersion, fact: leaseFacts.encode(fact) }];
+    const facts = [
+      { mount: getSiblingMounts(lease.mount).lease, factVersion: host.factVersion, fact: leaseFacts.encode(fact) },
+    ];
     await host.recordFacts({ facts, expects }, deadline);
   };
   await record({ type: 'leaseRevocationsStarted', ids: [lease.id] }, []);
-  if (readLease(host.state(host.mounts.lease), lease.id) !== undefined) return;
+  if (readLease(host.state(getSiblingMounts(lease.mount).lease), lease.id) !== undefined) return;
   // The lease is already gone. Its revocation may have run before the credential was created, so the credential may
   // still exist. Recreate the lease to trigger another revocation.
   const expiresMs = await host.confirmRead(deadline);
   await record({ type: 'leaseCreated', ...lease, expiresMs, isRevoking: true }, [
-    { kind: 'absent', mount: host.mounts.lease, key: leaseKey(lease.id) },
+    { kind: 'absent', mount: getSiblingMounts(lease.mount).lease, key: leaseKey(lease.id) },
   ]);
 }

@@ -19,9 +19,11 @@ import { type ResolvedMount, resolveMount } from './resolve-mount.ts';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import { createInvalidWrappingTokenError } from './no-wrapping-token.ts';
 import { canonicalizeRequestTarget } from './canonicalize.ts';
+import { type Scope, rootScope } from './scope.ts';
 
 /** A request that has passed authentication, authorization, routing and field validation. */
 export interface AdmittedRequest {
+  readonly scope: Scope;
   readonly caller: Caller | undefined;
   readonly token: Token | undefined;
   readonly mount: ResolvedMount;
@@ -44,12 +46,13 @@ export interface AdmittedRequest {
 export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadline: number): AdmittedRequest {
   // Capture this before reading any state, so that a concurrent restore invalidates the request.
   const { restoredIndex } = host;
+  const scope = rootScope;
   const principal = authenticateRequest(host, request, now);
   const token = principal?.token;
   const acl = principal?.acl;
   const mount = resolveMount(host, request.operation, request.path);
-  const version = host.state(host.mounts.system).version(mountsKey);
-  const mountsUnchanged = { kind: 'unchanged', mount: host.mounts.system, key: mountsKey, version } as const;
+  const version = host.state(scope.mounts.system).version(mountsKey);
+  const mountsUnchanged = { kind: 'unchanged', mount: scope.mounts.system, key: mountsKey, version } as const;
   const found = mount?.routes.find(request.operation, mount.relativePath);
   const isPublic = found?.kind === 'found' && found.match.route.isPublic;
   if (!isPublic && token === undefined) throw unauthenticatedError(request);
@@ -87,6 +90,7 @@ export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadl
   if (parsed.kind === 'refused') throw parsed.error;
   const engineKind = mount.view.path === 'sys/' ? 'sys' : mount.engine.kind;
   return {
+    scope,
     caller,
     token,
     mount,

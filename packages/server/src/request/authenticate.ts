@@ -14,11 +14,13 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { ReadableState } from '@lockstep/contract/state';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
 import { buildSourceVaultIdentity, type SourceVaultToken } from './old-identity.ts';
 import { type VersionedIdentity, listPolicyStorageKeys } from './caller-acl.ts';
 import type { Host } from './host.ts';
+import { rootScope } from './scope.ts';
 
 /**
  * An authenticated caller: its token, its permissions, and preconditions that they still hold when its write commits.
@@ -52,7 +54,7 @@ export function authenticateRequest(host: Host, request: ApiRequest, now: TimeMs
 
 /** Returns the service or batch token for a presented secret, if it is valid. */
 export function findValidToken(host: Host, presented: Secret, nowMs: number): Token | undefined {
-  const state = host.state(host.mounts.token);
+  const state = host.state(clusterMounts.token);
   const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticateToken(state, presented, nowMs);
   if (token === undefined) return undefined;
   const rollbackMs = host.rollback.timeMs;
@@ -66,7 +68,7 @@ export function findValidToken(host: Host, presented: Secret, nowMs: number): To
  */
 function isAuthMethodDisabled(host: Host, { loginMount }: Token): boolean {
   if (loginMount === '') return false;
-  return readMountTable(host.state(host.mounts.system)).byId.get(loginMount)?.isClosing !== false;
+  return readMountTable(host.state(rootScope.mounts.system)).byId.get(loginMount)?.isClosing !== false;
 }
 
 /**
@@ -98,7 +100,7 @@ export function resolvePermissions(
 ): Permissions | undefined {
   const owner = readTokenIdentity(host, token);
   if (owner === 'invalid-entity') return undefined;
-  const policies = host.state(host.mounts.policy);
+  const policies = host.state(rootScope.mounts.policy);
   const names = [...new Set([...token.policies, ...listIdentityPolicies(owner?.identity)])];
   const baseAcl = host.acls.compile(policies, names);
   const expanded = owner === undefined ? undefined : host.acls.expand(baseAcl, owner);
@@ -108,18 +110,18 @@ export function resolvePermissions(
     acl: expanded?.acl ?? withOldEntity(host, baseAcl, token.oldEntity),
     expects: [
       ...listPolicyStorageKeys(names).map(
-        (key): TransactionExpectation => expectUnchanged(host.mounts.policy, key, policies.version(key)),
+        (key): TransactionExpectation => expectUnchanged(rootScope.mounts.policy, key, policies.version(key)),
       ),
       ...(owner === undefined
         ? []
-        : expectIdentityUnchanged(host, owner, { hasAliases: expanded?.usesAliases === true })),
+        : expectIdentityUnchanged(rootScope.mounts.identity, owner, { hasAliases: expanded?.usesAliases === true })),
     ],
   };
 }
 
 function withOldEntity(host: Host, baseAcl: Acl, entity: SourceVaultToken['oldEntity']): Acl {
   if (entity === undefined) return baseAcl;
-  const { byPath } = readMountTable(host.state(host.mounts.system));
+  const { byPath } = readMountTable(host.state(rootScope.mounts.system));
   return baseAcl.forIdentity(buildSourceVaultIdentity(entity, (path) => byPath.get(path)?.accessor));
 }
 
@@ -129,7 +131,7 @@ function readTokenIdentity(
   { entityId }: Pick<Token, 'entityId'>,
 ): VersionedIdentity | 'invalid-entity' | undefined {
   if (entityId === '') return undefined;
-  const state = host.state(host.mounts.identity);
+  const state = host.state(rootScope.mounts.identity);
   const identity = readIdentity(host, entityId);
   if (identity === undefined || identity.entity.isDisabled) return 'invalid-entity';
   // Deny the request instead of ignoring the excess groups, because one of them could have a deny rule.
@@ -146,22 +148,22 @@ function readTokenIdentity(
 export function readIdentity(
   host: Host,
   entityId: string,
-  state: Pick<ReadableState, 'get'> = host.state(host.mounts.identity),
+  state: Pick<ReadableState, 'get'> = host.state(rootScope.mounts.identity),
 ): Identity | undefined {
   return resolveIdentity(state, entityId, (accessor) =>
-    readMountTable(host.state(host.mounts.system)).mounts.some(
+    readMountTable(host.state(rootScope.mounts.system)).mounts.some(
       (mount) => mount.accessor === accessor && !mount.isClosing,
     ),
   );
 }
 
 function expectIdentityUnchanged(
-  host: Host,
+  mount: MountId,
   { identity, versions, aliasVersions }: VersionedIdentity,
   { hasAliases }: { readonly hasAliases: boolean },
 ): readonly TransactionExpectation[] {
   const expectVersions = (keys: readonly string[], keyVersions: readonly number[]): readonly TransactionExpectation[] =>
-    keys.map((key, index) => expectUnchanged(host.mounts.identity, key, keyVersions[index] ?? 0));
+    keys.map((key, index) => expectUnchanged(mount, key, keyVersions[index] ?? 0));
   return [
     ...expectVersions(identity.keys, versions),
     ...(hasAliases ? expectVersions(identity.aliasKeys, aliasVersions) : []),

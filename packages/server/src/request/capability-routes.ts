@@ -16,6 +16,7 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import { formatResultantAcl } from '@lockstep/policy/resultant-acl';
 import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';
 import { aliasField } from '@lockstep/contract/canonical';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { apiDescriptionRoutes } from './describe/describe-routes.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from './denials.ts';
@@ -80,7 +81,7 @@ function capabilityQueryRoutes(host: Host): readonly Route<never>[] {
       fields: { ...pathFields, accessor: textField({ description: "The token's accessor", default: '' }) },
       handle: async (call, fields) => {
         if (fields.accessor === '') throw new LockstepError('invalid-input', 'missing accessor');
-        const token = findTokenByAccessor(host.state(host.mounts.token), fields.accessor, call.now);
+        const token = findTokenByAccessor(host.state(clusterMounts.token), fields.accessor, call.now);
         if (token === undefined) throw new LockstepError('invalid-input', 'invalid accessor');
         return { reply: await buildCapabilitiesReply(host, token, fields) };
       },

@@ -3,9 +3,11 @@ import { saltStorageKey } from '@lockstep/auth/approle/keys';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { readDefaultRole } from '@lockstep/auth/jwt/config';
 import { rootPolicyName } from '@lockstep/policy/built-in';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from './api-request.ts';
 import { findValidToken } from './authenticate.ts';
 import type { Host } from './host.ts';
+import { rootScope } from './scope.ts';
 
 /**
  * Counts a request against its rate limit quota. Throws `rate-limited` if the quota is exceeded.
@@ -16,7 +18,7 @@ export function chargeRateLimitQuota(host: Host, request: ApiRequest, nowMs?: nu
   if (isLockoutRecovery(host, request, nowMs)) return;
   const { path, remoteAddress } = request;
   const role = (): string => getLoginRole(host, request);
-  host.rateLimits.take(host.state(host.mounts.system), { path, remoteAddress, role });
+  host.rateLimits.take(host.state(clusterMounts.system), { path, remoteAddress, role });
 }
 
 /**
@@ -31,7 +33,7 @@ function isLockoutRecovery(host: Host, { path, token }: ApiRequest, nowMs: numbe
 
 /** Returns the role of a login request, or an empty string if there is none. */
 function getLoginRole(host: Host, { path, data }: Pick<ApiRequest, 'path' | 'data'>): string {
-  const mount = findMountByPath(host.state(host.mounts.system), path);
+  const mount = findMountByPath(host.state(rootScope.mounts.system), path);
   if (mount?.class !== 'auth' || path !== `${mount.view.path}login`) return '';
   const text = (name: string): string => {
     const value = data[name];

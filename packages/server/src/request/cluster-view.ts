@@ -3,10 +3,12 @@ import type { Consensus } from '@lockstep/core/port';
 import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Host } from './host.ts';
+import type { Scope } from './scope.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(
-  host: Pick<Host, 'state' | 'mounts' | 'rollback'>,
+  host: Pick<Host, 'state' | 'rollback'>,
+  scope: Scope,
   consensus: Pick<Consensus, 'status'>,
 ): ClusterView {
   return {
@@ -18,7 +20,7 @@ export function createClusterView(
     },
     rollback: () => host.rollback,
     loginMount: (accessor) => {
-      const { mounts } = readMountTable(host.state(host.mounts.system));
+      const { mounts } = readMountTable(host.state(scope.mounts.system));
       const found = [tokenMountRecord, ...mounts].find(
         (mount) => mount.accessor === accessor && getMountClass(mount) === 'auth',
       );

@@ -5,10 +5,12 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { explainAccess } from '@lockstep/policy/explain';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 import { readPolicies } from '@lockstep/policy/read-policy';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { toTemplateIdentity } from './caller-acl.ts';
 import { resolveTokenPermissions } from './authenticate.ts';
 import type { Host } from './host.ts';
 import { canonicalizePath } from './canonicalize.ts';
+import { rootScope } from './scope.ts';
 
 /** Explains the denial with the given id by re-evaluating the request against the current policies. */
 export function explainDenial(host: Host, id: string, call: Pick<Call, 'now'>): JsonObject {
@@ -16,12 +18,12 @@ export function explainDenial(host: Host, id: string, call: Pick<Call, 'now'>): 
   // Without the original path, an explanation would be misleading.
   if (denial.path === '')
     throw new LockstepError('failed-precondition', 'the path was too long to be stored in this id; see the audit log');
-  const token = findTokenByAccessor(host.state(host.mounts.token), denial.accessor, call.now);
+  const token = findTokenByAccessor(host.state(clusterMounts.token), denial.accessor, call.now);
   const permissions = token === undefined ? undefined : resolveTokenPermissions(host, token);
   const isEntityInvalid = token !== undefined && permissions === undefined;
   const names = permissions?.policies ?? denial.policies;
   const identity = permissions?.identity === undefined ? emptyIdentity : toTemplateIdentity(permissions.identity);
-  const policies = readPolicies(host.state(host.mounts.policy), names);
+  const policies = readPolicies(host.state(rootScope.mounts.policy), names);
   const existing = new Set(policies.map(({ name }) => name));
   const { canonicalPath } = canonicalizePath(host, denial.path);
   const found = explainAccess(

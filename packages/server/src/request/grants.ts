@@ -17,12 +17,14 @@ import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts';
 import { createExternalCallsPausedError } from '../apply/external-calls.ts';
 import type { ApiRequest } from './api-request.ts';
 import type { AdmittedRequest } from './admit.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
+import { rootScope } from './scope.ts';
 
 /** The token or lease issued for a request, with the facts and preconditions that store it. */
 export interface IssuedCredentialFacts {
@@ -44,7 +46,7 @@ export function buildIssuedCredentialFacts(
   },
 ): IssuedCredentialFacts {
   const { login, lease, effect } = options.decision;
-  if (options.admitted.mount.view.id === host.mounts.cubbyhole)
+  if (options.admitted.mount.view.id === rootScope.mounts.cubbyhole)
     return { ...noGrants, facts: markCubbyholeOwner(host, options.admitted) };
   const hasExternalEffect = effect !== undefined && options.admitted.engine.isSelfContained !== true;
   if (login === undefined && lease === undefined && !hasExternalEffect) return noGrants;
@@ -67,7 +69,7 @@ export function buildIssuedCredentialFacts(
       ...(token?.record === undefined ? [] : [toTokenFactRecord(host, token.record)]),
     ],
     expects: [
-      ...(token?.record === undefined ? [] : [{ ...token.record.expect, mount: host.mounts.token }]),
+      ...(token?.record === undefined ? [] : [{ ...token.record.expect, mount: clusterMounts.token }]),
       ...(entity?.expects ?? []),
       options.admitted.mountsUnchanged,
       ...quotaExpects,
@@ -81,7 +83,7 @@ export function buildIssuedCredentialFacts(
 }
 
 function toTokenFactRecord(host: Host, { fact }: { readonly fact: Uint8Array }): FactRecord {
-  return { mount: host.mounts.token, factVersion: host.factVersion, fact };
+  return { mount: clusterMounts.token, factVersion: host.factVersion, fact };
 }
 
 /** Finds or creates the entity for a login. Also returns the facts that store it, and their preconditions. */
@@ -96,7 +98,7 @@ export function findOrCreateLoginEntity(
   readonly facts: readonly FactRecord[];
   readonly expects: readonly TransactionExpectation[];
 } {
-  const state = trackReadVersions(host.state(host.mounts.identity));
+  const state = trackReadVersions(host.state(rootScope.mounts.identity));
   const { accessor: mountAccessor } = mount.view;
   const { entityId, facts, keys } = resolveLoginEntity({
     state,
@@ -106,12 +108,17 @@ export function findOrCreateLoginEntity(
     random: call.random,
   });
   const { factVersion } = host;
-  const preview = previewStateAfterFacts(host.state(host.mounts.identity), facts, factVersion);
+  const preview = previewStateAfterFacts(host.state(rootScope.mounts.identity), facts, factVersion);
   return {
     entityId,
     policies: listIdentityPolicies(readIdentity(host, entityId, preview)),
-    facts: facts.map((fact) => ({ mount: host.mounts.identity, factVersion, fact: identityFacts.encode(fact) })),
-    expects: keys.map((key) => ({ kind: 'unchanged', mount: host.mounts.identity, key, version: state.version(key) })),
+    facts: facts.map((fact) => ({ mount: rootScope.mounts.identity, factVersion, fact: identityFacts.encode(fact) })),
+    expects: keys.map((key) => ({
+      kind: 'unchanged',
+      mount: rootScope.mounts.identity,
+      key,
+      version: state.version(key),
+    })),
   };
 }
 
@@ -137,7 +144,7 @@ function grantLogin(
   const { now, random } = admitted.call;
   const { view } = admitted.mount;
   return issueLoginToken({
-    tokens: host.state(host.mounts.token),
+    tokens: host.state(clusterMounts.token),
     host: host.tokens,
     mount: view,
     path: request.path,
@@ -189,21 +196,21 @@ function buildLease(
  * exceeding a quota.
  */
 function checkLeaseQuotas(host: Host, { id, path }: MountView): readonly TransactionExpectation[] {
-  const quotas = readQuotas(host.state(host.mounts.system)).filter(
+  const quotas = readQuotas(host.state(rootScope.mounts.system)).filter(
     (quota) => quota.kind === 'lease-count' && (quota.path === '' || quota.path === path),
   );
   return quotas.map((quota) => {
     const key = quota.path === '' ? totalLeaseCountKey : leaseCountKey(id);
-    if (readCounter(host.state(host.mounts.lease).get(key)) >= quota.leasesMax)
+    if (readCounter(host.state(rootScope.mounts.lease).get(key)) >= quota.leasesMax)
       throw new LockstepError('rate-limited', `lease count quota "${quota.name}" exceeded`);
-    return { kind: 'below', mount: host.mounts.lease, key, limit: quota.leasesMax };
+    return { kind: 'below', mount: rootScope.mounts.lease, key, limit: quota.leasesMax };
   });
 }
 
 function buildLeaseFacts(host: Host, newLease: Lease): readonly FactRecord[] {
   const { factVersion } = host;
   const record = {
-    mount: host.mounts.lease,
+    mount: rootScope.mounts.lease,
     factVersion,
     fact: leaseFacts.encode({ type: 'leaseCreated', ...newLease }),
   };
@@ -213,7 +220,7 @@ function buildLeaseFacts(host: Host, newLease: Lease): readonly FactRecord[] {
 /** Marks a token as owning leases or cubbyhole data, so that they are cleaned up when it expires or is revoked. */
 function markHasDependents(host: Host, tokenId: string): readonly FactRecord[] {
   if (isBatchToken({ id: tokenId })) return [];
-  if (host.state(host.mounts.token).get(tokenHasDependentsStorageKey(tokenId)) !== undefined) return [];
+  if (host.state(clusterMounts.token).get(tokenHasDependentsStorageKey(tokenId)) !== undefined) return [];
   return [toTokenFactRecord(host, { fact: tokenFacts.encode({ type: 'tokenDependentAdded', id: tokenId }) })];
 }
 
@@ -255,7 +262,7 @@ export function buildCredentialRevocationFacts(
     ...collectIds('issuedTokenId').map((id) =>
       toTokenFactRecord(host, { fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }) }),
     ),
-    ...(leases.length === 0 ? [] : [{ mount: host.mounts.lease, factVersion, fact: ending }]),
+    ...(leases.length === 0 ? [] : [{ mount: rootScope.mounts.lease, factVersion, fact: ending }]),
   ];
 }
 
@@ -270,7 +277,7 @@ export function requireTokensReplaceableOnRetry(
   results: readonly (JsonObject | undefined)[],
   nowMs: number,
 ): readonly TransactionExpectation[] {
-  const mount = host.mounts.token;
+  const mount = clusterMounts.token;
   const ids = results.map((result) => result?.['issuedTokenId']).filter((id) => typeof id === 'string');
   return ids.flatMap((tokenId): readonly TransactionExpectation[] => {
     const state = host.state(mount);

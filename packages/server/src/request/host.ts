@@ -3,8 +3,8 @@ import { createTokenEngine } from '@lockstep/auth/token/engine';
 import { type Token, buildTokenUsedFact } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, RequestNetworkOrigin, Engine, MountView } from '@lockstep/contract/engine';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
-import { type MountId, type NamespaceId, rootNamespace, TimeMs } from '@lockstep/contract/ids';
 import { unrestrictedNetwork } from '@lockstep/contract/outbound-network';
+import { type MountId, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import { type ReadableState, trackReadVersions } from '@lockstep/contract/state';
 import type { StateRollback } from '@lockstep/contract/rollback';
@@ -24,7 +24,7 @@ import type { RequestAuditor } from './request-auditor.ts';
 import { AclCache } from './caller-acl.ts';
 import { createDiskFullError } from '../disk/disk-errors.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
-import { internalMountId, rootNamespaceMounts, type BuiltInMounts } from '@lockstep/storage/mounts';
+import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { jobDeadlineMs } from '../limits.ts';
 import type { MountResourceCache } from './mount-resource-cache.ts';
 import { RateLimiter } from './rate-limits.ts';
@@ -37,6 +37,7 @@ import { encodeTransaction, type FactRecord, type TransactionExpectation } from 
 import { createClusterView } from './cluster-view.ts';
 import type { HostFeatures } from './host-features.ts';
 import type { LoginFailureLog } from './login-failures.ts';
+import { rootScope } from './scope.ts';
 
 export interface HostOptions {
   readonly state: StateDb;
@@ -67,9 +68,7 @@ export class Host {
    */
   readonly chargedRequests: WeakSet<ApiRequest> = new WeakSet();
   readonly rateLimits: RateLimiter = new RateLimiter(() => performance.now());
-  /** The namespace that this host serves. */
-  readonly namespace: NamespaceId = rootNamespace;
-  readonly mounts: BuiltInMounts = rootNamespaceMounts;
+
   readonly unauthenticatedQueue: UnauthenticatedQueue = new UnauthenticatedQueue();
   readonly features: HostFeatures;
   readonly tokens: TokenEngineHost;
@@ -86,7 +85,7 @@ export class Host {
   }
 
   state(mount: MountId): ReadableState {
-    return this.#options.state.mountState(this.namespace, mount);
+    return this.#options.state.mountState(mount);
   }
 
   /** The most recent event that may have discarded writes: a snapshot restore or a forced recovery. */
@@ -209,7 +208,7 @@ export class Host {
 
   /** The cluster's active fact version, which all members support. */
   get factVersion(): number {
-    return readFactVersion(this.state(this.mounts.system));
+    return readFactVersion(this.state(clusterMounts.system));
   }
 
   createCall(options: {
@@ -226,13 +225,15 @@ export class Host {
     readonly unauthenticatedAddress?: string | undefined;
   }): Call {
     const { signal, unauthenticatedAddress } = options;
+    const scope = rootScope;
     const client = unauthenticatedAddress === undefined ? undefined : { address: unauthenticatedAddress, signal };
     return {
       state: trackReadVersions(this.state(options.mount.view.id)),
       now: options.now,
       random: this.#options.random,
       mount: options.mount.view,
-      cluster: createClusterView(this, this.#options.consensus),
+      namespace: scope,
+      cluster: createClusterView(this, scope, this.#options.consensus),
       caller: options.caller,
       presentedToken: options.presentedToken,
       factVersion: this.factVersion,
@@ -245,7 +246,7 @@ export class Host {
       network: unrestrictedNetwork,
       fetch: (url, requestOptions = {}) => outboundFetch(url, requestOptions, signal),
       keep: this.#options.resources.forMount(options.mount.view.id),
-      passwordPolicy: (name) => loadPasswordPolicy(this.state(this.mounts.policy), name),
+      passwordPolicy: (name) => loadPasswordPolicy(this.state(scope.mounts.policy), name),
       environment: this.#options.environment,
       databasePlugins: this.features.databasePlugins,
       offload: (work) =>
@@ -298,8 +299,8 @@ export class Host {
     const use = token === undefined ? undefined : buildTokenUsedFact(token);
     if (use === undefined) return { facts: [], expects: [] };
     return {
-      facts: [{ mount: this.mounts.token, factVersion: this.factVersion, fact: use.fact }],
-      expects: [{ ...use.expect, mount: this.mounts.token }],
+      facts: [{ mount: clusterMounts.token, factVersion: this.factVersion, fact: use.fact }],
+      expects: [{ ...use.expect, mount: clusterMounts.token }],
     };
   }
 

@@ -4,14 +4,16 @@ import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { keysPerUsageCountBatch } from '../limits.ts';
 import type { Host } from './host.ts';
+import { rootScope } from './scope.ts';
 
 const route = createRouteFactory<never>();
 
 const counters = [
-  { path: 'tokens', name: 'service_tokens', mount: 'token', prefix: tokenPrefix },
-  { path: 'entities', name: 'entities', mount: 'identity', prefix: entityPrefix },
+  { path: 'tokens', name: 'service_tokens', mount: clusterMounts.token, prefix: tokenPrefix },
+  { path: 'entities', name: 'entities', mount: rootScope.mounts.identity, prefix: entityPrefix },
 ] as const;
 
 /** Returns read-only `sys/` routes that metrics exporters, consoles and operator scripts call. */
@@ -24,7 +26,7 @@ export function readOnlySysRoutes(host: Host): readonly Route<never>[] {
         summary: `Count the stored ${path}`,
         fields: {},
         handle: async (call) => {
-          const total = await countKeys(host.state(host.mounts[mount]), prefix, call.signal);
+          const total = await countKeys(host.state(mount), prefix, call.signal);
           return { reply: { data: { counters: { [name]: { total } } } } };
         },
       }),

@@ -9,6 +9,7 @@ import { TimeMs } from '@lockstep/contract/ids';
 import { requestDeadlineMs } from '../limits.ts';
 import type { Host } from './host.ts';
 import { findMountedEngine } from './resolve-mount.ts';
+import { rootScope, getCallScope } from './scope.ts';
 
 /**
  * Asks a token's auth method whether the login is still valid, and checks that it still grants the token's policies.
@@ -19,7 +20,7 @@ export async function renewLoginToken(
   options: { readonly call: Call; readonly token: Token; readonly seconds: number },
 ): Promise<LoginRenewalResult> {
   const { call, token, seconds } = options;
-  const mount = findMountedEngine(host.state(host.mounts.system), token.loginMount);
+  const mount = findMountedEngine(host.state(getCallScope(call).mounts.system), token.loginMount);
   if (mount?.engine.renew === undefined)
     throw new LockstepError(
       'failed-precondition',
@@ -47,7 +48,7 @@ export async function renewLoginToken(
  * token renewal fails. Never adds groups, because some auth methods report stale groups from the original login.
  */
 async function leaveGroups(host: Host, reported: Parameters<typeof diffExternalGroupMemberships>[1]): Promise<void> {
-  const mount = host.mounts.identity;
+  const mount = rootScope.mounts.identity;
   const facts = diffExternalGroupMemberships(host.state(mount), reported)
     .filter((fact) => fact.type === 'membersChanged' && fact.added.length === 0)
     .map((fact) => ({ mount, factVersion: host.factVersion, fact: identityFacts.encode(fact) }));

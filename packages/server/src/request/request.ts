@@ -17,7 +17,7 @@ import {
 import type { Host } from './host.ts';
 import { type IdempotentOutcome, readIdempotencyRecord, idempotencyRecordStorageKey } from '../apply/idempotency.ts';
 import { transactionAttemptsMax, idempotencyReplyBytesMax, clientDisconnectCheckDelayMs } from '../limits.ts';
-import { internalMountId } from '@lockstep/storage/mounts';
+import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import type { WriteOutcome } from '../apply/pending-writes.ts';
 import { buildEventFacts } from '../apply/event-facts.ts';
 import { chargeRateLimitQuota } from './charge-quota.ts';
@@ -236,7 +236,7 @@ function findIdempotencyRecord(
 ): IdempotencyRecord | undefined {
   if (request.idempotencyKey === undefined) return undefined;
   const key = idempotencyRecordStorageKey({
-    salt: readSalt(host.state(host.mounts.token)),
+    salt: readSalt(host.state(clusterMounts.token)),
     idempotencyKey: request.idempotencyKey,
     tokenId: admitted.caller?.tokenId ?? '',
     path: `${request.operation} ${request.path}`,

@@ -15,6 +15,7 @@ import {
 import type { Host } from './host.ts';
 import { findEngine } from '../apply/mount-engines.ts';
 import type { FixedPathEngineMount } from './host-features.ts';
+import { rootScope } from './scope.ts';
 
 /** The mount, engine and route table that serve a request path. */
 export interface ResolvedMount {
@@ -42,7 +43,7 @@ export function resolveMount(host: Host, operation: Operation, path: string): Re
     );
   const found = first('found') ?? first('other-operations') ?? candidates.at(-1);
   if (found !== undefined) return toResolvedMount(createBuiltInView(host, found), found.engine, path);
-  const mount = findMountByPath(host.state(host.mounts.system), path);
+  const mount = findMountByPath(host.state(rootScope.mounts.system), path);
   if (mount === undefined) return undefined;
   const engine = findEngine(mount);
   return engine === undefined ? undefined : toResolvedMount(mount.view, engine, path);
@@ -50,7 +51,7 @@ export function resolveMount(host: Host, operation: Operation, path: string): Re
 
 /** Lists all mounts with their engines. Engines that share a path appear in routing order. */
 export function listMountedEngines(host: Host): readonly { readonly path: string; readonly engine: Engine }[] {
-  const mounted = readMountTable(host.state(host.mounts.system)).mounts.map((mount) => ({
+  const mounted = readMountTable(host.state(rootScope.mounts.system)).mounts.map((mount) => ({
     path: mount.path,
     engine: findEngine({ class: getMountClass(mount), kind: getEngineKind(mount) }),
   }));
@@ -60,10 +61,10 @@ export function listMountedEngines(host: Host): readonly { readonly path: string
 }
 
 function createBuiltInView(host: Host, mount: FixedPathEngineMount): MountView {
-  const token = mount.engine === host.tokenEngine ? readTokenMount(host.state(host.mounts.system)) : undefined;
+  const token = mount.engine === host.tokenEngine ? readTokenMount(host.state(rootScope.mounts.system)) : undefined;
   return {
     id: mount.id,
-    namespace: host.namespace,
+    namespace: rootScope.id,
     path: mount.path,
     accessor: token?.accessor ?? '',
     options: {},
@@ -100,6 +101,6 @@ export function findEngineForScheduledJob(
 ): { readonly view: MountView; readonly engine: Engine; readonly leftMs?: number } | undefined {
   const builtIn = host.features.mounts.find((mount) => mount.id === id && mount.engine.due !== undefined);
   return builtIn === undefined
-    ? findMountedEngine(host.state(host.mounts.system), id)
+    ? findMountedEngine(host.state(rootScope.mounts.system), id)
     : { view: createBuiltInView(host, builtIn), engine: builtIn.engine };
 }

@@ -8,13 +8,14 @@ import { ClientHeldValueEncryptor } from './keyring-sealer.ts';
 import { findOrCreateLoginEntity } from './grants.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
+import { rootScope } from './scope.ts';
 
 /** Creates the node services that the token engine depends on. */
 export function createTokenEngineHost(host: Host, sealController: SealController): TokenEngineHost {
   const sealer = new ClientHeldValueEncryptor(sealController, 'token');
   return {
     identityPolicies: (entityId) => listIdentityPolicies(readIdentity(host, entityId)),
-    unknownPolicies: (names) => names.filter((name) => !hasPolicy(host.state(host.mounts.policy), name)),
+    unknownPolicies: (names) => names.filter((name) => !hasPolicy(host.state(rootScope.mounts.policy), name)),
     resolveAliasEntity: async (call, name) => {
       const login = { alias: { name, metadata: {} }, groups: [] };
       const { entityId, facts, expects } = findOrCreateLoginEntity(host, { call, mount: { view: call.mount } }, login);

@@ -2,7 +2,6 @@ import { MountId } from '@lockstep/contract/ids';
 import { auditFacts } from '@lockstep/engine-system/audit/facts.generated';
 import { expect, test } from 'vitest';
 import { decodeTransaction } from '../../apply/transaction.ts';
-import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { WriteOutcome } from '../../apply/pending-writes.ts';
 import { AuditChainHeadPublisher } from './head-publisher.ts';
 
@@ -21,7 +20,6 @@ test('publishes each new head once, retries after an unknown outcome, and publis
   const publisher = new AuditChainHeadPublisher({
     devices: { heads: () => [{ ...head, sequence }], sync: () => Promise.resolve() },
     host: {
-      mounts: rootNamespaceMounts,
       factVersion: 1,
       restoredIndex: 0,
       record: (transaction) => {

@@ -1,4 +1,5 @@
 import { auditFacts, type ChainHead } from '@lockstep/engine-system/audit/facts.generated';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../../apply/transaction.ts';
 import { auditHashPublishIntervalMs, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
@@ -6,7 +7,7 @@ import type { NodeAuditDevices } from './node-devices.ts';
 
 export interface AuditChainHeadPublisherOptions {
   readonly devices: Pick<NodeAuditDevices, 'heads' | 'sync'>;
-  readonly host: Pick<Host, 'record' | 'mounts' | 'factVersion' | 'restoredIndex'>;
+  readonly host: Pick<Host, 'record' | 'factVersion' | 'restoredIndex'>;
   /** This node's id. */
   readonly node: number;
   readonly nodeName: string;
@@ -73,7 +74,7 @@ export class AuditChainHeadPublisher {
       return { device, run, sequence, hash, timeMs, nodeName };
     });
     const fact = auditFacts.encode({ type: 'chainHeadsReported', node, heads: chainHeads });
-    const facts = [{ mount: host.mounts.audit, factVersion, fact }];
+    const facts = [{ mount: clusterMounts.audit, factVersion, fact }];
     const transaction = encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex });
     const recordOptions = { allowedWhenDiskFull: false };
     const { kind } = await host.record(transaction, performance.now() + requestDeadlineMs, recordOptions);

@@ -12,11 +12,13 @@ import {
   findMountById,
   readMountTable,
 } from '@lockstep/engine-system/mount-table';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import * as engines from '../../engines.ts';
 import { disabledMountPurgeDelayMs, keysPerExpirySweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
 import type { FactRecord } from '../../apply/transaction.ts';
+import { rootScope } from '../../request/scope.ts';
 
 export interface CleanupBatch {
   readonly facts: readonly FactRecord[];
@@ -30,7 +32,7 @@ export interface CleanupBatch {
  * @param cursors - Lease scan position by mount id. Updated in place.
  */
 export async function sweepMountsBeingDisabled(host: Host, cursors: Map<string, string>): Promise<CleanupBatch> {
-  const closing = readMountTable(host.state(host.mounts.system)).all.filter((mount) => mount.isClosing);
+  const closing = readMountTable(host.state(rootScope.mounts.system)).all.filter((mount) => mount.isClosing);
   const facts: FactRecord[] = [];
   let keys = 0;
   // A mount whose leases cannot be revoked must not block the others.
@@ -52,16 +54,20 @@ export async function sweepMountBeingDisabled(
   after: string,
 ): Promise<CleanupBatch & { readonly next: string }> {
   const prefix = tokensByAuthMountPrefix(closing.id);
-  const logins = await host.state(host.mounts.token).keys({ prefix, limit: keysPerExpirySweepMax });
-  const leases = host.state(host.mounts.lease);
+  const logins = await host.state(clusterMounts.token).keys({ prefix, limit: keysPerExpirySweepMax });
+  const leases = host.state(rootScope.mounts.lease);
   const count = countLeases(leases, closing.id);
   const { factVersion } = host;
   if (logins.length === 0 && count === 0) {
-    const mount = findMountById(host.state(host.mounts.system), closing.id);
+    const mount = findMountById(host.state(rootScope.mounts.system), closing.id);
     // Another node has already removed the mount.
     if (mount === undefined) return { facts: [], keys: 0, next: '' };
     const fact: SystemFact = { type: hasExternalEffects(mount) ? 'mountDetached' : 'mountDisabled', id: closing.id };
-    return { facts: [{ mount: host.mounts.system, factVersion, fact: systemFacts.encode(fact) }], keys: 1, next: '' };
+    return {
+      facts: [{ mount: rootScope.mounts.system, factVersion, fact: systemFacts.encode(fact) }],
+      keys: 1,
+      next: '',
+    };
   }
   const ids =
     count === 0 ? [] : await listLeaseIds(leases, { prefix: closing.path, after, limit: keysPerExpirySweepMax });
@@ -74,7 +80,7 @@ export async function sweepMountBeingDisabled(
   );
   return {
     facts: [
-      ...revoked.map((fact) => ({ mount: host.mounts.token, factVersion, fact })),
+      ...revoked.map((fact) => ({ mount: clusterMounts.token, factVersion, fact })),
       ...buildLeaseRevocationFacts(host, activeIds),
     ],
     keys: logins.length + activeIds.length,
@@ -94,17 +100,17 @@ function hasExternalEffects(mount: MountEntry): boolean {
  * it has no leases.
  */
 export async function buildFactsToPurgeDisabledMounts(host: Host, now: number): Promise<CleanupBatch> {
-  const system = host.state(host.mounts.system);
+  const system = host.state(rootScope.mounts.system);
   const keys = await system.keys({ prefix: recentlyDisabledMountPrefix, limit: keysPerExpirySweepMax });
   const expired = keys
     .map((key) => key.slice(recentlyDisabledMountPrefix.length))
     .filter((id) => now >= (findRecentlyDisabledMount(system, id)?.leftMs ?? 0) + disabledMountPurgeDelayMs)
-    .filter((id) => countLeases(host.state(host.mounts.lease), MountId(id)) === 0);
+    .filter((id) => countLeases(host.state(rootScope.mounts.lease), MountId(id)) === 0);
   const { factVersion } = host;
   return {
     facts: expired.map((id) => {
       const fact = systemFacts.encode({ type: 'mountDisabled', id });
-      return { mount: host.mounts.system, factVersion, fact };
+      return { mount: rootScope.mounts.system, factVersion, fact };
     }),
     keys: expired.length,
   };
@@ -113,5 +119,5 @@ export async function buildFactsToPurgeDisabledMounts(host: Host, now: number): 
 export function buildLeaseRevocationFacts(host: Host, ids: readonly string[]): readonly FactRecord[] {
   if (ids.length === 0) return [];
   const fact = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids });
-  return [{ mount: host.mounts.lease, factVersion: host.factVersion, fact }];
+  return [{ mount: rootScope.mounts.lease, factVersion: host.factVersion, fact }];
 }

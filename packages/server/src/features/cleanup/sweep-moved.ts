@@ -5,9 +5,11 @@ import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { keysPerExpirySweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
+import { rootScope } from '../../request/scope.ts';
 
 type Step = CleanupBatch & { readonly next: string };
 
@@ -18,7 +20,7 @@ type Step = CleanupBatch & { readonly next: string };
  * @param after - Storage key at which the previous batch stopped.
  */
 export async function sweepRemountedLeases(host: Host, after: string): Promise<Step> {
-  const moved = readMountTable(host.state(host.mounts.system)).all.find((mount) => mount.isMoving);
+  const moved = readMountTable(host.state(rootScope.mounts.system)).all.find((mount) => mount.isMoving);
   if (moved === undefined) return { facts: [], keys: 0, next: '' };
   return after.startsWith(leasePrefix)
     ? await sweepOldPathLeases(host, moved, after)
@@ -26,7 +28,7 @@ export async function sweepRemountedLeases(host: Host, after: string): Promise<S
 }
 
 async function sweepOldPathTokens(host: Host, moved: MountRecord, after: string): Promise<Step> {
-  const tokens = host.state(host.mounts.token);
+  const tokens = host.state(clusterMounts.token);
   const prefix = tokensByAuthMountPrefix(moved.id);
   const from = after.startsWith(prefix) ? `${after}\0` : prefix;
   const keys = await tokens.keys({ prefix, from, limit: keysPerExpirySweepMax });
@@ -36,7 +38,7 @@ async function sweepOldPathTokens(host: Host, moved: MountRecord, after: string)
   const { factVersion } = host;
   return {
     facts: ids.map((id) => ({
-      mount: host.mounts.token,
+      mount: clusterMounts.token,
       factVersion,
       fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }),
     })),
@@ -46,7 +48,7 @@ async function sweepOldPathTokens(host: Host, moved: MountRecord, after: string)
 }
 
 async function sweepOldPathLeases(host: Host, moved: MountRecord, after: string): Promise<Step> {
-  const leases = host.state(host.mounts.lease);
+  const leases = host.state(rootScope.mounts.lease);
   const cursor = after.slice(leasePrefix.length);
   const ids = await listLeaseIds(leases, { prefix: moved.movedFrom, after: cursor, limit: keysPerExpirySweepMax });
   const activeIds = ids.filter((id) => {
@@ -55,7 +57,7 @@ async function sweepOldPathLeases(host: Host, moved: MountRecord, after: string)
   });
   const isLast = ids.length < keysPerExpirySweepMax;
   const settled: SystemFact = { type: 'remountCompleted', id: moved.id };
-  const done = { mount: host.mounts.system, factVersion: host.factVersion, fact: systemFacts.encode(settled) };
+  const done = { mount: rootScope.mounts.system, factVersion: host.factVersion, fact: systemFacts.encode(settled) };
   return {
     facts: [...buildLeaseRevocationFacts(host, activeIds), ...(isLast ? [done] : [])],
     keys: ids.length + 1,

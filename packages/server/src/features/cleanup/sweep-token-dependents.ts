@@ -3,10 +3,12 @@ import { childTokensPrefix, revokedTokenCleanupPrefix } from '@lockstep/auth/tok
 import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { cubbyholePrefix } from '@lockstep/engine-system/cubbyhole/keys';
 import { listTokenLeaseIds } from '@lockstep/engine-system/leases/read-leases';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import { keysPerExpirySweepMax, dependentsPrefetchedPerTokenMax, revokedTokensPerCleanupMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /** A position in the index of tokens that await cleanup. */
 export interface TokenCleanupCursor {
@@ -44,7 +46,7 @@ export async function sweepTokenChildrenAndLeases(
   host: Host,
   cursor: TokenCleanupCursor | undefined,
 ): Promise<CleanupBatch & { readonly next: TokenCleanupCursor | undefined }> {
-  const state = host.state(host.mounts.token);
+  const state = host.state(clusterMounts.token);
   const from = cursor?.key ?? revokedTokenCleanupPrefix;
   const keys = await state.keys({ prefix: revokedTokenCleanupPrefix, from, limit: revokedTokensPerCleanupMax });
   const positions = keys.map((key) => {
@@ -80,13 +82,13 @@ async function listDependents(
   { key, afterLeaseId }: TokenCleanupCursor,
   limit: number,
 ): Promise<Dependents> {
-  const state = host.state(host.mounts.token);
+  const state = host.state(clusterMounts.token);
   const tokenId = key.slice(revokedTokenCleanupPrefix.length);
   const keepsChildren = (state.get(key)?.length ?? 0) > 0;
   const childPrefix = childTokensPrefix(tokenId);
   const childKeys = keepsChildren ? [] : await state.keys({ prefix: childPrefix, limit });
-  const leaseIds = await listTokenLeaseIds(host.state(host.mounts.lease), { tokenId, after: afterLeaseId, limit });
-  const cubbyholeKeys = await host.state(host.mounts.cubbyhole).keys({ prefix: cubbyholePrefix(tokenId), limit });
+  const leaseIds = await listTokenLeaseIds(host.state(rootScope.mounts.lease), { tokenId, after: afterLeaseId, limit });
+  const cubbyholeKeys = await host.state(rootScope.mounts.cubbyhole).keys({ prefix: cubbyholePrefix(tokenId), limit });
   return {
     tokenId,
     childIds: childKeys.map((child) => child.slice(childPrefix.length)),
@@ -101,7 +103,7 @@ function countDependents({ childIds, leaseIds, cubbyholeKeys }: Dependents): num
 }
 
 function buildBatch(host: Host, batch: readonly Dependents[]): CleanupBatch {
-  const { factVersion, mounts } = host;
+  const { factVersion } = host;
   const finished = batch.filter(({ isComplete }) => isComplete).map(({ tokenId }) => tokenId);
   const tokens = [
     ...batch
@@ -113,7 +115,7 @@ function buildBatch(host: Host, batch: readonly Dependents[]): CleanupBatch {
   const cubbyholeKeys = batch.flatMap((found) => found.cubbyholeKeys);
   return {
     facts: [
-      ...tokens.map((fact) => ({ mount: mounts.token, factVersion, fact })),
+      ...tokens.map((fact) => ({ mount: clusterMounts.token, factVersion, fact })),
       ...buildLeaseRevocationFacts(host, leaseIds),
       ...buildCubbyholeClearFacts(host, cubbyholeKeys),
     ],
@@ -124,5 +126,5 @@ function buildBatch(host: Host, batch: readonly Dependents[]): CleanupBatch {
 function buildCubbyholeClearFacts(host: Host, keys: readonly string[]): readonly FactRecord[] {
   if (keys.length === 0) return [];
   const fact = cubbyholeFacts.encode({ type: 'cubbyholesCleared', keys });
-  return [{ mount: host.mounts.cubbyhole, factVersion: host.factVersion, fact }];
+  return [{ mount: rootScope.mounts.cubbyhole, factVersion: host.factVersion, fact }];
 }

@@ -5,12 +5,13 @@ import type { Host } from '../../request/host.ts';
 import { type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
 import { mountsPurgedPerCleanupMax, keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
-import { internalMountId } from '@lockstep/storage/mounts';
+import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { sweepRemountedLeases } from './sweep-moved.ts';
 import { sweepMountsBeingDisabled, buildFactsToPurgeDisabledMounts } from './sweep-dependents.ts';
 import { type TokenCleanupCursor, sweepTokenChildrenAndLeases } from './sweep-token-dependents.ts';
 import { buildVersionHistoryFacts } from '../../apply/leader-version.ts';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../../apply/transaction.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /** A batch of cleanup facts for one transaction, and their preconditions. */
 interface ConditionalBatch {
@@ -57,7 +58,7 @@ export async function sweepExpiredRecords(
   const { restoredIndex } = host;
   const rollbackMs = host.rollback.timeMs;
   if (cursor.restoredIndex !== restoredIndex) Object.assign(cursor, newSweepCursor(), { restoredIndex });
-  const state = host.state(host.mounts.token);
+  const state = host.state(clusterMounts.token);
   const expired = await findExpiredTokens(state, { nowMs: now, from: cursor.expired, limit: keysPerExpirySweepMax });
   const dead = await findInvalidatedTokens(state, {
     nowMs: now,
@@ -78,7 +79,7 @@ export async function sweepExpiredRecords(
     { ...(await buildFactsToPurgeDisabledMounts(host, now)), expects: [], passed: () => undefined },
     { ...(await sweepDisabledMount(host)), passed: () => undefined },
     {
-      facts: buildVersionHistoryFacts(host.state(host.mounts.system), host.factVersion),
+      facts: buildVersionHistoryFacts(host.state(clusterMounts.system), host.factVersion),
       expects: [],
       keys: 0,
       passed: () => undefined,
@@ -116,8 +117,8 @@ async function sweepIdempotencyRecords(host: Host, now: number): Promise<Conditi
 
 function toTokenBatch(host: Host, { facts, expects }: TokenSweepBatch): ConditionalBatch {
   return {
-    facts: facts.map((fact) => ({ mount: host.mounts.token, factVersion: host.factVersion, fact })),
-    expects: expects.map((expect) => ({ ...expect, mount: host.mounts.token })),
+    facts: facts.map((fact) => ({ mount: clusterMounts.token, factVersion: host.factVersion, fact })),
+    expects: expects.map((expect) => ({ ...expect, mount: clusterMounts.token })),
     keys: facts.length,
   };
 }
@@ -125,7 +126,7 @@ function toTokenBatch(host: Host, { facts, expects }: TokenSweepBatch): Conditio
 /** Builds the facts that delete the next batch of keys of the first disabled mount. */
 async function sweepDisabledMount(host: Host): Promise<ConditionalBatch> {
   const [first] = await host
-    .state(host.mounts.system)
+    .state(rootScope.mounts.system)
     .keys({ prefix: mountPendingDeletionPrefix, limit: mountsPurgedPerCleanupMax });
   if (first === undefined) return { facts: [], expects: [], keys: 0 };
   const mount = first.slice(mountPendingDeletionPrefix.length);

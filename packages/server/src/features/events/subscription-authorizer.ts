@@ -8,6 +8,7 @@ import type { ApiRequest } from '../../request/api-request.ts';
 import { authenticateRequest } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { requireAllowedByPolicy } from '../../request/require-allowed.ts';
+import { rootScope } from '../../request/scope.ts';
 
 interface Authorization {
   readonly acl: Acl;
@@ -46,8 +47,13 @@ export class SubscriptionAuthorizer {
     const host = this.#host;
     const { restoredIndex } = host;
     // Invalidate the cached authorization when the mount table changes. The token's auth method may have been disabled.
-    const version = host.state(host.mounts.system).version(mountsKey);
-    const mounts: TransactionExpectation = { kind: 'unchanged', mount: host.mounts.system, key: mountsKey, version };
+    const version = host.state(rootScope.mounts.system).version(mountsKey);
+    const mounts: TransactionExpectation = {
+      kind: 'unchanged',
+      mount: rootScope.mounts.system,
+      key: mountsKey,
+      version,
+    };
     const caller = authenticateRequest(host, this.#request, now);
     if (caller === undefined) throw new LockstepError('denied', 'permission denied');
     const { acl, expects, token } = caller;

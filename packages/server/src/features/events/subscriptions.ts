@@ -3,6 +3,7 @@ import { getTokenLineage, type Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import type { EventRecord } from '../../apply/facts.generated.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import type { Host } from '../../request/host.ts';
@@ -60,7 +61,7 @@ export class Subscriptions {
     const { host } = this.#dependencies;
     const authorizer = new SubscriptionAuthorizer(host, request);
     const subscriber = identifySubscriber(host, authorizer.authorize(nowMs).token);
-    findEventBlockAfter(host.state(host.mounts.event), after, host);
+    findEventBlockAfter(host.state(clusterMounts.event), after, host);
     this.#register(subscriber);
     const closing = new AbortController();
     const cursor = { position: after };
@@ -99,7 +100,7 @@ export class Subscriptions {
     while (!signal.aborted) {
       // Check authorization even if there are no events, so that an idle client that lost access is disconnected.
       authorizer.authorize(await clock.now());
-      const block = findEventBlockAfter(host.state(host.mounts.event), cursor.position, host);
+      const block = findEventBlockAfter(host.state(clusterMounts.event), cursor.position, host);
       if (block === undefined) {
         await notifier.next(signal, subscriberAuthCheckIntervalMs);
         continue;
@@ -150,7 +151,7 @@ interface Subscriber {
 }
 
 function identifySubscriber(host: Host, token: Token): Subscriber {
-  const top = getTokenLineage(host.state(host.mounts.token), token).at(-1) ?? token;
+  const top = getTokenLineage(host.state(clusterMounts.token), token).at(-1) ?? token;
   return { tokenId: token.id, clientId: top.entityId === '' ? top.id : top.entityId };
 }
 

@@ -4,10 +4,12 @@ import type { ForwardedMount, OldVault } from '@lockstep/engine-system/forwardin
 import { readForwardedMounts, readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { TimeMs } from '@lockstep/contract/ids';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { findTokenByLeaseId } from '../leases/token-leases.ts';
 import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /** The target and credentials of a forwarded request. */
 export interface ForwardingDestination {
@@ -36,7 +38,7 @@ export function resolveForwardingDestination(
   request: ApiRequest,
   now: TimeMs,
 ): ForwardingDestination | undefined {
-  const state = host.state(host.mounts.forwarding);
+  const state = host.state(clusterMounts.forwarding);
   const vault = readSourceVaultConfig(state);
   if (vault === undefined) return undefined;
   const { path, token } = request;
@@ -80,11 +82,11 @@ function findTargetIssuer(host: Host, { operation, path, data }: ApiRequest, now
   if (path === 'auth/token/revoke' || path === 'auth/token/revoke-orphan')
     return locate(data['token'], (token) => findValidToken(host, Secret.fromText(token), now));
   if (path === 'auth/token/revoke-accessor')
-    return locate(data['accessor'], (accessor) => findTokenByAccessor(host.state(host.mounts.token), accessor, now));
+    return locate(data['accessor'], (accessor) => findTokenByAccessor(host.state(clusterMounts.token), accessor, now));
   const lease = leasePathPattern.exec(path);
   if (lease === null) return undefined;
   return locate(
     data['lease_id'] || lease[1],
-    (id) => readLease(host.state(host.mounts.lease), id) ?? findTokenByLeaseId(host, id, now),
+    (id) => readLease(host.state(rootScope.mounts.lease), id) ?? findTokenByLeaseId(host, id, now),
   );
 }

@@ -6,6 +6,7 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { OutboundRequest } from '@lockstep/contract/outbound-request';
 import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import type { RequestAuditWriter } from '../../request/request-auditor.ts';
@@ -39,7 +40,7 @@ export async function forwardRequest(
   { now, deadline, audited }: { readonly now: TimeMs; readonly deadline: number; readonly audited: RequestAuditWriter },
 ): Promise<ApiResponse | undefined> {
   const { host } = forwarding;
-  if (readSourceVaultConfig(host.state(host.mounts.forwarding)) === undefined) return undefined;
+  if (readSourceVaultConfig(host.state(clusterMounts.forwarding)) === undefined) return undefined;
   let destination = resolveForwardingDestination(host, request, now);
   const isLocalOnly = request.headerValues?.(noForwardingHeader).includes('true') === true;
   if (destination?.mount !== undefined && isLocalOnly) {

@@ -2,6 +2,7 @@ import type { Token } from '@lockstep/auth/token/lookup';
 import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { readPolicy } from '@lockstep/policy/read-policy';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
@@ -14,6 +15,7 @@ import {
 import { ForwardingLimiter } from './forwarding-limiter.ts';
 import { SourceVaultTokenCache } from './old-tokens.ts';
 import { TokenCidrEnforcer } from './token-bindings.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /** A node's in-memory forwarding state: concurrency limits and caches of the source Vault's tokens. */
 export class ForwardingLimitersAndCaches {
@@ -42,10 +44,10 @@ export class ForwardingLimitersAndCaches {
     now: TimeMs,
   ): Promise<Token | undefined> {
     const { host } = this;
-    const vault = readSourceVaultConfig(host.state(host.mounts.forwarding));
+    const vault = readSourceVaultConfig(host.state(clusterMounts.forwarding));
     if (token === undefined || vault?.isTrusted !== true || !host.areExternalCallsAllowed()) return undefined;
     if (findValidToken(host, token, now) !== undefined) return undefined;
-    const hasPolicy = (name: string): boolean => readPolicy(host.state(host.mounts.policy), name) !== undefined;
+    const hasPolicy = (name: string): boolean => readPolicy(host.state(rootScope.mounts.policy), name) !== undefined;
     return await this.tokens.find(vault, token, { now, signal, address: remoteAddress, hasPolicy });
   }
 

@@ -10,6 +10,7 @@ import {
   forwardingFacts,
   type StoredJournal,
 } from '@lockstep/engine-system/forwarding/facts.generated';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
@@ -34,10 +35,10 @@ export async function recordForwardedWrite(host: Host, mount: string, path: stri
 async function appendToJournal(host: Host, mount: string, path: string): Promise<boolean> {
   const deadline = performance.now() + requestDeadlineMs;
   await host.confirmRead(deadline);
-  const state = host.state(host.mounts.forwarding);
+  const state = host.state(clusterMounts.forwarding);
   if (readWriteJournalHeader(state, mount) === undefined) return isMountForwarded(state, mount);
   const fact = forwardingFacts.encode({ type: 'writeJournaled', mount, path });
-  const facts = [{ mount: host.mounts.forwarding, factVersion: host.factVersion, fact }];
+  const facts = [{ mount: clusterMounts.forwarding, factVersion: host.factVersion, fact }];
   const [result] = await host.recordFacts({ facts, expects: [] }, deadline);
   return result?.['forwarded'] === true;
 }

@@ -3,6 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { readForwardedMounts, readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { revokeLeasesOfToken } from '../leases/revoke-leases.ts';
@@ -24,7 +25,7 @@ export async function forwardPrefixRevocation(
   revocation: { readonly call: Call; readonly prefix: string; readonly isForced: boolean; readonly isSync: boolean },
 ): Promise<void> {
   const { host } = forwarding;
-  const vault = readSourceVaultConfig(host.state(host.mounts.forwarding));
+  const vault = readSourceVaultConfig(host.state(clusterMounts.forwarding));
   if (vault === undefined) return;
   if (!host.areExternalCallsAllowed()) throw unconfirmedError(createExternalCallsPausedError().message);
   const { call, prefix, isForced, isSync } = revocation;
@@ -75,7 +76,7 @@ export function rejectUnmountOfForwardedMount(host: Host, request: ApiRequest, n
   const target = getUnmountPath(request);
   if (typeof target !== 'string') return;
   const mount = `${target.trim().split('/').filter(Boolean).join('/')}/`;
-  if (!readForwardedMounts(host.state(host.mounts.forwarding)).some(({ path }) => path === mount)) return;
+  if (!readForwardedMounts(host.state(clusterMounts.forwarding)).some(({ path }) => path === mount)) return;
   if (authenticateRequest(host, request, now) === undefined) throw new LockstepError('denied', 'permission denied');
   throw new LockstepError(
     'failed-precondition',

@@ -8,6 +8,7 @@ import { type MountEntry, findMountById, readMountTable } from '@lockstep/engine
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
+import { rootScope } from '../../request/scope.ts';
 
 const route = createRouteFactory<LeaseFact>();
 
@@ -39,7 +40,7 @@ export function lockedUserRoutes(host: Host): readonly Route<LeaseFact>[] {
 }
 
 function mountsWithLockout(host: Host, accessor: string): readonly MountEntry[] {
-  const system = host.state(host.mounts.system);
+  const system = host.state(rootScope.mounts.system);
   return readMountTable(system)
     .mounts.filter(
       (mount) => authMethodsWithLockout.includes(mount.kind) && (accessor === '' || mount.accessor === accessor),
@@ -55,8 +56,8 @@ async function listLocked(host: Host, call: Call, accessor: string): Promise<Jso
       locked.push({ mount_accessor: mount.accessor, counts: names.length, alias_identifiers: names });
   }
   const total = locked.reduce((sum, { counts }) => sum + counts, 0);
-  const rootNamespace = { namespace_id: 'root', namespace_path: '', counts: total, mount_accessors: locked };
-  return { by_namespace: [rootNamespace], total };
+  const summary = { namespace_id: 'root', namespace_path: '', counts: total, mount_accessors: locked };
+  return { by_namespace: [summary], total };
 }
 
 /** Unlocks a user. As in Vault, an unknown mount or a user who is not locked out is not an error. */

@@ -9,6 +9,7 @@ import { jobRetryStoragePrefix, listDueJobs } from '@lockstep/storage/schedule-i
 import { leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
+import { rootScope } from '../../request/scope.ts';
 
 const route = createRouteFactory<LeaseFact>();
 
@@ -40,7 +41,7 @@ export function leaseMaintenanceRoutes(host: Host): readonly Route<LeaseFact>[] 
         const count =
           fields.type === 'irrevocable'
             ? (await listIrrevocableLeases(host)).lease_count
-            : countLeases(host.state(host.mounts.lease));
+            : countLeases(host.state(rootScope.mounts.lease));
         return { reply: { data: { lease_count: count, counts: {} } } };
       },
     }),
@@ -74,7 +75,7 @@ function resumeRoute(host: Host): Route<LeaseFact> {
         limit: leasesPerListOrRevokeBatchMax,
       });
       const leases = due
-        .filter(({ mount }) => mount === host.mounts.lease)
+        .filter(({ mount }) => mount === rootScope.mounts.lease)
         .map(({ key }) => key.slice(leasePrefix.length));
       const isWaiting = !host.areExternalCallsAllowed();
       if (isWaiting && !fields.dry_run) {
@@ -91,7 +92,7 @@ function resumeRoute(host: Host): Route<LeaseFact> {
 async function listIrrevocableLeases(host: Host): Promise<JsonObject & { readonly lease_count: number }> {
   const state = host.state(internalMountId);
   const keys = await state.keys({
-    prefix: `${jobRetryStoragePrefix}${host.mounts.lease}/`,
+    prefix: `${jobRetryStoragePrefix}${rootScope.mounts.lease}/`,
     limit: leasesPerListOrRevokeBatchMax,
   });
   const leases = keys.flatMap((key) => {

@@ -5,11 +5,12 @@ import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { Host } from '../../request/host.ts';
 import { listTokenLeasesInFolder, findTokenByLeaseId } from './token-leases.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /** Returns a lease. Throws `invalid-input`, with the message that Vault clients expect, if it does not exist. */
 export function requireLease(host: Host, id: string): Lease {
   if (id === '') throw new LockstepError('invalid-input', 'lease_id must be specified');
-  const lease = readLease(host.state(host.mounts.lease), id);
+  const lease = readLease(host.state(rootScope.mounts.lease), id);
   if (lease === undefined) throw new LockstepError('invalid-input', 'invalid lease');
   return lease;
 }
@@ -44,7 +45,7 @@ export async function listLeases(
   const cursorAfter = (name: string): string => folder + name.replace(/\/.*/s, '/\uffff');
   let cursor = after === '' ? '' : cursorAfter(after);
   while (names.length < limit) {
-    const [id] = await listLeaseIds(host.state(host.mounts.lease), { prefix: folder, after: cursor, limit: 1 });
+    const [id] = await listLeaseIds(host.state(rootScope.mounts.lease), { prefix: folder, after: cursor, limit: 1 });
     if (id === undefined) break;
     const rest = id.slice(folder.length);
     const slash = rest.indexOf('/');

@@ -12,6 +12,7 @@ import { findMountedEngine } from '../../request/resolve-mount.ts';
 import type { RequestTimeAndSignal } from './lease-routes.ts';
 import { requireLease } from './read-routes.ts';
 import { findTokenByLeaseId } from './token-leases.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /**
  * Renews a credential in the external system, then records the lease's new expiry. This order ensures that the lease
@@ -25,9 +26,9 @@ export async function renewLease(
   if (findTokenByLeaseId(host, options.id, call.now) !== undefined)
     throw new LockstepError('invalid-input', 'tokens cannot be renewed through this endpoint');
   const lease = requireLease(host, options.id);
-  const version = host.state(host.mounts.lease).version(leaseKey(lease.id));
+  const version = host.state(rootScope.mounts.lease).version(leaseKey(lease.id));
   if (lease.isRevoking || lease.expiresMs <= call.now) throw new LockstepError('invalid-input', 'lease expired');
-  const mount = findMountedEngine(host.state(host.mounts.system), lease.mount);
+  const mount = findMountedEngine(host.state(rootScope.mounts.system), lease.mount);
   if (!lease.isRenewable || mount?.engine.renew === undefined)
     throw new LockstepError('invalid-input', 'lease is not renewable');
   if (!host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
@@ -60,9 +61,9 @@ export async function renewLease(
   const engineFacts = (decision.facts ?? []).map((fact) => ({ mount: mount.view.id, factVersion, fact }));
   await host.recordFacts(
     {
-      facts: [{ mount: host.mounts.lease, factVersion, fact: renewed }, ...engineFacts],
+      facts: [{ mount: rootScope.mounts.lease, factVersion, fact: renewed }, ...engineFacts],
       expects: [
-        { kind: 'unchanged', mount: host.mounts.lease, key: leaseKey(lease.id), version },
+        { kind: 'unchanged', mount: rootScope.mounts.lease, key: leaseKey(lease.id), version },
         // After the lease expires, the leader may already be revoking it.
         { kind: 'before', timeMs: lease.expiresMs },
         ...(isBatchToken({ id: lease.tokenId }) ? [] : [{ kind: 'token-alive' as const, tokenId: lease.tokenId }]),

@@ -1,6 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { getSiblingMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { disabledMountPurgeDelayMs } from '../../limits.ts';
@@ -18,8 +19,8 @@ export async function revokeCredential(
   const { lease, now, signal } = options;
   const { factVersion } = host;
   const fact = leaseFacts.encode({ type: 'leasesDeleted', ids: [lease.id] });
-  const ended: FactRecord = { mount: host.mounts.lease, factVersion, fact };
-  const mount = findMountedEngine(host.state(host.mounts.system), lease.mount);
+  const ended: FactRecord = { mount: getSiblingMounts(lease.mount).lease, factVersion, fact };
+  const mount = findMountedEngine(host.state(getSiblingMounts(lease.mount).system), lease.mount);
   // An engine without `revoke` has no external state to clean up.
   if (mount?.engine.revoke === undefined) return [ended];
   const credential = { payload: lease.payload, issuedMs: TimeMs(lease.issuedMs), expiresMs: lease.expiresMs };

@@ -9,6 +9,7 @@ import type { Host } from '../../request/host.ts';
 import type { RequestTimeAndSignal } from './lease-routes.ts';
 import { revokeCredential } from './revoke-credential.ts';
 import { revokeTokens, revokeTokensByPrefix, findTokenByLeaseId } from './token-leases.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /**
  * Ends a lease and tries to revoke its credential immediately. If that fails, the leader retries in the background, and
@@ -23,7 +24,7 @@ export async function revokeLease(
     await revokeTokens(host, [token.id]);
     return {};
   }
-  const lease = readLease(host.state(host.mounts.lease), options.id);
+  const lease = readLease(host.state(rootScope.mounts.lease), options.id);
   if (lease === undefined) return {};
   await record(host, [{ type: 'leaseRevocationsStarted', ids: [lease.id] }]);
   if (!host.areExternalCallsAllowed()) {
@@ -57,7 +58,7 @@ export async function revokeLeasesByPrefix(
   const prefix = options.prefix.endsWith('/') ? options.prefix : `${options.prefix}/`;
   if (prefix === '/') throw new LockstepError('invalid-input', 'prefix must be specified');
   // As in Vault, the prefix may also be the complete id of a single lease.
-  if (options.isForced && readLease(host.state(host.mounts.lease), options.prefix) !== undefined)
+  if (options.isForced && readLease(host.state(rootScope.mounts.lease), options.prefix) !== undefined)
     await record(host, [{ type: 'leasesDeleted', ids: [options.prefix] }]);
   else await revokeLease(host, { ...options, id: options.prefix });
   await revokeTokensByPrefix(host, prefix, options.call);
@@ -77,7 +78,7 @@ export async function revokeLeasesByPrefix(
 export async function revokeLeasesOfToken(host: Host, tokenId: string): Promise<void> {
   const prefix = tokenLeasesPrefix(tokenId);
   for (let from = prefix; ; ) {
-    const keys = await host.state(host.mounts.lease).keys({ prefix, from, limit: leasesPerListOrRevokeBatchMax });
+    const keys = await host.state(rootScope.mounts.lease).keys({ prefix, from, limit: leasesPerListOrRevokeBatchMax });
     const last = keys.at(-1);
     if (last === undefined) return;
     await record(host, [{ type: 'leaseRevocationsStarted', ids: keys.map((key) => key.slice(prefix.length)) }]);
@@ -87,7 +88,7 @@ export async function revokeLeasesOfToken(host: Host, tokenId: string): Promise<
 
 async function* leasePages(host: Host, prefix: string, call: RequestTimeAndSignal): AsyncGenerator<readonly string[]> {
   for (let after = ''; ; ) {
-    const ids = await listLeaseIds(host.state(host.mounts.lease), {
+    const ids = await listLeaseIds(host.state(rootScope.mounts.lease), {
       prefix,
       after,
       limit: leasesPerListOrRevokeBatchMax,
@@ -102,6 +103,6 @@ async function* leasePages(host: Host, prefix: string, call: RequestTimeAndSigna
 
 async function record(host: Host, facts: readonly LeaseFact[]): Promise<void> {
   const { factVersion } = host;
-  const records = facts.map((fact) => ({ mount: host.mounts.lease, factVersion, fact: leaseFacts.encode(fact) }));
+  const records = facts.map((fact) => ({ mount: rootScope.mounts.lease, factVersion, fact: leaseFacts.encode(fact) }));
   await host.recordFacts({ facts: records, expects: [] }, performance.now() + requestDeadlineMs);
 }

@@ -3,9 +3,11 @@ import { tokensByAuthMountPrefix, tokenPrefix } from '@lockstep/auth/token/keys'
 import { lookupToken, type Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { listedTokensMax, requestDeadlineMs, keysPerExpirySweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import type { RequestTimeAndSignal } from './lease-routes.ts';
+import { rootScope } from '../../request/scope.ts';
 
 // As in Vault, every expiring token has a lease. The lease id is the path that issued the token, followed by a keyed
 // hash of the token. The hash cannot be used to authenticate.
@@ -13,7 +15,7 @@ import type { RequestTimeAndSignal } from './lease-routes.ts';
 /** Returns the valid token that a lease id refers to, if any. */
 export function findTokenByLeaseId(host: Host, leaseId: string, nowMs: number): Token | undefined {
   const slash = leaseId.lastIndexOf('/');
-  const found = lookupToken(host.state(host.mounts.token), leaseId.slice(slash + 1), nowMs);
+  const found = lookupToken(host.state(clusterMounts.token), leaseId.slice(slash + 1), nowMs);
   const isMatch = found.kind === 'alive' && found.token.expiresMs > 0 && found.token.path === leaseId.slice(0, slash);
   return isMatch ? found.token : undefined;
 }
@@ -27,7 +29,7 @@ interface TokenSource {
 }
 
 function listTokenSources(host: Host, folder: string): readonly TokenSource[] {
-  const logins = readMountTable(host.state(host.mounts.system)).mounts.filter(
+  const logins = readMountTable(host.state(rootScope.mounts.system)).mounts.filter(
     (mount) => getMountClass(mount) === 'auth',
   );
   const sources = [
@@ -43,7 +45,7 @@ async function* scanTokens(
   { keys: prefix, isOwn }: TokenSource,
   { folder, nowMs }: { readonly folder: string; readonly nowMs: number },
 ): AsyncGenerator<{ readonly scanned: number; readonly tokens: readonly Token[] }> {
-  const state = host.state(host.mounts.token);
+  const state = host.state(clusterMounts.token);
   for (let from = prefix; ; ) {
     const keys = await state.keys({ prefix, from, limit: keysPerExpirySweepMax });
     const found = keys.map((key) => lookupToken(state, key.slice(prefix.length), nowMs));
@@ -103,7 +105,7 @@ export async function revokeTokensByPrefix(host: Host, folder: string, call: Req
 export async function revokeTokens(host: Host, ids: readonly string[]): Promise<void> {
   const { factVersion } = host;
   const facts = ids.map((id) => ({
-    mount: host.mounts.token,
+    mount: clusterMounts.token,
     factVersion,
     fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }),
   }));

@@ -8,6 +8,7 @@ import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { sweepMountBeingDisabled } from '../cleanup/sweep-dependents.ts';
 import { requestDeadlineMs, unmountPollIntervalMs, unmountWaitMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /**
  * Revokes the tokens and leases of a mount that is being disabled, and waits until the mount is removed.
@@ -23,7 +24,7 @@ export async function waitForUnmount(
   const deadline = performance.now() + unmountWaitMs;
   for (let after = ''; ; ) {
     await host.confirmRead(performance.now() + requestDeadlineMs);
-    if (findMountById(host.state(host.mounts.system), mount.id) === undefined) return;
+    if (findMountById(host.state(rootScope.mounts.system), mount.id) === undefined) return;
     const { facts, next } = await sweepMountBeingDisabled(host, mount, after);
     after = next;
     await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
@@ -35,7 +36,7 @@ export async function waitForUnmount(
 }
 
 function unmountPendingError(host: Host, { id, path }: Pick<MountRecord, 'id' | 'path'>): LockstepError {
-  const remaining = countLeases(host.state(host.mounts.lease), id);
+  const remaining = countLeases(host.state(rootScope.mounts.lease), id);
   const hint = host.areExternalCallsAllowed()
     ? 'disable the mount again to keep waiting; `lockstep lease stuck` lists failed revocations'
     : createExternalCallsPausedError().message;

@@ -28,6 +28,7 @@ import { jobDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.ge
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { type DueJob, getJobRunTime, jobRetryStorageKey, listDueJobs } from '@lockstep/storage/schedule-index';
 import type { Logger } from '../../telemetry/log.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /**
  * Runs scheduled jobs on the leader: lease expiry and engine jobs. Failed jobs are retried indefinitely with
@@ -141,7 +142,7 @@ export class ScheduledJobWorker {
   #enqueue(due: DueJob, now: TimeMs, leasesByMount: Map<string, DueJob[]>): boolean {
     const host = this.#host;
     const { key } = due;
-    const isLease = due.mount === host.mounts.lease;
+    const isLease = due.mount === rootScope.mounts.lease;
     if (isLease && this.#leaseBatcher.has(key)) return true;
     const lease = isLease ? readLease(host.state(due.mount), key.slice(leasePrefix.length)) : undefined;
     // The lease ended while the index was being read. Deleting a lease also cancels its job.
@@ -214,7 +215,7 @@ export class ScheduledJobWorker {
   async #runJob(due: DueJob, now: TimeMs): Promise<void> {
     const context = this.#createJobContext(now);
     try {
-      await (due.mount === this.#host.mounts.lease ? this.#endLease(due, context) : this.#runEngineJob(due, context));
+      await (due.mount === rootScope.mounts.lease ? this.#endLease(due, context) : this.#runEngineJob(due, context));
       this.#doneCount++;
       this.#log.trace('scheduled-job-done', { mount: due.mount });
     } catch (error) {
@@ -233,12 +234,12 @@ export class ScheduledJobWorker {
 
   async #endLease(due: DueJob, context: JobContext): Promise<void> {
     const host = this.#host;
-    const mount = host.mounts.lease;
+    const mount = rootScope.mounts.lease;
     const { lease, leaseUnchanged } = this.#readEndedLease(due, context.now);
     if (lease === undefined)
       return void (await host.recordFacts({ facts: [this.#buildDoneFact(due)], expects: [] }, context.deadline));
     if (!host.areExternalCallsAllowed()) return;
-    const isExternal = findMountedEngine(host.state(host.mounts.system), lease.mount)?.engine.revoke !== undefined;
+    const isExternal = findMountedEngine(host.state(rootScope.mounts.system), lease.mount)?.engine.revoke !== undefined;
     const ending = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: [lease.id] });
     const endingFact = { mount, factVersion: host.factVersion, fact: ending };
     if (isExternal && !lease.isRevoking && !(await this.#recordIf(leaseUnchanged, [endingFact], context))) return;
@@ -306,7 +307,7 @@ export class ScheduledJobWorker {
       cause,
       firstMs: before?.firstMs ?? now,
     };
-    const isLease = mount === this.#host.mounts.lease;
+    const isLease = mount === rootScope.mounts.lease;
     const stuck = isLease ? buildStuckLeaseEventFacts(this.#host, key.slice(leasePrefix.length), attempts) : [];
     await this.#host.recordFacts(
       { facts: [this.#toFactRecord(fact), ...stuck], expects: [] },

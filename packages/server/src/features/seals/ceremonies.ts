@@ -6,6 +6,7 @@ import type { PgpKey } from '@lockstep/seal/pgp-keys';
 import { shamirSealType, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { keyCeremonyIdleTimeoutMs } from '../../limits.ts';
 import { changeSealConfiguration, type SealChangeDependencies, rotateKeyring } from './change-configuration.ts';
 import { recordFacts, type TransactionWriter, recordRootToken } from './record-root-token.ts';
@@ -98,7 +99,7 @@ export class KeyCeremonies {
         backUp: async (backup) => {
           const fact = systemFacts.encode({ type: 'sharesBackedUp', ...backup });
           const { host } = this.#deps;
-          await recordFacts(host, host.mounts.system, { facts: [fact], description: 'the backup of the new keys' });
+          await recordFacts(host, clusterMounts.system, { facts: [fact], description: 'the backup of the new keys' });
         },
       },
     );

@@ -4,11 +4,12 @@ import { readSalt } from '@lockstep/auth/token/token-id';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { MountId } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
-export type TransactionWriter = Pick<Host, 'state' | 'mounts' | 'record' | 'factVersion' | 'restoredIndex'>;
+export type TransactionWriter = Pick<Host, 'state' | 'record' | 'factVersion' | 'restoredIndex'>;
 
 /** Creates and stores a root token. The caller must have authorized the request. */
 export async function recordRootToken(
@@ -20,9 +21,9 @@ export async function recordRootToken(
     ...settings,
     random: randomBytes,
     nowMs,
-    salt: readSalt(host.state(host.mounts.token)),
+    salt: readSalt(host.state(clusterMounts.token)),
   });
-  await recordFacts(host, host.mounts.token, { facts, description: 'the token' });
+  await recordFacts(host, clusterMounts.token, { facts, description: 'the token' });
   return token;
 }
 

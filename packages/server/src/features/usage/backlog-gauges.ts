@@ -1,6 +1,6 @@
 import { expiryIndexPrefix, parseExpiryFromIndexKey, revokedTokenCleanupPrefix } from '@lockstep/auth/token/keys';
 import type { ReadableState } from '@lockstep/contract/state';
-import { internalMountId } from '@lockstep/storage/mounts';
+import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { parseScheduleKey, jobScheduleStoragePrefix } from '@lockstep/storage/schedule-index';
 import { Gauge, type Registry } from 'prom-client';
 import { overdueKeysCountedPerScrapeMax } from '../../limits.ts';
@@ -52,7 +52,7 @@ export function registerOverdueWorkGauges(
 }
 
 function listWorkIndexes(host: GaugeDependencies['host']): readonly WorkIndex[] {
-  const [jobs, tokens] = [host.state(internalMountId), host.state(host.mounts.token)];
+  const [jobs, tokens] = [host.state(internalMountId), host.state(clusterMounts.token)];
   return [
     { kind: 'jobs', state: jobs, prefix: jobScheduleStoragePrefix, parseDueMs: (key) => parseScheduleKey(key).atMs },
     { kind: 'tokens', state: tokens, prefix: expiryIndexPrefix, parseDueMs: parseExpiryFromIndexKey },

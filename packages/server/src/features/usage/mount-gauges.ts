@@ -5,11 +5,12 @@ import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-tab
 import { Gauge, type Registry } from 'prom-client';
 import * as engines from '../../engines.ts';
 import type { Host } from '../../request/host.ts';
+import { rootScope } from '../../request/scope.ts';
 
 export interface GaugeDependencies {
   /** A sealed node cannot read the state, so it omits these gauges. */
   readonly sealController: { readonly isSealed: boolean };
-  readonly host: Pick<Host, 'mounts' | 'state'>;
+  readonly host: Pick<Host, 'state'>;
   readonly wallMs: () => number;
 }
 
@@ -41,7 +42,7 @@ async function sumOverMounts(
   { host, wallMs }: GaugeDependencies,
 ): Promise<ReadonlyMap<string, number>> {
   const sums = new Map<string, number>();
-  for (const mount of readMountTable(host.state(host.mounts.system)).mounts) {
+  for (const mount of readMountTable(host.state(rootScope.mounts.system)).mounts) {
     if (mount.kind !== engine.kind || getMountClass(mount) !== engine.class) continue;
     const found = await read(host.state(MountId(mount.id)), wallMs());
     for (const [value, count] of Object.entries(found)) sums.set(value, (sums.get(value) ?? 0) + count);

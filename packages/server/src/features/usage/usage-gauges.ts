@@ -3,7 +3,9 @@ import { tokenPrefix } from '@lockstep/auth/token/keys';
 import type { ReadableState } from '@lockstep/contract/state';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import { Gauge, type Registry } from 'prom-client';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import type { GaugeDependencies } from './mount-gauges.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /**
  * How long a count is cached, because counting scans every storage key. Matches the default of Vault's
@@ -23,16 +25,16 @@ const keysPerRead = 1_000;
 export function registerUsageGauges(registry: Registry, source: GaugeDependencies, isReporting: () => boolean): void {
   const { host, sealController, wallMs } = source;
   const rows = [
-    ['vault_expire_num_leases', 'Secret leases', async () => countLeases(host.state(host.mounts.lease))],
+    ['vault_expire_num_leases', 'Secret leases', async () => countLeases(host.state(rootScope.mounts.lease))],
     [
       'vault_token_count',
       'Stored tokens',
-      cacheCount(() => countKeys(host.state(host.mounts.token), tokenPrefix), wallMs),
+      cacheCount(() => countKeys(host.state(clusterMounts.token), tokenPrefix), wallMs),
     ],
     [
       'vault_identity_num_entities',
       'Entities',
-      cacheCount(() => countKeys(host.state(host.mounts.identity), entityPrefix), wallMs),
+      cacheCount(() => countKeys(host.state(rootScope.mounts.identity), entityPrefix), wallMs),
     ],
   ] as const;
   for (const [name, help, read] of rows) {

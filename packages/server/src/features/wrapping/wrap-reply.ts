@@ -9,10 +9,12 @@ import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generate
 import { wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
 import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import type { Host } from '../../request/host.ts';
 import type { RequestContext } from '../../request/finalize-response.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /** Returns the requested response wrapping TTL in seconds, or undefined if wrapping is not requested. */
 export function parseWrapTtl(request: Pick<ApiRequest, 'wrapTtl'>): number | undefined {
@@ -41,7 +43,7 @@ export async function wrapReply(
   const { reply, path, ttlSeconds, now } = options;
   const { random, factVersion } = host;
   const token = generateToken(random);
-  const id = deriveTokenId(readSalt(host.state(host.mounts.token)), token);
+  const id = deriveTokenId(readSalt(host.state(clusterMounts.token)), token);
   const accessor = generateAccessor(random);
   const issued = tokenFacts.encode({
     ...tokenDefaults,
@@ -66,9 +68,9 @@ export async function wrapReply(
   const value = Buffer.from(JSON.stringify(reply));
   const stored = cubbyholeFacts.encode({ type: 'valueStored', tokenId: id, path: wrappedResponsePath, value });
   const facts: readonly FactRecord[] = [
-    { mount: host.mounts.token, factVersion, fact: issued },
-    { mount: host.mounts.token, factVersion, fact: tokenFacts.encode({ type: 'tokenDependentAdded', id }) },
-    { mount: host.mounts.cubbyhole, factVersion, fact: stored },
+    { mount: clusterMounts.token, factVersion, fact: issued },
+    { mount: clusterMounts.token, factVersion, fact: tokenFacts.encode({ type: 'tokenDependentAdded', id }) },
+    { mount: rootScope.mounts.cubbyhole, factVersion, fact: stored },
   ];
   await host.recordFacts({ facts, expects: [] }, options.deadline);
   const wrapped = { token: token.revealText(), accessor, ttlSeconds, createdMs: now, path };

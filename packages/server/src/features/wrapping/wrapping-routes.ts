@@ -21,6 +21,7 @@ import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { createInvalidWrappingTokenError } from '../../request/no-wrapping-token.ts';
 import { wrapReply } from './wrap-reply.ts';
+import { rootScope } from '../../request/scope.ts';
 
 const token = textField({
   description: 'Wrapping token; defaults to the calling token',
@@ -106,7 +107,7 @@ function requireWrapping(host: Host, call: Call, tokenText: string): WrappedResp
   const presented = tokenText === '' ? call.presentedToken : Secret.fromText(tokenText);
   const found = presented === undefined ? undefined : findValidToken(host, presented, call.now);
   const key = found === undefined ? '' : cubbyholePrefix(found.id) + wrappedResponsePath;
-  const stored = host.state(host.mounts.cubbyhole).get(key);
+  const stored = host.state(rootScope.mounts.cubbyhole).get(key);
   if (found === undefined || stored === undefined || found.numUses !== 1) throw createInvalidWrappingTokenError();
   return { found, reply: parseExactJson(Buffer.from(stored).toString()) as Reply };
 }

@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expectUnchanged } from '@lockstep/contract/engine';
 import { mapYielding } from '@lockstep/contract/work-budget';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { Host } from '../../../request/host.ts';
 import { findEventBlockAfter, isEventPositionBefore, getOldestEventPosition } from '../../../apply/event-history.ts';
@@ -40,7 +41,7 @@ export async function deliverPendingWebhookEvents(
   name: string,
 ): Promise<boolean> {
   const { host, isDue, signal } = context;
-  const mount = host.mounts.event;
+  const mount = clusterMounts.event;
   if (!hasWork(host, readWebhookProgress(host.state(mount), name))) return false;
   // Confirm the quorum first, so that a deposed leader does not deliver events.
   const now = await host.confirmRead(performance.now() + requestDeadlineMs);
@@ -74,13 +75,13 @@ function hasWork(host: Host, progress: Progress): boolean {
  */
 function skipGap(host: Host, progress: Progress): Progress {
   const { restoredMs } = host;
-  const oldest = getOldestEventPosition(host.state(host.mounts.event), host);
+  const oldest = getOldestEventPosition(host.state(clusterMounts.event), host);
   if (progress.restoredMs === restoredMs && !isEventPositionBefore(progress, oldest)) return progress;
   return { ...progress, ...oldest, restoredMs, gaps: progress.gaps + 1 };
 }
 
 function findNextBlock(host: Host, progress: Progress): EventBlock | undefined {
-  return findEventBlockAfter(host.state(host.mounts.event), progress, host);
+  return findEventBlockAfter(host.state(clusterMounts.event), progress, host);
 }
 
 async function deliver(round: Round, before: Progress): Promise<Progress> {

@@ -1,4 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { type WebhookDeliveryDependencies, deliverPendingWebhookEvents } from './deliver-round.ts';
 import { webhookPollIntervalMs } from './limits.ts';
 import { readWebhookNames } from '../../../apply/webhooks/records.ts';
@@ -34,7 +35,7 @@ export class WebhookSender {
     const { host, isDue } = this.#parts;
     try {
       if (!isDue()) return;
-      for (const name of readWebhookNames(host.state(host.mounts.event))) {
+      for (const name of readWebhookNames(host.state(clusterMounts.event))) {
         if (this.#running.has(name)) continue;
         const running = this.#deliver(name)
           .catch(this.#onFault)

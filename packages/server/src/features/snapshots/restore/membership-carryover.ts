@@ -6,6 +6,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { readClusterCa, readDesiredMemberRole } from '@lockstep/engine-system/cluster-state';
 import { type ClusterCa, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { clusterCaStorageKey, desiredMemberRoleStorageKey } from '@lockstep/engine-system/keys';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { decodeTransaction, encodeTransaction } from '../../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { Host } from '../../../request/host.ts';
@@ -82,7 +83,7 @@ export class MembershipPreserver {
 
   #readState(): readonly CarriedFact[] {
     const { host, listMembers, readBootstrapCa } = this.#options;
-    const state = host.state(host.mounts.system);
+    const state = host.state(clusterMounts.system);
     const roles = listMembers().flatMap((node): CarriedFact[] => {
       const role = readDesiredMemberRole(state, node);
       return role === undefined ? [] : [{ type: 'memberIntentSet', node, isVoter: role.isVoter, isRemoved: false }];
@@ -109,9 +110,9 @@ export class MembershipPreserver {
   }
 
   #buildChanges(facts: readonly CarriedFact[]): Parameters<Host['recordFacts']>[0] {
-    const { factVersion, mounts } = this.#options.host;
+    const { factVersion } = this.#options.host;
     return {
-      facts: facts.map((fact) => ({ mount: mounts.system, factVersion, fact: systemFacts.encode(fact) })),
+      facts: facts.map((fact) => ({ mount: clusterMounts.system, factVersion, fact: systemFacts.encode(fact) })),
       expects: [],
     };
   }
@@ -148,6 +149,6 @@ export class MembershipPreserver {
   #isSuperseded(fact: CarriedFact): boolean {
     const { host } = this.#options;
     const key = fact.type === 'memberIntentSet' ? desiredMemberRoleStorageKey(fact.node) : clusterCaStorageKey;
-    return host.state(host.mounts.system).version(key) > host.rollback.version;
+    return host.state(clusterMounts.system).version(key) > host.rollback.version;
   }
 }

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
-import { LogIndex, rootNamespace } from '@lockstep/contract/ids';
+import { LogIndex } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
@@ -199,7 +199,7 @@ export class SnapshotRestorer {
    */
   async #verifyWithoutShares(id: string, saved: SavedSnapshot): Promise<void> {
     const { state, sealController, clusterId } = this.#deps;
-    const { mounts } = readMountTable(state.mountState(rootNamespace, rootNamespaceMounts.system));
+    const { mounts } = readMountTable(state.mountState(rootNamespaceMounts.system));
     if (mounts.length === 0 && saved.clusterId !== clusterId) return;
     try {
       await this.#requireDecrypts(id, sealController.barrier);
