@@ -4,7 +4,9 @@ import { parseAuditLine, readAuditLines } from './read-trail.ts';
 
 /** Audit log filters. An omitted filter matches everything. */
 export interface AuditQuery {
-  /** Path pattern in policy syntax: `+` matches one segment, and a trailing `*` matches any suffix. */
+  /** Path of a namespace, whose descendants match too. `root` matches only the root namespace. */
+  readonly namespace?: string | undefined;
+  /** Pattern for the path within the namespace: `+` matches one segment, and a trailing `*` matches any suffix. */
   readonly path?: string | undefined;
   readonly operation?: string | undefined;
   /** Token accessor as it appears in the audit log: `hmac-sha256:…`. */
@@ -20,6 +22,8 @@ export interface AuditedAction {
   /** Timestamp of the request line if available, otherwise of the response line. */
   readonly time: string;
   readonly operation: string;
+  /** Path of the request's namespace, with a trailing slash. Absent for the root namespace. */
+  readonly namespace?: string;
   readonly path: string;
   readonly displayName: string;
   readonly entity: string;
@@ -38,6 +42,7 @@ export function formatAuditedAction(action: AuditedAction): { readonly [name: st
   return {
     time: action.time,
     operation: action.operation,
+    ...(action.namespace === undefined ? {} : { namespace: action.namespace }),
     path: action.path,
     display_name: action.displayName,
     entity_id: action.entity,
@@ -92,11 +97,14 @@ export async function* queryAuditTrail(
 export function createAuditedActionFilter(query: AuditQuery): (action: AuditedAction) => boolean {
   const { operation, accessor, entity, displayName, sinceMs = -Infinity, untilMs = Infinity } = query;
   const path = query.path === undefined ? undefined : compilePathPattern(query.path);
+  const names = (query.namespace ?? '').split('/').filter((name) => name !== '');
+  const namespace = names.map((name) => `${name}/`).join('');
   return (action) => {
     if (operation !== undefined && action.operation !== operation) return false;
     if (accessor !== undefined && action.accessor !== accessor) return false;
     if (entity !== undefined && action.entity !== entity) return false;
     if (displayName !== undefined && action.displayName !== displayName) return false;
+    if (!(action.namespace ?? 'root/').startsWith(namespace)) return false;
     if (path !== undefined && !path.test(action.path)) return false;
     const atMs = Date.parse(action.time);
     return atMs >= sinceMs && atMs < untilMs;
@@ -123,9 +131,11 @@ export function parseAuditedAction(
   const [auth, request] = [asObject(line['auth']), asObject(line['request'])];
   const isRequest = line['type'] === 'request';
   const error = asString(line['error']);
+  const namespace = asString(asObject(request['namespace'])['path']);
   const action: AuditedAction = {
     time: asString(line['time']),
     operation: asString(request['operation']),
+    ...(namespace === '' ? {} : { namespace }),
     path: asString(request['path']),
     displayName: asString(auth['display_name']),
     entity: asString(auth['entity_id']),

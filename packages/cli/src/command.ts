@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { type ApiClient, createApiClient } from './api.ts';
+import { createLocalError } from './failure.ts';
 import { type OutputFormat, type GlobalOptions, resolveOutputFormat, resolveClientSettings } from './settings.ts';
 import type { Terminal } from './terminal.ts';
 
@@ -24,6 +25,22 @@ export function createSessionFactory(terminal: Terminal, exitWith: (code: number
       terminal,
       exitWith,
     };
+  };
+}
+
+/**
+ * Adapts `connect` for commands that act on a node or the whole cluster. Their requests go to the root namespace, so
+ * that a namespace in the environment does not break them. The `--namespace` option is refused, because its user
+ * expects a smaller effect.
+ */
+export function connectToRootNamespace(connect: SessionFactory): SessionFactory {
+  return (cmd) => {
+    const { namespace, ns }: GlobalOptions = cmd.optsWithGlobals();
+    const session = connect(cmd);
+    // Scripts pass the option to every command, and `status` changes nothing.
+    if (session.api.namespace !== '' && (namespace ?? ns) !== undefined && cmd.name() !== 'status')
+      throw createLocalError(`${cmd.name()} acts on the cluster, not on a namespace`, 'Remove --namespace.');
+    return { ...session, api: session.api.inNamespace('/') };
   };
 }
 

@@ -1,7 +1,7 @@
 // Entry point of the CLI. Each command group has its own file in `commands/`.
 import { createRequire } from 'node:module';
 import { Command, CommanderError, Option } from 'commander';
-import { command, type SessionFactory, createSessionFactory } from './command.ts';
+import { command, connectToRootNamespace, type SessionFactory, createSessionFactory } from './command.ts';
 import { buildReadWriteCommands } from './commands/generic.ts';
 import { buildAuditCommand } from './commands/audit.ts';
 import { buildClusterFileCommands } from './commands/declared.ts';
@@ -19,6 +19,7 @@ import { buildKvCommand } from './commands/kv.ts';
 import { buildLeaseCommand } from './commands/lease.ts';
 import { buildLoginCommand } from './commands/login.ts';
 import { buildAuthCommand, buildSecretsCommand } from './commands/mounts.ts';
+import { buildNamespaceCommand } from './commands/namespace.ts';
 import { buildPkiCommand } from './commands/pki.ts';
 import { buildPluginCommand } from './commands/plugin.ts';
 import { buildPolicyCommand } from './commands/policy.ts';
@@ -95,16 +96,17 @@ function buildCommands(
   terminal: Terminal,
   { connect, exitWith }: { readonly connect: SessionFactory; readonly exitWith: (code: number) => void },
 ): readonly Command[] {
+  const connectToCluster = connectToRootNamespace(connect);
   return [
     buildDevCommand(terminal),
     buildServerCommand(terminal),
     buildConfigCommand(terminal),
-    ...buildSealCommands(connect),
-    ...buildKeyShareCommands(connect),
+    ...buildSealCommands(connectToCluster),
+    ...buildKeyShareCommands(connectToCluster),
     buildBreakGlassCommand(terminal),
-    ...buildKeyringCommands(connect),
-    buildClusterCommand(connect, terminal),
-    buildUpgradeCommand(connect),
+    ...buildKeyringCommands(connectToCluster),
+    buildClusterCommand(connectToCluster, terminal),
+    buildUpgradeCommand(connectToCluster),
     buildKvCommand(connect),
     buildPkiCommand(connect),
     buildDatabaseCommand(connect, exitWith),
@@ -116,20 +118,21 @@ function buildCommands(
     buildPolicyCommand(connect, buildPolicyTestCommand(terminal, exitWith)),
     buildAuthCommand(connect).addCommand(buildAuthExplainCommand(connect)),
     buildSecretsCommand(connect),
+    buildNamespaceCommand(connect),
     buildAuditCommand(connect, terminal, exitWith),
     buildEventsCommand(connect),
     ...buildClusterFileCommands(connect),
     buildImportCommand(terminal, exitWith),
-    buildDoctorCommand(connect),
-    buildMonitorCommand(connect),
-    buildDebugCommand(connect),
+    buildDoctorCommand(connectToCluster),
+    buildMonitorCommand(connectToCluster),
+    buildDebugCommand(connectToCluster),
     buildSnapshotCommand(connect, terminal),
     ...buildReadWriteCommands(connect),
     operatorCommand([
-      ...buildSealCommands(connect),
-      ...buildKeyShareCommands(connect),
-      ...buildKeyringCommands(connect),
-      raftCommand([buildSnapshotCommand(connect, terminal), buildRaftAutopilotCommand(connect)]),
+      ...buildSealCommands(connectToCluster),
+      ...buildKeyShareCommands(connectToCluster),
+      ...buildKeyringCommands(connectToCluster),
+      raftCommand([buildSnapshotCommand(connect, terminal), buildRaftAutopilotCommand(connectToCluster)]),
     ]),
     versionCommand(terminal),
   ];

@@ -35,6 +35,8 @@ export interface RequestAttemptParams {
   /** Timeout for this attempt. */
   readonly timeoutMs: number;
   readonly token: string | undefined;
+  /** Empty for the root namespace. */
+  readonly namespace: string;
   readonly idempotencyKey: string | undefined;
   readonly wrapSeconds: number | undefined;
   readonly signal: AbortSignal | undefined;
@@ -51,12 +53,17 @@ export const cancelledOutcome: RefusedOutcome = {
   message: 'the request was cancelled',
 };
 
-const malformedTokenOutcome: RefusedOutcome = {
-  kind: 'refused',
-  code: 'invalid-input',
-  message: 'token must contain only printable ASCII characters',
-  field: 'token',
-};
+/** Refuses a value that cannot be sent in a header. grpc-js would throw an error that quotes it. */
+function findMalformedHeader(values: { readonly [field: string]: string | undefined }): RefusedOutcome | undefined {
+  const field = Object.keys(values).find((name) => /[^ -~]/.test(values[name] ?? ''));
+  if (field === undefined) return undefined;
+  return {
+    kind: 'refused',
+    code: 'invalid-input',
+    message: `${field} must contain only printable ASCII characters`,
+    field,
+  };
+}
 
 /** Retries requests across the configured addresses, starting with the one that responded last. */
 export class RequestRetrier {
@@ -79,11 +86,16 @@ export class RequestRetrier {
     const isRead =
       (operation === 'read' || operation === 'list' || operation === 'scan') &&
       requestOptions.idempotencyKey === undefined;
-    const { token = this.#options.token, wrapSeconds, signal } = requestOptions;
+    const {
+      token = this.#options.token,
+      namespace = this.#options.namespace ?? '',
+      wrapSeconds,
+      signal,
+    } = requestOptions;
     const isCancelled = (): boolean => signal?.aborted === true;
     let idempotencyKey = isRead ? undefined : this.#getIdempotencyKey(requestOptions);
-    // grpc-js would throw an error that quotes the token.
-    if (token !== undefined && /[^ -~]/.test(token.trim())) return malformedTokenOutcome;
+    const malformed = findMalformedHeader({ token: token?.trim(), namespace });
+    if (malformed !== undefined) return malformed;
     const attemptsMax = this.#options.attemptsMax ?? defaultRequestAttemptsMax;
     const deadline =
       performance.now() + (requestOptions.deadlineMs ?? this.#options.deadlineMs ?? requestDeadlineMsDefault);
@@ -108,7 +120,7 @@ export class RequestRetrier {
         isRepeatable && this.#addressCount > 1
           ? Math.max(remainingMs / 2, Math.min(remainingMs, attemptTimeoutMsMin))
           : remainingMs;
-      last = await send({ address, timeoutMs, token, idempotencyKey, wrapSeconds, signal });
+      last = await send({ address, timeoutMs, token, namespace, idempotencyKey, wrapSeconds, signal });
       if (last.kind === 'applied') return last;
       // A node refuses an idempotency key if the request issues a credential that is not stored, such as a batch token.
       // Retry without the key, unless the caller supplied it or an earlier attempt may have been applied.

@@ -94,6 +94,8 @@ export interface CallOptions {
   readonly idempotencyKeys?: 'each-write' | 'none';
   /** Overrides the client's token. */
   readonly token?: string;
+  /** Overrides the client's namespace. */
+  readonly namespace?: string;
 }
 
 export interface RequestOptions extends CallOptions {
@@ -112,6 +114,8 @@ export interface SubscribeOptions {
   readonly deadlineMs?: number;
   /** Overrides the client's token. */
   readonly token?: string;
+  /** Overrides the client's namespace. */
+  readonly namespace?: string;
 }
 
 export interface CertificateRequest {
@@ -177,6 +181,8 @@ export interface ClientOptions {
   /** PEM private key of `certPem`. */
   readonly keyPem?: string;
   readonly token?: string;
+  /** Full path of the namespace for all requests, such as `shop/staging`. Defaults to the root namespace. */
+  readonly namespace?: string;
   /** Time limit per request, including retries. Defaults to 10 seconds. */
   readonly deadlineMs?: number;
   /** Maximum attempts per request across all addresses. Defaults to 16. */

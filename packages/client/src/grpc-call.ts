@@ -50,6 +50,7 @@ export async function callUnary(
 export function buildMetadata(attemptContext: RequestAttemptParams): Metadata {
   const metadata = new Metadata();
   if (attemptContext.token !== undefined) metadata.set('authorization', `Bearer ${attemptContext.token.trim()}`);
+  if (attemptContext.namespace !== '') metadata.set('x-vault-namespace', attemptContext.namespace);
   if (attemptContext.idempotencyKey !== undefined) metadata.set('idempotency-key', attemptContext.idempotencyKey);
   if (attemptContext.wrapSeconds !== undefined) metadata.set('x-vault-wrap-ttl', `${attemptContext.wrapSeconds}s`);
   return metadata;

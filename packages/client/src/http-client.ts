@@ -80,6 +80,7 @@ function buildHttpRequest({ operation, path, data }: RequestParams, attemptConte
     'X-Lockstep-Timeout': formatTimeout(attemptContext.timeoutMs),
   };
   if (attemptContext.token !== undefined) headers['X-Vault-Token'] = attemptContext.token.trim();
+  if (attemptContext.namespace !== '') headers['X-Vault-Namespace'] = attemptContext.namespace;
   if (attemptContext.idempotencyKey !== undefined) headers['Idempotency-Key'] = attemptContext.idempotencyKey;
   if (attemptContext.wrapSeconds !== undefined) headers['X-Vault-Wrap-TTL'] = `${attemptContext.wrapSeconds}s`;
   if (takesBody) headers['Content-Type'] = operation === 'patch' ? 'application/merge-patch+json' : 'application/json';

@@ -14,3 +14,4 @@ export {
 export { type ManagedPool, type ManagedPoolOptions, managePool } from './rotation/managed-pool.ts';
 export type { BackgroundOptions } from './rotation/refresh-loop.ts';
 export { type WatchedSecret, type WatchedSecretOptions, watchSecret } from './rotation/watched-secret.ts';
+export { withNamespace } from './with-namespace.ts';

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { FirstStartCallbackArgs } from '@lockstep/server/main';
 import { type ApiClient, createApiClient } from '../api.ts';
-import { applyPlanStep, buildChangePlan } from '../declarative/plan.ts';
+import { applyPlanStep, buildChangePlan, getFullPath } from '../declarative/plan.ts';
 import { readClusterFile } from '../declarative/read-file.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { resolveClientSettings } from '../settings.ts';
@@ -61,12 +61,12 @@ async function applyAsLeader(
   if (!(await isLeader())) return false;
   const declared = readClusterFile(file, terminal.environment);
   // A cluster file without resources is allowed. It starts an empty cluster, into which a snapshot can be restored.
-  if (declared.length > 0 && !declared.some(({ path }) => path.startsWith('sys/auth/')))
+  if (declared.length > 0 && !declared.some((resource) => getFullPath(resource).startsWith('sys/auth/')))
     throw createLocalError(`${file}: auth must have a login method, because the root token is revoked after setup`);
   for (const step of await buildChangePlan(api, declared, { prunes: false })) {
     if (!(await isLeader())) return false;
     await applyPlanStep(api, step);
-    log.info('declared', { path: step.path });
+    log.info('declared', { path: getFullPath(step) });
   }
   await api.call('write', 'auth/token/revoke-self');
   return true;

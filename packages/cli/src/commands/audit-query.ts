@@ -4,7 +4,7 @@ import { tryParseDuration } from '@lockstep/contract/duration';
 import { type ApiClient, isObject } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { createLocalError, remoteErrorExitCode } from '../failure.ts';
-import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
+import { findNamespaceSetting, type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { formatValue } from '../output.ts';
 
@@ -28,11 +28,12 @@ export function buildAuditQueryCommand(connect: SessionFactory, terminal: Termin
     'search the audit logs of all nodes, or audit files; exits with 2 if a node could not be searched',
     [
       "lockstep audit query --path 'secret/data/web/*' --operation read --since 24h",
+      'lockstep audit query --namespace shop --since 1h',
       'lockstep audit query --since 2026-03-01 --until 2026-03-02T12:00:00Z -format=json /var/log/lockstep/audit.log*',
     ],
   )
     .argument('[file...]', `${auditFilesHelp}; omit them to search the cluster`)
-    .option('--path <path>', 'a pattern as in a policy: + matches one segment, a trailing * any suffix')
+    .option('--path <path>', 'a pattern within any namespace: + matches one segment, a trailing * any suffix')
     .option('--operation <name>', 'create, read, update, patch, delete or list')
     .option(
       '--accessor <fingerprint>',
@@ -45,13 +46,16 @@ export function buildAuditQueryCommand(connect: SessionFactory, terminal: Termin
     .option('--limit <number>', 'the number of recent requests to return when searching the cluster', '50')
     .option('--node <name>', 'search only this node, by name or id')
     .action(async (files: readonly string[], _options: object, self: Command) => {
-      const options: QueryOptions = self.optsWithGlobals();
+      const given: QueryOptions = self.optsWithGlobals();
+      const options = { ...given, namespace: findNamespaceSetting(given, terminal) ?? '' };
+      if (options.namespace !== '' && (given.namespace ?? given.ns) === undefined)
+        terminal.printError(`Searching only the namespace ${options.namespace}; pass --namespace=/ for all.\n`);
       const asJson = resolveOutputFormat(options, terminal) === 'json';
       const print = (found: AuditMatch): void =>
         terminal.print(asJson ? `${JSON.stringify(found)}\n` : formatMatch(found));
       if (files.length > 0) return await searchFiles(files, options, { print, terminal });
       const { api, exitWith } = connect(self);
-      const { matches, failures } = await searchCluster(api, options);
+      const { matches, failures } = await searchCluster(api.inNamespace('/'), options);
       for (const found of matches) print(found);
       for (const failure of failures) terminal.printError(`WARNING! ${stripControlCharacters(failure)}\n`);
       if (failures.length > 0) exitWith(remoteErrorExitCode);
@@ -89,7 +93,9 @@ async function searchCluster(
   const limit = Number(options.limit);
   if (!Number.isSafeInteger(limit) || limit < 1) throw createLocalError('limit must be a positive integer');
   const filters = { path, operation, accessor, entity_id: entity, display_name: displayName, since, until, node };
-  const input = Object.fromEntries(Object.entries(filters).flatMap(([name, value]) => (value ? [[name, value]] : [])));
+  const input = Object.fromEntries(
+    Object.entries({ ...filters, namespace: options.namespace }).filter(([, value]) => Boolean(value)),
+  );
   const found: AuditMatch[] = [];
   const failures: string[] = [];
   let after = '';
@@ -109,12 +115,14 @@ async function searchCluster(
 /** Maximum page size of `sys/audit-query`. */
 const pageMax = 200;
 
-function buildQuery({ path, operation, accessor, entity, displayName, since, until }: QueryOptions): AuditQuery {
+function buildQuery(options: QueryOptions): AuditQuery {
+  const { namespace, path, operation, accessor, entity, displayName, since, until } = options;
   if (accessor !== undefined && !accessor.startsWith('hmac-sha256:'))
     throw createLocalError(
       'accessor must be a fingerprint, hmac-sha256:…, which lockstep write sys/audit-hash/file input=… gives',
     );
   return {
+    namespace,
     path: path?.replace(/^\/+/, ''),
     // Vault's audit format records writes as `update`.
     operation: operation === 'write' ? 'update' : operation,
@@ -138,7 +146,8 @@ function parseTimeOption(option: string, text: string | undefined): number | und
 }
 
 function formatMatch(found: AuditMatch): string {
-  const { time, display_name: name, remote_address: address, operation = '', path, outcome, error, node } = found;
+  const { time, display_name: name, remote_address: address, operation = '', outcome, error, node } = found;
+  const path = `${found['namespace'] ?? ''}${found['path']}`;
   const origin = node === undefined ? time : `${time}  ${node}`;
   const reason = error === '' ? '' : `: ${error}`;
   const client = name === '' ? 'unknown' : name;

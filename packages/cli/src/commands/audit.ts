@@ -1,6 +1,6 @@
 import type { AuditTrailReport } from '@lockstep/audit/verify-trail';
 import type { Command } from 'commander';
-import { command, type SessionFactory } from '../command.ts';
+import { command, connectToRootNamespace, type SessionFactory } from '../command.ts';
 import { remoteErrorExitCode } from '../failure.ts';
 import { formatJson } from '../output.ts';
 import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
@@ -16,10 +16,11 @@ export function buildAuditCommand(
   exitWith: (code: number) => void,
 ): Command {
   const cmd = command('audit', 'manage audit devices, and verify and search audit logs', []);
-  for (const device of buildAuditDeviceCommands(connect)) cmd.addCommand(device);
+  const connectToCluster = connectToRootNamespace(connect);
+  for (const device of buildAuditDeviceCommands(connectToCluster)) cmd.addCommand(device);
   return cmd
-    .addCommand(buildAuditHeadsCommand(connect))
-    .addCommand(verifyCommand(connect, terminal, exitWith))
+    .addCommand(buildAuditHeadsCommand(connectToCluster))
+    .addCommand(verifyCommand(connectToCluster, terminal, exitWith))
     .addCommand(buildAuditQueryCommand(connect, terminal));
 }
 

@@ -53,8 +53,7 @@ export async function explainLoginFailures(session: CommandSession, filter: Logi
 
 /** Reads the failed logins of every member. Reports members that fail, and throws if all do. */
 async function fetchLoginFailures({ api, terminal }: CommandSession): Promise<readonly JsonObject[]> {
-  const { data } = await api.call('read', 'sys/cluster/members');
-  const members = [data?.['members']].flat().filter(isObject);
+  const members = await listMembers({ api, terminal });
   const results = await Promise.allSettled(
     members.map((member) => api.at(formatValue(member['api_address'])).call('read', 'sys/login-failures')),
   );
@@ -71,6 +70,21 @@ async function fetchLoginFailures({ api, terminal }: CommandSession): Promise<re
       .filter(isObject)
       .map((failure) => ({ ...failure, node })),
   );
+}
+
+/** Lists the cluster's members. Returns none for a tenant, because only the root namespace has the list. */
+async function listMembers({
+  api,
+  terminal,
+}: Pick<CommandSession, 'api' | 'terminal'>): Promise<readonly JsonObject[]> {
+  try {
+    const { data } = await api.inNamespace('/').call('read', 'sys/cluster/members');
+    return [data?.['members']].flat().filter(isObject);
+  } catch (error) {
+    if (!(error instanceof CliError) || error.status !== 403 || api.namespace === '') throw error;
+    terminal.printError(`Warning: showing only the failed logins of the node at ${api.address}.\n`);
+    return [];
+  }
 }
 
 function formatFailure(failure: JsonObject): string {

@@ -44,7 +44,8 @@ export function buildDebugCommand(connect: SessionFactory): Command {
     .action(async (options: Options, self: Command) => {
       const session = connect(self);
       const settings = resolveClientSettings(self.optsWithGlobals(), session.terminal);
-      const api = createApiClient({ ...settings, timeoutMs: Math.min(settings.timeoutMs, requestTimeoutMsMax) });
+      const timeoutMs = Math.min(settings.timeoutMs, requestTimeoutMsMax);
+      const api = createApiClient({ ...settings, namespace: '', timeoutMs });
       await writeSupportBundle({ ...session, api }, options);
     });
 }

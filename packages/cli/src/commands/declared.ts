@@ -3,11 +3,12 @@ import { command, type SessionFactory, type CommandSession } from '../command.ts
 import { formatFieldChange } from '../declarative/change-text.ts';
 import { exportClusterFile } from '../declarative/export.ts';
 import { findCallerLockoutInPlan } from '../declarative/lockout/find-lockout.ts';
-import { applyPlanStep, buildChangePlan, type PlanStep } from '../declarative/plan.ts';
+import { applyPlanStep, buildChangePlan, getFullPath, type PlanStep } from '../declarative/plan.ts';
 import { readClusterFile, readClusterFileForPlan } from '../declarative/read-file.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
 import { isSensitiveField } from '../declarative/sensitive.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
+import { requireCurrentNamespace } from '../namespaces.ts';
 import { formatJson } from '../output.ts';
 
 interface FileOptions {
@@ -29,7 +30,7 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
       .requiredOption('-f, --file <file>', 'the cluster file, in YAML')
       .option(
         '--prune',
-        'delete undeclared resources in the collections that the file manages; secrets are never deleted',
+        'delete undeclared resources in the collections that the file manages; secrets and namespaces are never deleted',
       );
   return [
     make('plan', 'show what apply would change').action(async (options: FileOptions, self: Command) => {
@@ -64,10 +65,12 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
       }),
     command('export', 'print the current configuration as a cluster file, without secrets', [
       'lockstep export > cluster.yaml',
-    ]).action(async (_: object, self: Command) => {
-      const session = connect(self);
-      session.terminal.print(await exportClusterFile(session.api));
-    }),
+    ])
+      .option('--no-recursive', 'omit the contents of child namespaces')
+      .action(async ({ recursive }: { readonly recursive: boolean }, self: Command) => {
+        const session = connect(self);
+        session.terminal.print(await exportClusterFile(session.api, { isRecursive: recursive }));
+      }),
     command('schema', 'print a JSON Schema for cluster files, for editors', [
       'lockstep schema > cluster.schema.json',
     ]).action(async (_: object, self: Command) => {
@@ -82,7 +85,9 @@ async function planFile(
   { file, prune }: FileOptions,
   read = readClusterFile,
 ): Promise<readonly PlanStep[]> {
-  return await buildChangePlan(api, read(file, terminal.environment), { prunes: prune === true });
+  const declared = read(file, terminal.environment);
+  await requireCurrentNamespace(api);
+  return await buildChangePlan(api, declared, { prunes: prune === true });
 }
 
 /**
@@ -120,7 +125,7 @@ export async function applyPlanSteps(
 ): Promise<void> {
   for (const step of steps) {
     await applyPlanStep(api, step);
-    terminal.printError(`${done[step.kind]} ${step.path}\n`);
+    terminal.printError(`${done[step.kind]} ${getFullPath(step)}\n`);
   }
 }
 
@@ -133,8 +138,8 @@ async function verifyChanges({ api }: CommandSession, steps: readonly PlanStep[]
     kind === 'change' && declared !== undefined ? [declared] : [],
   );
   const lines = (await buildChangePlan(api, changed, { prunes: false })).map(
-    ({ declared, path, differences }) =>
-      `${declared?.place}: ${path} still differs in ${differences.map(({ field }) => field).join(', ')}`,
+    (step) =>
+      `${step.declared?.place}: ${getFullPath(step)} still differs in ${step.differences.map(({ field }) => field).join(', ')}`,
   );
   if (lines.length === 0) return;
   const hint = 'Everything else was applied. These fields are fixed, or stored in another form: see lockstep plan.';
@@ -145,8 +150,8 @@ const signs = { create: '+', change: '~', delete: '-' } as const;
 
 /** Prints the plan. Sensitive fields are listed without their values. */
 function printPlan({ terminal, format }: CommandSession, steps: readonly PlanStep[]): void {
-  const rows = steps.map(({ path, declared, kind, differences }) => ({
-    path,
+  const rows = steps.map(({ declared, kind, differences, ...step }) => ({
+    path: getFullPath(step),
     change: kind,
     fields: differences.map(({ field, now, wanted: desired }) => {
       if (declared?.kind === 'secret' || declared?.hidden.has(field) === true) return { field };

@@ -11,6 +11,7 @@ const retriesMax = 60;
 
 interface Options {
   readonly path?: string;
+  readonly namespaces?: string;
   readonly after?: string;
   readonly count?: string;
 }
@@ -25,6 +26,7 @@ export function buildEventsCommand(connect: SessionFactory): Command {
     ])
       .argument('<types>', 'an event type such as kv-v2/data-write; * is a wildcard')
       .option('--path <path>', 'only events at or below this path')
+      .option('--namespaces <patterns>', 'also events of these descendant namespaces, such as shop,shop/* or *')
       .option('--after <id>', 'resume after this event, if it is still retained')
       .option('--count <number>', 'exit after this number of events')
       .action(async (types: string, options: Options, self: Command) => {
@@ -36,7 +38,7 @@ export function buildEventsCommand(connect: SessionFactory): Command {
 
 async function subscribe(
   { api, terminal, types }: { readonly api: ApiClient; readonly terminal: Terminal; readonly types: string },
-  { path, after = '', count }: Options,
+  { path, namespaces, after = '', count }: Options,
 ): Promise<void> {
   let remaining = count === undefined ? Number.POSITIVE_INFINITY : parseCount(count);
   const controller = new AbortController();
@@ -51,6 +53,7 @@ async function subscribe(
     const query = {
       json: true,
       ...(path === undefined ? {} : { path }),
+      ...(namespaces === undefined ? {} : { namespaces }),
       ...(position === '' ? {} : { after: position }),
     };
     const listening = api.listen(`sys/events/subscribe/${types}`, query, { onEvent: take, signal: controller.signal });

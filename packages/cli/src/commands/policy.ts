@@ -2,7 +2,15 @@ import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject, readFileOrStdin } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
-import { formatMultiColumnTable, formatJson, printResponse, printKeys, formatValue, formatTable } from '../output.ts';
+import {
+  formatMultiColumnTable,
+  formatJson,
+  printResponse,
+  printKeys,
+  formatValue,
+  formatTable,
+  type TableRow,
+} from '../output.ts';
 import { explainLoginFailures } from './auth-explain.ts';
 
 const requestIdPattern = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
@@ -82,6 +90,9 @@ function formatExplanation(data: JsonObject): string {
     '\n',
     formatTable([
       ['needed', needed],
+      ...['namespace', 'token_namespace'].flatMap((name): readonly TableRow[] =>
+        data[name] ? [[name, data[name]]] : [],
+      ),
       ['policies', data['policies']],
       ['display_name', data['display_name']],
       ['accessor', data['accessor']],

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import type { Command } from 'commander';
 import type { ApiClient } from '../api.ts';
-import { command, type SessionFactory, type CommandSession } from '../command.ts';
+import { command, connectToRootNamespace, type SessionFactory, type CommandSession } from '../command.ts';
 import { remoteErrorExitCode, createLocalError } from '../failure.ts';
 import { collectRepeatedOption, parseWholeNumber } from '../option-values.ts';
 import { formatJson, type TableRow, toSortedRows, formatTable } from '../output.ts';
@@ -33,8 +33,8 @@ export function buildSnapshotCommand(connect: SessionFactory, terminal: Terminal
     'lockstep snapshot restore backup.snapshot',
   ]);
   for (const item of [
-    save(connect),
-    backup(connect, terminal),
+    save(connectToRootNamespace(connect)),
+    backup(connectToRootNamespace(connect), terminal),
     list(terminal),
     inspect(terminal),
     testCommand(terminal),
@@ -204,7 +204,7 @@ function restore(connect: SessionFactory): Command {
     .option('--dry-run', 'with --path: only show what would be written')
     .option('--overwrite', 'with --path: replace unversioned values that have changed');
   return addS3BucketOptions(cmd).action(async (location: string, options: RestoreOptions, self: Command) => {
-    const session = connect(self);
+    const session = (options.path === undefined ? connectToRootNamespace(connect) : connect)(self);
     const { terminal } = session;
     if (options.verify === true && options.force !== true)
       throw createLocalError('--verify requires --force', 'Other restores always verify the snapshot.');

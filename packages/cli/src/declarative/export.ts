@@ -3,10 +3,12 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { defaultPolicyName, defaultPolicyText } from '@lockstep/policy/built-in';
 import { stringify } from 'yaml';
 import { type ApiClient, isObject } from '../api.ts';
+import { CliError } from '../failure.ts';
+import { listNamespaces, namespaceQuotaFields } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
 import { pickChangedFields } from './compare.ts';
 import { getDefaultsForOmittedFields } from './defaults.ts';
-import { identityResourceHandler } from './kinds/identity.ts';
+import { identityResourceHandler, isIdentityId } from './kinds/identity.ts';
 import { toTuneRequestConfig } from './kinds/mounts.ts';
 import { readIfExists } from './kinds/resource-handler.ts';
 import { genericResourceHandler } from './kinds/objects.ts';
@@ -19,24 +21,77 @@ const heading = `# The cluster's configuration, for \`lockstep apply\`.
 `;
 
 /** Returns the current configuration as a YAML cluster file. Applying it to the same cluster changes nothing. */
-export async function exportClusterFile(api: ApiClient): Promise<string> {
+export async function exportClusterFile(api: ApiClient, { isRecursive }: ExportOptions): Promise<string> {
+  const sections = await exportSections(api, { isRecursive, ancestorCas: new Map() });
+  return heading + stringify(sections, { lineWidth: 0, aliasDuplicateObjects: false });
+}
+
+interface ExportOptions {
+  /** Whether to include the contents of child namespaces. */
+  readonly isRecursive: boolean;
+}
+
+/** Default CA certificates, by the name that a cluster file uses for their mount: `pki` or `../pki`. */
+type CaCertificates = ReadonlyMap<string, X509Certificate>;
+
+interface ExportContext extends ExportOptions {
+  readonly ancestorCas: CaCertificates;
+}
+
+async function exportSections(api: ApiClient, { isRecursive, ancestorCas }: ExportContext): Promise<JsonObject> {
   const mounts = await listNonBuiltInMounts(api, 'sys/mounts');
-  const content: { readonly [section: string]: JsonObject } = {
+  const ownCas = await readCas(
+    api,
+    Object.keys(mounts).filter((path) => mounts[path]?.['type'] === 'pki'),
+  );
+  const cas = new Map([...ownCas, ...ancestorCas]);
+  const inheritedCas = new Map([...cas].map(([name, certificate]) => [`../${name}`, certificate]));
+  const isRoot = api.namespace === '';
+  return omitEmpty({
     mounts: mapMounts(mounts, mountFields),
     auth: mapMounts(await listNonBuiltInMounts(api, 'sys/auth'), mountFields),
     policies: await exportPolicies(api),
-    pki: await exportCas(
-      api,
-      Object.keys(mounts).filter((path) => mounts[path]?.['type'] === 'pki'),
-    ),
-    objects: await exportObjects(api),
+    pki: exportCas(ownCas, cas),
+    objects: {
+      ...(await exportObjects(api)),
+      ...(isRoot ? omitEmpty({ [accessFolder]: await exportAccess(api, accessFolder) }) : {}),
+    },
     identity: await exportGroups(api),
-    audit: mapMounts(await listNonBuiltInMounts(api, 'sys/audit'), ({ type, description, options }) =>
+    audit: mapMounts(isRoot ? await listNonBuiltInMounts(api, 'sys/audit') : {}, ({ type, description, options }) =>
       omitEmpty({ type, description, options: withoutCredentials(options) }),
     ),
-  };
-  const sections = Object.entries(content).filter(([, section]) => Object.keys(section).length > 0);
-  return heading + stringify(Object.fromEntries(sections), { lineWidth: 0 });
+    namespaces: await exportNamespaces(api, { isRecursive, ancestorCas: inheritedCas }),
+  });
+}
+
+const accessFolder = 'sys/config/namespace-access';
+
+async function exportNamespaces(api: ApiClient, context: ExportContext): Promise<JsonObject> {
+  const all: [string, JsonObject][] = [];
+  for (const [key, { tainted, custom_metadata: metadata }] of await listNamespaces(api, 'list')) {
+    if (tainted === true) continue;
+    const name = key.slice(0, -1);
+    const limits = (await readIfExists(api, `sys/quotas/namespace/${name}`)) ?? {};
+    const settings = omitEmpty({
+      custom_metadata: metadata,
+      quotas: omitEmpty(Object.fromEntries(namespaceQuotaFields.map((field) => [field, limits[field]])), [0]),
+      access: await exportAccess(api, `${accessFolder}/${api.namespace}${name}`),
+    });
+    const contents = context.isRecursive ? await exportSections(api.inNamespace(name), context) : {};
+    all.push([name, { ...settings, ...contents }]);
+  }
+  return Object.fromEntries(all);
+}
+
+/** Returns the access settings stored at a path of the root namespace. A tenant may not read them, and gets none. */
+async function exportAccess(api: ApiClient, path: string): Promise<JsonObject> {
+  try {
+    const { inherited, ...fields } = (await readIfExists(api.inNamespace('/'), path)) ?? {};
+    return inherited === true ? {} : fields;
+  } catch (error) {
+    if (error instanceof CliError && error.status === 403 && api.namespace !== '') return {};
+    throw error;
+  }
 }
 
 type MountTable = { readonly [path: string]: JsonObject };
@@ -82,17 +137,21 @@ async function exportPolicies(api: ApiClient): Promise<JsonObject> {
   return Object.fromEntries(texts);
 }
 
-/** Exports each mount's default CA, with an `issuer` field if another mount signed it. */
-async function exportCas(api: ApiClient, mounts: readonly string[]): Promise<JsonObject> {
+async function readCas(api: ApiClient, mounts: readonly string[]): Promise<CaCertificates> {
   const certificates = new Map<string, X509Certificate>();
   for (const mount of mounts) {
     const issuer = await readIfExists(api, `${mount}/issuer/default`);
     if (typeof issuer?.['certificate'] === 'string')
       certificates.set(mount, new X509Certificate(issuer['certificate']));
   }
+  return certificates;
+}
+
+/** Exports each mount's default CA, with an `issuer` field if another of the `candidates` signed it. */
+function exportCas(certificates: CaCertificates, candidates: CaCertificates): JsonObject {
   return Object.fromEntries(
     [...certificates].map(([mount, own]) => {
-      const [issuerMount] = [...certificates].find(([other, item]) => other !== mount && own.checkIssued(item)) ?? [];
+      const [issuerMount] = [...candidates].find(([other, item]) => other !== mount && own.checkIssued(item)) ?? [];
       const name = /^CN=(.*)$/m.exec(own.subject)?.[1] ?? mount;
       return [
         mount,
@@ -166,7 +225,7 @@ function getWritableFields(current: JsonObject, { fields }: WritablePath): JsonO
 async function exportGroups(api: ApiClient): Promise<JsonObject> {
   const all: { [name: string]: JsonObject } = {};
   const read = async (path: string): Promise<JsonObject> =>
-    (await identityResourceHandler.read(api, emptyResource(path))) ?? {};
+    (await identityResourceHandler.read(api, { ...emptyResource(path), data: { member_groups: [] } })) ?? {};
   for (const name of await listResourceNames(api, 'identity/group/name')) {
     const {
       type,
@@ -174,13 +233,18 @@ async function exportGroups(api: ApiClient): Promise<JsonObject> {
       metadata,
       aliases,
       members,
-      member_group_ids: subgroups,
+      member_groups: subgroups,
     } = await read(`identity/group/name/${name}`);
-    // Add `member_group_ids` to `ignore_changes` instead of exporting it, because group IDs are not valid in another
-    // cluster.
-    const ignored = Array.isArray(subgroups) && subgroups.length > 0 ? ['member_group_ids'] : [];
-    all[`groups/${name}`] = omitEmpty({ type, policies: allowed, metadata, aliases, members, ignore_changes: ignored });
+    all[`groups/${name}`] = omitEmpty({
+      type,
+      policies: allowed,
+      metadata,
+      aliases,
+      members,
+      member_groups: subgroups,
+    });
     for (const member of Array.isArray(members) ? members.map(formatValue) : []) {
+      if (member.startsWith('../') || isIdentityId(member)) continue;
       const entity = await read(`identity/entity/name/${member}`);
       const { policies: own, metadata: info, aliases: known, disabled } = entity;
       all[`entities/${member}`] ??= omitEmpty({ policies: own, metadata: info, aliases: known, disabled }, [false]);

@@ -11,12 +11,15 @@ import { caResourceHandler } from './kinds/certificate-authorities.ts';
 import { identityResourceHandler } from './kinds/identity.ts';
 import type { ResourceHandler } from './kinds/resource-handler.ts';
 import { auditDeviceHandler, mountResourceHandler } from './kinds/mounts.ts';
+import { namespaceAccessHandler, namespaceHandler, namespaceQuotaHandler } from './kinds/namespaces.ts';
 import { genericResourceHandler, kvSecretResourceHandler } from './kinds/objects.ts';
 import type { DeclaredResource } from './read-file.ts';
 import { addDefaultPolicy, findUndeclaredPaths } from './undeclared.ts';
 
 /** A planned change to one resource. */
 export interface PlanStep {
+  /** Path of the resource's namespace with a trailing slash, relative to the one in which the file is applied. */
+  readonly namespace?: string;
   readonly path: string;
   readonly kind: 'create' | 'change' | 'delete';
   readonly differences: readonly FieldDifference[];
@@ -31,30 +34,66 @@ const handlers: { readonly [K in DeclaredResource['kind']]: ResourceHandler } = 
   authority: caResourceHandler,
   identity: identityResourceHandler,
   secret: kvSecretResourceHandler,
+  namespace: namespaceHandler,
+  quotas: namespaceQuotaHandler,
+  access: namespaceAccessHandler,
 };
 
 /**
  * Returns the changes needed to make the cluster match the declared resources. If `prunes` is true, the plan also
- * deletes undeclared resources.
+ * deletes undeclared resources: in the client's namespace, and in each declared namespace that allows it.
  */
 export async function buildChangePlan(
   api: ApiClient,
   declared: readonly DeclaredResource[],
   options: { readonly prunes: boolean },
 ): Promise<readonly PlanStep[]> {
+  const changes: PlanStep[] = [];
+  const deletions: PlanStep[] = [];
+  const newNamespaces = new Set<string>();
+  const allowsPruning = new Set(['', ...declared.filter(({ prunes }) => prunes).map(getChildNamespace)]);
+  // Each namespace follows its parent, because the parent declares it.
+  for (const [namespace, resources] of Map.groupBy(declared, (resource) => resource.namespace ?? '')) {
+    const scoped = api.inNamespace(namespace);
+    const isNew = newNamespaces.has(namespace);
+    const prunes = options.prunes && allowsPruning.has(namespace) && !isNew;
+    const steps = await planNamespace(scoped, prunes ? addDefaultPolicy(resources, namespace) : resources, isNew);
+    changes.push(...steps);
+    for (const { kind, declared: resource } of steps)
+      if (kind === 'create' && resource?.kind === 'namespace') newNamespaces.add(getChildNamespace(resource));
+    for (const path of prunes ? await findUndeclaredPaths(scoped, resources) : [])
+      deletions.push({ namespace, path, kind: 'delete', differences: [] });
+  }
+  return [...changes, ...deletions];
+}
+
+/** Returns the relative path of the namespace that a `namespace` resource declares. */
+function getChildNamespace({ namespace = '', path }: DeclaredResource): string {
+  return `${namespace}${path.slice('sys/namespaces/'.length)}/`;
+}
+
+/** Returns a step's or resource's API path, preceded by its namespace. */
+export function getFullPath({ namespace = '', path }: Pick<PlanStep, 'namespace' | 'path'>): string {
+  return `${namespace}${path}`;
+}
+
+/** Plans the resources of one namespace. If the namespace is still to be created, none of them exists. */
+async function planNamespace(
+  api: ApiClient,
+  resources: readonly DeclaredResource[],
+  isNewNamespace: boolean,
+): Promise<readonly PlanStep[]> {
   const steps: PlanStep[] = [];
   const planned: string[] = [];
-  for (const resource of options.prunes ? addDefaultPolicy(declared) : declared) {
+  for (const resource of resources) {
     // A resource cannot exist yet if its mount is still to be created.
-    const isNew = planned.some((mount) => `${resource.path}/`.startsWith(mount));
+    const isNew = isNewNamespace || planned.some((mount) => `${resource.path}/`.startsWith(mount));
     const step = await planResource(api, resource, isNew);
-    if (step !== undefined) steps.push(step);
+    if (step !== undefined) steps.push({ ...step, namespace: resource.namespace ?? '' });
     if (step?.kind === 'create' && resource.kind === 'mount')
       planned.push(`${resource.path.replace(/^sys\/(mounts\/)?/, '')}/`);
   }
-  if (!options.prunes) return steps;
-  const undeclaredPaths = await findUndeclaredPaths(api, declared);
-  return [...steps, ...undeclaredPaths.map((path): PlanStep => ({ path, kind: 'delete', differences: [] }))];
+  return steps;
 }
 
 async function planResource(api: ApiClient, declared: DeclaredResource, isNew: boolean): Promise<PlanStep | undefined> {
@@ -90,7 +129,8 @@ async function resolveDesiredState(
 }
 
 /** Creates, updates or deletes the step's resource. */
-export async function applyPlanStep(api: ApiClient, { path, declared }: PlanStep): Promise<void> {
+export async function applyPlanStep(base: ApiClient, { namespace = '', path, declared }: PlanStep): Promise<void> {
+  const api = base.inNamespace(namespace);
   if (declared === undefined) return void (await api.call('delete', path));
   const { read, write } = handlers[declared.kind];
   await withSourceLocation(declared, async () => {
@@ -100,11 +140,11 @@ export async function applyPlanStep(api: ApiClient, { path, declared }: PlanStep
 }
 
 /** Runs `work` and prefixes any failure with the resource's file, line and path. */
-async function withSourceLocation<T>({ place, path }: DeclaredResource, work: () => Promise<T>): Promise<T> {
+async function withSourceLocation<T>(declared: DeclaredResource, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    throw new CliError(error.exitCode, `${place}: ${path}: ${error.message}`, error.hint);
+    throw new CliError(error.exitCode, `${declared.place}: ${getFullPath(declared)}: ${error.message}`, error.hint);
   }
 }

@@ -1,18 +1,34 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
-import { isMap, isScalar, type Node } from 'yaml';
+import { isAlias, isMap, isScalar, type Node, type Pair } from 'yaml';
 import { isObject } from '../api.ts';
 import { type CliError, createLocalError } from '../failure.ts';
-import { parseStrictYaml } from './strict-yaml.ts';
+import { namespaceAccessFields, namespaceQuotaFields } from '../namespaces.ts';
+import { formatValue } from '../output.ts';
+import { type ParsedYamlFile, parseStrictYaml } from './strict-yaml.ts';
 import { type EnvAndFileReferenceSources, resolveFieldValues } from './values.ts';
 
 /** A resource declared in a cluster file, with its API path and desired fields. */
 export interface DeclaredResource {
+  /** Path of its namespace with a trailing slash, relative to the one in which the file is applied. */
+  readonly namespace?: string;
   readonly path: string;
   readonly data: JsonObject;
   /** Selects the handler that reads, compares and writes the resource. */
-  readonly kind: 'mount' | 'policy' | 'object' | 'authority' | 'identity' | 'audit' | 'secret';
+  readonly kind:
+    | 'mount'
+    | 'policy'
+    | 'object'
+    | 'authority'
+    | 'identity'
+    | 'audit'
+    | 'secret'
+    | 'namespace'
+    | 'quotas'
+    | 'access';
+  /** Whether `--prune` applies inside this resource, which is a namespace. */
+  readonly prunes?: boolean;
   /** Fields whose values are generated or come from a file or environment variable. Their values are never printed. */
   readonly hidden: ReadonlySet<string>;
   /** Errors by field, for references to a missing environment variable or file. */
@@ -33,9 +49,20 @@ export const clusterFileSections = {
   identity: 'entities and groups by their names: `groups/ops: { policies: [ops] }`',
   audit: 'audit devices by their paths: `file: { type: file, options: { file_path: … } }`',
   secrets: 'secrets by their paths; a value may be { env: NAME }, { file: PATH } or { generate: LENGTH }',
+  namespaces: 'child namespaces by their names: `shop: { quotas: { max_leases: 1000 }, mounts: … }`',
 } as const;
 
 type Section = keyof typeof clusterFileSections;
+/** A section whose entries are single resources. */
+type ResourceSection = Exclude<Section, 'namespaces'>;
+
+/** The keys of a namespace that are not sections. */
+const namespaceSettings = ['custom_metadata', 'quotas', 'access', 'prune'];
+const sectionNames = Object.keys(clusterFileSections);
+
+interface ClusterFile extends ParsedYamlFile {
+  readonly references: EnvAndFileReferenceSources;
+}
 
 /** Parses a cluster file into resources in dependency order. Throws with the line number if the content is invalid. */
 export function readClusterFile(
@@ -53,29 +80,89 @@ export function readClusterFileForPlan(
   file: string,
   environment: EnvAndFileReferenceSources['environment'],
 ): readonly DeclaredResource[] {
-  const { document, placeOf } = parseStrictYaml(file, readTextFile(file));
-  if (!isMap(document.contents))
-    throw createLocalError(`${file} must have sections: ${Object.keys(clusterFileSections).join(', ')}`);
-  const bySection: { [S in Section]?: readonly DeclaredResource[] } = {};
-  for (const { key, value } of document.contents.items) {
-    const section = String(key);
-    // The `cluster` section lists nodes rather than resources. Only `lockstep server -f` reads it.
-    if (section === 'cluster') continue;
-    if (!isSection(section))
-      throw createLocalError(
-        `${placeOf(key)}: there is no section "${section}"; there are ${Object.keys(clusterFileSections).join(', ')}`,
+  const yaml = parseStrictYaml(file, readTextFile(file));
+  const { contents } = yaml.document;
+  if (!isMap(contents)) throw createLocalError(`${file} must have sections: ${sectionNames.join(', ')}`);
+  const references = { environment, readText: (path: string) => readTextFile(resolve(dirname(file), path)) };
+  // The `cluster` section lists nodes rather than resources. Only `lockstep server -f` reads it.
+  const sections = contents.items.filter(({ key }) => String(key) !== 'cluster');
+  return parseSections({ ...yaml, references }, sections, sectionNames);
+}
+
+/** Parses the sections of one namespace. Its own resources precede its children, which may refer to them. */
+function parseSections(
+  file: ClusterFile,
+  sections: readonly Pair[],
+  allowedKeys: readonly string[],
+): readonly DeclaredResource[] {
+  const { document, placeOf, references } = file;
+  const bySection: { [S in ResourceSection]?: readonly DeclaredResource[] } = {};
+  let children: readonly DeclaredResource[] = [];
+  for (const { key, value } of sections) {
+    const section = normalizeName(key, placeOf(key));
+    if (!isSection(section) || !allowedKeys.includes(section))
+      throw createLocalError(`${placeOf(key)}: there is no section "${section}"; there are ${allowedKeys.join(', ')}`);
+    const entries = listPairs(file, value);
+    if (entries === undefined)
+      throw createLocalError(`${placeOf(key)}: ${section} must have ${clusterFileSections[section]}`);
+    if (section === 'namespaces') children = entries.flatMap((entry) => parseNamespace(file, entry));
+    else
+      bySection[section] = entries.map((item) =>
+        parseResource(section, {
+          name: normalizeName(item.key, placeOf(item.key)),
+          given: (item.value as Node | null)?.toJS(document),
+          place: placeOf(item.key),
+          references,
+        }),
       );
-    if (!isMap(value)) throw createLocalError(`${placeOf(key)}: ${section} must have ${clusterFileSections[section]}`);
-    bySection[section] = value.items.map((item) =>
-      parseResource(section, {
-        name: normalizeName(item.key, placeOf(item.key)),
-        given: (item.value as Node | null)?.toJS(document),
-        place: placeOf(item.key),
-        references: { environment, readText: (path) => readTextFile(resolve(dirname(file), path)) },
-      }),
-    );
   }
-  return sortByDependency(bySection);
+  return [...sortByDependency(bySection), ...children];
+}
+
+/** Returns the entries of a YAML map or of an alias of one, or undefined for any other value. */
+function listPairs({ document }: ClusterFile, value: unknown): readonly Pair[] | undefined {
+  const node = isAlias(value) ? value.resolve(document) : value;
+  return isMap(node) ? node.items : undefined;
+}
+
+/** Parses an entry of `namespaces` into the namespace, its limits and its contents. */
+function parseNamespace(file: ClusterFile, { key, value }: Pair): readonly DeclaredResource[] {
+  const place = file.placeOf(key);
+  const name = normalizeName(key, place);
+  if (!/^[^/]+$/.test(name) || name === '.' || name === '..')
+    throw createLocalError(`${place}: "${name}" must be one name; declare a child under its parent's namespaces`);
+  const pairs = listPairs(file, value);
+  if (pairs === undefined)
+    throw createLocalError(`${place}: namespace ${name} must be a map; {} declares an empty one`);
+  const given: JsonObject = (value as Node).toJS(file.document);
+  const { custom_metadata: metadata = {}, quotas, access, prune = false } = given;
+  if (typeof prune !== 'boolean') throw createLocalError(`${place}: prune must be true or false`);
+  if (!isObject(metadata) || Object.values(metadata).some((item) => typeof item !== 'string'))
+    throw createLocalError(`${place}: custom_metadata must map keys to text; quote numbers`);
+  const common = { hidden: new Set<string>(), place };
+  const parseLimits = (kind: 'quotas' | 'access', folder: string, fields: readonly string[]): DeclaredResource => {
+    const data = given[kind];
+    if (!isObject(data) || Object.keys(data).some((field) => !fields.includes(field)))
+      throw createLocalError(`${place}: ${kind} must be a map with the fields ${fields.join(', ')}`);
+    return { kind, path: `${folder}/${name}`, data, ...common };
+  };
+  const contents = parseSections(
+    file,
+    pairs.filter((pair) => !namespaceSettings.includes(String(pair.key))),
+    [...namespaceSettings, ...sectionNames.filter((section) => section !== 'audit')],
+  );
+  return [
+    {
+      kind: 'namespace',
+      path: `sys/namespaces/${name}`,
+      data: { custom_metadata: metadata },
+      prunes: prune,
+      ...common,
+    },
+    ...(quotas === undefined ? [] : [parseLimits('quotas', 'sys/quotas/namespace', namespaceQuotaFields)]),
+    ...(access === undefined ? [] : [parseLimits('access', 'sys/config/namespace-access', namespaceAccessFields)]),
+    ...contents.map((resource) => ({ ...resource, namespace: `${name}/${resource.namespace ?? ''}` })),
+  ];
 }
 
 /** Removes redundant slashes from a resource name, so that `--prune` recognizes it in the server's listings. */
@@ -97,36 +184,45 @@ function isSection(name: string): name is Section {
  * certificates embed the configured URLs.
  */
 function sortByDependency(
-  bySection: { readonly [S in Section]?: readonly DeclaredResource[] },
+  bySection: { readonly [S in ResourceSection]?: readonly DeclaredResource[] },
 ): readonly DeclaredResource[] {
   const objects = bySection.objects ?? [];
+  const identities = (bySection.identity ?? []).toSorted((a, b) => a.path.localeCompare(b.path));
   const isConfiguration = ({ path }: DeclaredResource): boolean => path.includes('/config/');
   return [
     ...(bySection.mounts ?? []),
     ...(bySection.auth ?? []),
     ...(bySection.policies ?? []),
     ...objects.filter(isConfiguration),
-    ...sortIssuersFirst(bySection.pki ?? []),
+    ...sortTopologically(bySection.pki ?? [], ({ issuer }) => [issuer], 'issuer chain'),
     ...objects.filter((item) => !isConfiguration(item)),
-    ...(bySection.identity ?? []).toSorted((a, b) => a.path.localeCompare(b.path)),
+    ...sortTopologically(identities, listMemberGroupPaths, 'membership'),
     ...(bySection.audit ?? []),
     ...(bySection.secrets ?? []),
   ];
 }
 
-/** Sorts CAs so that each follows its issuer. Throws on a cycle. */
-function sortIssuersFirst(authorities: readonly DeclaredResource[]): readonly DeclaredResource[] {
+/** Sorts resources so that each follows those whose paths `listDependencies` returns for it. Throws on a cycle. */
+function sortTopologically(
+  resources: readonly DeclaredResource[],
+  listDependencies: (data: JsonObject) => readonly unknown[],
+  relation: string,
+): readonly DeclaredResource[] {
   const ordered: DeclaredResource[] = [];
-  const hasPendingIssuer = ({ data }: DeclaredResource, among: readonly DeclaredResource[]): boolean =>
-    among.some(({ path }) => path === data['issuer']);
-  for (let left = authorities; left.length > 0; ) {
-    const next = left.filter((item) => !hasPendingIssuer(item, left));
+  const isWaiting = ({ data }: DeclaredResource, among: readonly DeclaredResource[]): boolean =>
+    listDependencies(data).some((dependency) => among.some(({ path }) => path === dependency));
+  for (let left = resources; left.length > 0; ) {
+    const next = left.filter((item) => !isWaiting(item, left));
     const [first] = left;
-    if (next.length === 0) throw createLocalError(`${first?.place}: ${first?.path} has a circular issuer chain`);
+    if (next.length === 0) throw createLocalError(`${first?.place}: ${first?.path} has a circular ${relation}`);
     ordered.push(...next);
     left = left.filter((item) => !next.includes(item));
   }
   return ordered;
+}
+
+function listMemberGroupPaths({ member_groups: names = [] }: JsonObject): readonly string[] {
+  return [names].flat().map((name) => `identity/group/name/${formatValue(name)}`);
 }
 
 interface Item {
@@ -136,7 +232,7 @@ interface Item {
   readonly references: EnvAndFileReferenceSources;
 }
 
-function parseResource(section: Section, item: Item): DeclaredResource {
+function parseResource(section: ResourceSection, item: Item): DeclaredResource {
   if (section === 'secrets' || !isObject(item.given)) return parseResourceFields(section, item);
   const { ignore_changes: ignored = [], ...given } = item.given;
   if (!Array.isArray(ignored) || !ignored.every((field) => typeof field === 'string'))
@@ -144,7 +240,10 @@ function parseResource(section: Section, item: Item): DeclaredResource {
   return { ...parseResourceFields(section, { ...item, given }), ignored };
 }
 
-function parseResourceFields(section: Section, { name, given: input, place, references }: Item): DeclaredResource {
+function parseResourceFields(
+  section: ResourceSection,
+  { name, given: input, place, references }: Item,
+): DeclaredResource {
   const hidden = new Set<string>();
   if (section === 'policies') {
     if (typeof input !== 'string') throw createLocalError(`${place}: policy ${name} must be text`);

@@ -1,5 +1,6 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { type ApiClient, isObject } from '../api.ts';
+import { namespaceAccessFields, namespaceQuotaFields } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
 import { getNestedObject, type WritablePath, listWritablePaths } from './writable-paths.ts';
 
@@ -14,6 +15,53 @@ const reference = {
   additionalProperties: false,
   properties: { env: text, file: text, generate: { type: 'integer', minimum: 8, maximum: 1024 } },
 };
+
+const mapOfObjects = { type: 'object', additionalProperties: { type: 'object' } };
+
+/** The sections that do not depend on the cluster's OpenAPI document. */
+const fixedSections = {
+  policies: { type: 'object', additionalProperties: text },
+  pki: {
+    type: 'object',
+    additionalProperties: {
+      type: 'object',
+      required: ['common_name'],
+      properties: { common_name: text, issuer: { ...text, description: 'The mount whose CA signs this CA' } },
+    },
+  },
+  identity: {
+    type: 'object',
+    additionalProperties: false,
+    patternProperties: {
+      '^entities/.+$': { type: 'object', properties: { policies: texts, metadata: names, aliases: names } },
+      '^groups/.+$': {
+        type: 'object',
+        properties: {
+          policies: texts,
+          metadata: names,
+          aliases: names,
+          members: texts,
+          member_groups: texts,
+          type: text,
+        },
+      },
+    },
+  },
+  secrets: mapOfObjects,
+  namespaces: { type: 'object', additionalProperties: { $ref: '#/definitions/namespace' } },
+};
+
+const namespaceSettings = {
+  custom_metadata: names,
+  quotas: buildClosedSchema(namespaceQuotaFields, { type: 'integer', minimum: 0 }),
+  access: buildClosedSchema(namespaceAccessFields, texts),
+  prune: { type: 'boolean', description: 'Whether --prune deletes undeclared resources in this namespace' },
+};
+
+function buildClosedSchema(fields: readonly string[], schema: JsonObject): JsonObject {
+  const properties = Object.fromEntries(fields.map((name) => [name, schema]));
+  return { type: 'object', additionalProperties: false, properties };
+}
 
 /** Builds a JSON Schema (draft 7) for cluster files from the cluster's OpenAPI document. */
 export async function buildClusterFileSchema(api: ApiClient): Promise<JsonObject> {
@@ -37,38 +85,29 @@ export async function buildClusterFileSchema(api: ApiClient): Promise<JsonObject
         'properties',
       ),
     );
+  const sections = {
+    mounts: mountSchema(requestFields('/sys/mounts/{path}')),
+    auth: mountSchema(requestFields('/sys/auth/{path}')),
+    ...fixedSections,
+  };
   return {
     $schema: 'http://json-schema.org/draft-07/schema#',
     title: 'Lockstep cluster file',
     type: 'object',
     additionalProperties: false,
-    definitions: { reference },
-    properties: {
-      mounts: mountSchema(requestFields('/sys/mounts/{path}')),
-      auth: mountSchema(requestFields('/sys/auth/{path}')),
-      policies: { type: 'object', additionalProperties: text },
-      pki: {
-        type: 'object',
-        additionalProperties: {
-          type: 'object',
-          required: ['common_name'],
-          properties: { common_name: text, issuer: { ...text, description: 'The mount whose CA signs this CA' } },
-        },
-      },
-      objects: { type: 'object', patternProperties: Object.fromEntries(paths.map(objectSchema)) },
-      identity: {
+    definitions: {
+      reference,
+      namespace: {
         type: 'object',
         additionalProperties: false,
-        patternProperties: {
-          '^entities/.+$': { type: 'object', properties: { policies: texts, metadata: names, aliases: names } },
-          '^groups/.+$': {
-            type: 'object',
-            properties: { policies: texts, metadata: names, aliases: names, members: texts, type: text },
-          },
-        },
+        // A child namespace has its own mounts, so the paths of its objects are unknown here.
+        properties: { ...namespaceSettings, ...sections, objects: mapOfObjects },
       },
+    },
+    properties: {
+      ...sections,
+      objects: { type: 'object', patternProperties: Object.fromEntries(paths.map(objectSchema)) },
       audit: mountSchema({ type: text, description: text, options: { type: 'object' } }),
-      secrets: { type: 'object', additionalProperties: { type: 'object' } },
     },
   };
 }

@@ -21,7 +21,7 @@ const irreplaceable: { readonly [type: string]: readonly string[] } = {
 
 /**
  * Returns the paths that `--prune` deletes, in deletion order. Only folders with a declared resource are considered: a
- * file without policies prunes no policies. Entities, secrets and keys are never included.
+ * file without policies prunes no policies. Entities, secrets, keys, namespaces and their limits are never included.
  */
 export async function findUndeclaredPaths(
   api: ApiClient,
@@ -45,13 +45,16 @@ export async function findUndeclaredPaths(
  * policy cannot be deleted, so `--prune` resets it instead. This removes undeclared rules, which would apply to almost
  * every token.
  */
-export function addDefaultPolicy(declared: readonly DeclaredResource[]): readonly DeclaredResource[] {
+export function addDefaultPolicy(
+  declared: readonly DeclaredResource[],
+  namespace: string,
+): readonly DeclaredResource[] {
   const path = `sys/policies/acl/${defaultPolicyName}`;
   if (!declared.some(({ kind }) => kind === 'policy') || declared.some((item) => isSameResource(item.path, path)))
     return declared;
   return [
     ...declared,
-    { kind: 'policy', path, data: { policy: defaultPolicyText }, hidden: new Set(), place: '--prune' },
+    { kind: 'policy', namespace, path, data: { policy: defaultPolicyText }, hidden: new Set(), place: '--prune' },
   ];
 }
 
@@ -63,6 +66,8 @@ function isInUse(entry: string, declared: readonly DeclaredResource[]): boolean 
 
 function getPrunableFolder({ kind, path }: DeclaredResource): readonly string[] {
   if (kind === 'secret' || kind === 'authority' || path.startsWith('identity/entity/')) return [];
+  // Match by path, because the `objects` section can name these too.
+  if (/^sys\/(?:namespaces|quotas\/namespace|config\/namespace-access)(?:\/|$)/i.test(path)) return [];
   if (kind === 'mount' || kind === 'audit') return [path.split('/').slice(0, 2).join('/')];
   return [path.slice(0, path.lastIndexOf('/'))];
 }

@@ -16,7 +16,7 @@ export interface WritablePath {
  * requests, or contain secrets.
  */
 const excludedPaths = [
-  /^sys\/(?!policies\/password\/|quotas\/)/,
+  /^sys\/(?!policies\/password\/|quotas\/(?!namespace\/))/,
   /^identity\/(?!oidc\/)/,
   /^auth\/token\/(?!roles\/)/,
   /^cubbyhole\//,

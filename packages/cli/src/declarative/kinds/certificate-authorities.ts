@@ -2,7 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
-import { readIfExists, type ResourceHandler } from './resource-handler.ts';
+import { readIfExists, resolveAncestorReference, type ResourceHandler } from './resource-handler.ts';
 
 /** Creates a PKI mount's initial CA, as a root or signed by another mount. An existing CA is never modified. */
 export const caResourceHandler: ResourceHandler = {
@@ -15,8 +15,9 @@ export const caResourceHandler: ResourceHandler = {
     // A concurrent `apply` created the CA after the plan was computed.
     if (current !== undefined) return;
     if (issuer === undefined) return void (await api.call('write', `${path}/root/generate/internal`, data));
+    const { owner, name } = resolveAncestorReference(api, formatValue(issuer));
     const request = await api.call('write', `${path}/intermediate/generate/internal`, data);
-    const signed = await api.call('write', `${formatValue(issuer)}/root/sign-intermediate`, {
+    const signed = await owner.call('write', `${name}/root/sign-intermediate`, {
       ...data,
       csr: requireString(request.data, 'csr'),
       format: 'pem_bundle',

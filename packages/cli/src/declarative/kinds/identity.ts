@@ -3,30 +3,37 @@ import { type ApiClient, isObject } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
 import { pickChangedFields } from '../compare.ts';
-import { readIfExists, type ResourceHandler } from './resource-handler.ts';
+import { readIfExists, resolveAncestorReference, type ResourceHandler } from './resource-handler.ts';
 
 /**
- * Manages entities and groups. The file uses names for `aliases` (keyed by auth mount) and `members`; this handler
- * translates them to the ids that the API requires.
+ * Manages entities and groups. The file uses names for `aliases` (keyed by auth mount), `members` and
+ * `member_groups`; this handler translates them to the ids that the API requires.
  */
 export const identityResourceHandler: ResourceHandler = {
-  read: async (api, { path }) => {
+  read: async (api, { path, data }) => {
     const current = await readIfExists(api, path);
     if (current === undefined) return undefined;
     const aliases = Object.fromEntries(listAliases(current).map(({ mount, name }) => [mount, name]));
     // Do not report the members of an external group, because logins determine them rather than the cluster file.
     if (current['type'] !== 'internal') return { ...current, aliases };
-    return { ...current, aliases, members: await resolveEntityNames(api, current['member_entity_ids']) };
+    const members = await resolveNames(api, 'entity', { ids: current['member_entity_ids'], declared: data['members'] });
+    if (!('member_groups' in data)) return { ...current, aliases, members };
+    const groups = { ids: current['member_group_ids'], declared: data['member_groups'] };
+    return { ...current, aliases, members, member_groups: await resolveNames(api, 'group', groups) };
   },
   addDefaults: (_, { data }, current) => {
     const members = 'member_entity_ids' in data ? {} : { members: [] };
-    const own = 'type' in current ? { type: 'internal', member_group_ids: [], ...members } : { disabled: false };
+    const groups = 'member_groups' in data ? {} : { member_group_ids: [] };
+    const own = 'type' in current ? { type: 'internal', ...groups, ...members } : { disabled: false };
     const changed = pickChangedFields(current, { policies: [], metadata: {}, ...own });
     return { ...changed, ...data, aliases: normalizeAliases(data['aliases']) };
   },
-  write: async (api, { path, data: { aliases, members, ...data } }) => {
-    const ids = members === undefined ? {} : { member_entity_ids: await resolveEntityIds(api, members) };
-    await api.call('write', path, { ...data, ...ids });
+  write: async (api, { path, data: { aliases, members, member_groups: groups, ...data } }) => {
+    await api.call('write', path, {
+      ...data,
+      ...(members === undefined ? {} : { member_entity_ids: await resolveIds(api, 'entity', members) }),
+      ...(groups === undefined ? {} : { member_group_ids: await resolveIds(api, 'group', groups) }),
+    });
     await replaceAliases(api, path, normalizeAliases(aliases));
   },
 };
@@ -70,20 +77,45 @@ function listAliases({ aliases, alias }: JsonObject): readonly Alias[] {
     );
 }
 
-async function resolveEntityNames(api: ApiClient, ids: Json | undefined): Promise<readonly string[]> {
+type MemberKind = 'entity' | 'group';
+
+/** Returns the names of a group's members. An id is kept if the file lists it, or if the caller cannot resolve it. */
+async function resolveNames(
+  api: ApiClient,
+  kind: MemberKind,
+  { ids, declared }: { readonly ids: Json | undefined; readonly declared: Json | undefined },
+): Promise<readonly string[]> {
   const names: string[] = [];
-  for (const id of Array.isArray(ids) ? ids : [])
-    names.push(formatValue((await readIfExists(api, `identity/entity/id/${formatValue(id)}`))?.['name'] ?? id));
+  for (const id of Array.isArray(ids) ? ids.map(formatValue) : [])
+    names.push([declared].flat().includes(id) ? id : ((await findName(api, kind, id)) ?? id));
   return names;
 }
 
-async function resolveEntityIds(api: ApiClient, names: Json): Promise<readonly string[]> {
+/** Finds a member's name in the client's namespace, or as `../NAME` in the ancestors that the caller may read. */
+async function findName(api: ApiClient, kind: MemberKind, id: string): Promise<string | undefined> {
+  const name = (await readIfExists(api, `identity/${kind}/id/${id}`))?.['name'];
+  if (typeof name === 'string') return name;
+  if (api.namespace === '') return undefined;
+  const inherited = await findName(api.inNamespace('..'), kind, id).catch((error: unknown) => {
+    if (error instanceof CliError && error.status === 403) return undefined;
+    throw error;
+  });
+  return inherited === undefined ? undefined : `../${inherited}`;
+}
+
+async function resolveIds(api: ApiClient, kind: MemberKind, references: Json): Promise<readonly string[]> {
   const ids: string[] = [];
-  for (const name of Array.isArray(names) ? names : [names]) {
-    const entity = await readIfExists(api, `identity/entity/name/${formatValue(name)}`);
-    if (entity === undefined)
-      throw new CliError(2, `there is no entity ${formatValue(name)}: declare it under identity`);
-    ids.push(formatValue(entity['id']));
+  for (const reference of [references].flat().map(formatValue)) {
+    const { owner, name } = resolveAncestorReference(api, reference);
+    const id = (await readIfExists(owner, `identity/${kind}/name/${name}`))?.['id'];
+    if (id === undefined && !isIdentityId(reference))
+      throw new CliError(2, `there is no ${kind} ${reference}: declare it under identity`);
+    ids.push(formatValue(id ?? reference));
   }
   return ids;
+}
+
+/** Returns whether a member is given by its id, as an ancestor's entity or group is if the caller may not read it. */
+export function isIdentityId(reference: string): boolean {
+  return /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/.test(reference);
 }

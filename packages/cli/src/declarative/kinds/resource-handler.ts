@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { ApiClient } from '../../api.ts';
-import { CliError } from '../../failure.ts';
+import { CliError, createLocalError } from '../../failure.ts';
 import type { DeclaredResource } from '../read-file.ts';
 
 /** Reads and writes one kind of resource in a cluster file. */
@@ -16,6 +16,16 @@ export interface ResourceHandler {
   /** Selects the declared fields to compare with the current state. Defaults to all fields. */
   readonly comparableFields?: (declared: DeclaredResource, current: JsonObject) => JsonObject;
   readonly write: (api: ApiClient, declared: DeclaredResource, current: JsonObject | undefined) => Promise<void>;
+}
+
+/** Resolves a name such as `../pki-root`, in which each leading `../` selects the parent namespace. */
+export function resolveAncestorReference(
+  api: ApiClient,
+  reference: string,
+): { readonly owner: ApiClient; readonly name: string } {
+  if (!reference.startsWith('../')) return { owner: api, name: reference };
+  if (api.namespace === '') throw createLocalError(`${reference} refers to the parent of the root namespace`);
+  return resolveAncestorReference(api.inNamespace('..'), reference.slice('../'.length));
 }
 
 /** Returns the data at an API path, or undefined if it does not exist. */

@@ -73,8 +73,11 @@ async function predictIdentity(
     ),
   );
   // This loop also visits parent groups that it adds to the set, so it finds inherited groups at any depth.
-  for (const { id } of groups)
-    for (const parent of candidates) if (includesName(parent['member_group_ids'], id)) groups.add(parent);
+  for (const { id, name } of groups)
+    for (const parent of candidates) {
+      const members = parent['member_groups'] ?? parent['member_group_ids'];
+      if (includesName(members, id) || ('member_groups' in parent && includesName(members, name))) groups.add(parent);
+    }
   return [entity, ...groups];
 }
 

@@ -2,6 +2,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Acl } from '@lockstep/policy/acl';
 import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
+import { parseNamespacePath } from '../../namespace-path.ts';
+import { formatValue } from '../../output.ts';
 import type { PlanStep } from '../plan.ts';
 import { type CallerApplyingPlan, predictAclAfterApply } from './caller-acl.ts';
 import { findLoginLockoutReason, listCallerAuthMethods } from './caller-login.ts';
@@ -16,12 +18,16 @@ const accessControlPath = /^(auth|identity|sys\/(auth|policy|policies\/acl))\//;
  * plan is safe.
  */
 export async function findCallerLockoutInPlan(api: ApiClient, plan: readonly PlanStep[]): Promise<string | undefined> {
-  const steps = plan.filter(({ path }) => accessControlPath.test(path));
-  if (steps.length === 0) return undefined;
+  const relevant = plan.filter(({ path }) => accessControlPath.test(path));
+  if (relevant.length === 0) return undefined;
   try {
     const { data: token = {} } = await api.call('read', 'auth/token/lookup-self');
     if (parseNames(token['policies']).includes('root')) return undefined;
-    const read = createPlannedStateReader(api, steps);
+    // The caller's login and policies belong to its token's namespace, so steps elsewhere cannot change them.
+    const own = parseNamespacePath(formatValue(token['namespace_path'] ?? ''));
+    const steps = relevant.filter(({ namespace = '' }) => `${api.namespace}${namespace}` === own);
+    if (steps.length === 0) return undefined;
+    const read = createPlannedStateReader(api.inNamespace(`/${own}`), steps);
     const entityPath = await findEntityPath({ token, read }, steps);
     const logins = listCallerAuthMethods(token, entityPath === undefined ? undefined : await read(entityPath, []));
     return await findLostAccess({ token, entityPath, logins, read }, steps);

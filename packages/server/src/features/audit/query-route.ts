@@ -10,8 +10,9 @@ import type { AuditFileSearchParams } from './search-audit.ts';
 const route = createRouteFactory<AuditFact>();
 
 const fields = {
+  namespace: textField({ description: 'Path of a namespace; its descendants match too, except those of root' }),
   path: textField({
-    description: 'Path pattern, as in a policy: + matches one segment, a trailing * matches anything',
+    description: 'Pattern for the path within the namespace: + matches one segment, a trailing * matches anything',
   }),
   operation: textField({
     description: 'Operation of the request',
@@ -51,6 +52,7 @@ export function createAuditQueryRoute(search: ClusterAuditSearch): Route<AuditFa
 function buildQuery(call: Call, input: FieldValues<typeof fields>): AuditFileSearchParams['query'] {
   const { operation, since, until, limit } = input;
   return {
+    namespace: emptyToUndefined(input.namespace),
     path: emptyToUndefined(input.path)?.replace(/^\/+/, ''),
     // Vault's audit format calls a write `update`.
     operation: operation === 'write' ? 'update' : operation,

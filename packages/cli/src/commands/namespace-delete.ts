@@ -1,0 +1,76 @@
+import { setTimeout } from 'node:timers/promises';
+import type { Command } from 'commander';
+import type { JsonObject } from '@lockstep/client/client';
+import { type ApiClient, getObjectField, isObject } from '../api.ts';
+import { command, type CommandSession, type SessionFactory } from '../command.ts';
+import { readIfExists } from '../declarative/kinds/resource-handler.ts';
+import { CliError, remoteErrorExitCode } from '../failure.ts';
+import { locateNamespace, parseDescendantPath } from '../namespaces.ts';
+import { formatJson, formatValue } from '../output.ts';
+
+interface DeleteOptions {
+  readonly wait: boolean;
+  readonly force?: boolean;
+}
+
+/** The interval between status reads doubles up to this limit. An empty namespace is deleted within a second or two. */
+const pollMsMax = 1_000;
+const pollMsInitial = 50;
+
+/** Builds the `lockstep namespace delete` command. */
+export function buildNamespaceDeleteCommand(connect: SessionFactory): Command {
+  return command('delete', 'delete a namespace with all its secrets, and revoke its tokens and leases', [
+    'lockstep namespace delete shop/staging',
+  ])
+    .argument('<path>', 'relative to the current namespace; it must have no child namespaces')
+    .option('--no-wait', 'return once the deletion has started')
+    .option('--force', 'finish a deletion without revoking its remaining leases; their credentials stay valid')
+    .action(async (path: string, options: DeleteOptions, self: Command) => {
+      await deleteNamespace(connect(self), path, options);
+    });
+}
+
+async function deleteNamespace(
+  { api, format, terminal }: CommandSession,
+  path: string,
+  { wait, force }: DeleteOptions,
+): Promise<void> {
+  const { parent, entry } = locateNamespace(api, path);
+  const { data = {}, warnings } = await parent.call('delete', entry, { force });
+  for (const warning of warnings) terminal.printError(`WARNING! ${warning}\n`);
+  for (const id of [data['abandoned_leases'] ?? []].flat()) terminal.printError(`not revoked: ${formatValue(id)}\n`);
+  const isStarted = data['status'] !== undefined;
+  if (isStarted && wait) await waitForDeletion(parent, entry, terminal.printError);
+  const name = `${api.namespace}${parseDescendantPath(path)}/`;
+  if (format === 'json') terminal.print(formatJson(isStarted && wait ? { ...data, status: 'deleted' } : data));
+  else if (isStarted) terminal.print(`Success! Namespace ${wait ? 'deleted' : 'deletion scheduled'}: ${name}\n`);
+}
+
+/** Prints each change of the deletion's progress. Throws if only leases that cannot be revoked remain. */
+async function waitForDeletion(parent: ApiClient, entry: string, print: (text: string) => void): Promise<void> {
+  let printed = '';
+  for (let delayMs = pollMsInitial; ; delayMs = Math.min(2 * delayMs, pollMsMax)) {
+    await setTimeout(delayMs);
+    const namespace = await readIfExists(parent, entry);
+    // A namespace that is not tainted was created again under the same name.
+    if (namespace?.['tainted'] !== true) return;
+    const deletion = getObjectField(namespace, 'deletion');
+    if (deletion === undefined) continue;
+    const { mounts_remaining: mounts, leases_remaining: leases } = deletion;
+    const progress = `deleting: ${formatValue(mounts)} mounts and ${formatValue(leases)} leases remain\n`;
+    if (progress !== printed) print(progress);
+    else requireNoStuckLeases(deletion);
+    printed = progress;
+  }
+}
+
+function requireNoStuckLeases({ stuck_leases: leases, forced }: JsonObject): void {
+  const stuck = [leases].flat().filter(isObject);
+  if (stuck.length === 0 || forced === true) return;
+  const lines = stuck.map(({ lease_id: id, error }) => `* ${formatValue(id)}: ${formatValue(error)}`);
+  throw new CliError(
+    remoteErrorExitCode,
+    `the deletion waits for leases that cannot be revoked:\n\n${lines.join('\n')}`,
+    'The cluster keeps trying. Repair the external system, or pass --force and remove these credentials yourself.',
+  );
+}

@@ -1,0 +1,82 @@
+import type { Command } from 'commander';
+import type { JsonObject } from '@lockstep/client/client';
+import { type ApiClient, getObjectField } from '../api.ts';
+import { command, type SessionFactory } from '../command.ts';
+import { createLocalError } from '../failure.ts';
+import { parseKeyValues } from '../key-values.ts';
+import { namespaceAccessFields, namespaceQuotaFields, parseDescendantPath } from '../namespaces.ts';
+import { formatJson, formatMultiColumnTable, formatValue, printResponse } from '../output.ts';
+
+interface LimitOptions {
+  readonly reset?: boolean;
+}
+
+/** Builds the `lockstep namespace quota` command. */
+export function buildNamespaceQuotaCommand(connect: SessionFactory): Command {
+  return command('quota', "show a namespace's quotas and usage, or set quotas; they count its descendants too", [
+    'lockstep namespace quota shop max_leases=10000 max_mounts=20',
+    'lockstep namespace quota shop',
+    'lockstep namespace quota -namespace=shop',
+  ])
+    .argument('[path]', 'a namespace below the current one; omit it to show the current namespace')
+    .argument('[key=value...]', `${namespaceQuotaFields.join(', ')}; 0 is unlimited`)
+    .option('--reset', 'remove all quotas')
+    .action(async (path: string | undefined, pairs: readonly string[], { reset }: LimitOptions, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      if (path?.includes('=') === true || (path === undefined && reset === true))
+        throw createLocalError('name a namespace below the current one: quotas are set from above');
+      const entry = path === undefined ? 'sys/quotas/usage' : `sys/quotas/namespace/${parseDescendantPath(path)}`;
+      const fields = await parseKeyValues(pairs, terminal.readStdin);
+      await changeLimits(api, entry, { fields, known: namespaceQuotaFields, isReset: reset === true });
+      const { data = {} } = await api.call('read', entry);
+      terminal.print(format === 'json' ? formatJson(data) : formatQuotas(data));
+    });
+}
+
+function formatQuotas(data: JsonObject): string {
+  const usage = getObjectField(data, 'usage') ?? {};
+  const rows = namespaceQuotaFields.map((name) => [
+    name,
+    data[name] === 0 ? 'unlimited' : formatValue(data[name]),
+    formatValue(usage[name.slice('max_'.length)]),
+  ]);
+  return formatMultiColumnTable(['Quota', 'Limit', 'Used'], rows);
+}
+
+/** Builds the `lockstep namespace access` command. */
+export function buildNamespaceAccessCommand(connect: SessionFactory): Command {
+  return command('access', 'show or set the addresses and plugins that a namespace may use; needs the root namespace', [
+    'lockstep namespace access shop allowed_addresses=10.2.0.0/16:5432,10.3.0.7',
+    'lockstep namespace access denied_addresses=10.0.0.0/8',
+    'lockstep namespace access shop -reset',
+  ])
+    .argument('[path]', 'a namespace below the current one; defaults to the current one, or in root to all')
+    .argument('[key=value...]', `${namespaceAccessFields.join(', ')}: comma-separated lists`)
+    .option('--reset', 'inherit the settings again')
+    .action(async (first: string | undefined, rest: readonly string[], { reset }: LimitOptions, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const hasPath = first !== undefined && !first.includes('=');
+      const pairs = hasPath || first === undefined ? rest : [first, ...rest];
+      const path = `${api.namespace}${hasPath ? parseDescendantPath(first) : ''}`;
+      const [root, entry] = [api.inNamespace('/'), `sys/config/namespace-access/${path}`.replace(/\/$/, '')];
+      const fields = await parseKeyValues(pairs, terminal.readStdin);
+      await changeLimits(root, entry, { fields, known: namespaceAccessFields, isReset: reset === true });
+      printResponse(terminal, await root.call('read', entry), { format, done: '' });
+    });
+}
+
+interface LimitChange {
+  readonly fields: JsonObject;
+  readonly known: readonly string[];
+  readonly isReset: boolean;
+}
+
+/** Writes or resets limits. Rejects unknown fields, because the server would ignore a misspelled limit. */
+async function changeLimits(api: ApiClient, entry: string, { fields, known, isReset }: LimitChange): Promise<void> {
+  const names = Object.keys(fields);
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined) throw createLocalError(`there is no field ${unknown}`, `There are: ${known.join(', ')}.`);
+  if (isReset && names.length > 0) throw createLocalError('--reset cannot be combined with values');
+  if (isReset) await api.call('delete', entry);
+  else if (names.length > 0) await api.call('write', entry, fields);
+}
