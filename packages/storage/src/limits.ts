@@ -27,6 +27,12 @@ export const cacheEntryOverheadBytes = 256;
  */
 export const writeQueueBytesMax: number = 64 * MiB;
 
+/** Time for which applied entries are collected into one LevelDB batch. Each batch costs a thread pool task. */
+export const stateWriteDelayMs = 100;
+
+/** Size above which a batch is written without waiting. Every range query scans the waiting batch. */
+export const delayedWriteBytesMax: number = 256 * KiB;
+
 /** Maximum keys per range query: 100,000 (a few megabytes of JSON), plus one to detect truncation. */
 export const keysPerRangeQueryMax = 100_001;
 

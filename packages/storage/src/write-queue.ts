@@ -1,6 +1,6 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
-import { writeQueueBytesMax } from './limits.ts';
+import { delayedWriteBytesMax, stateWriteDelayMs, writeQueueBytesMax } from './limits.ts';
 import { type StateDatabase, syncWriteAheadLogFiles } from './state-directory.ts';
 import { appliedIndexStorageKey, sealConfigStorageKey, stateDigestStorageKey } from './state-key.ts';
 import {
@@ -39,6 +39,9 @@ export interface WriteQueueOptions {
 /**
  * Writes applied entries to LevelDB in order. One batch is in flight at a time, and later writes are merged into the
  * next. Each batch includes its applied index, so the database is always at an entry boundary.
+ *
+ * A small batch waits for more entries unless a caller waits for it. Readers see queued writes, and the Raft log
+ * restores them after a crash.
  */
 export class WriteQueue {
   readonly #options: WriteQueueOptions;
@@ -49,6 +52,7 @@ export class WriteQueue {
   #synced: LogIndex;
   #next: Batch | undefined;
   #inFlight: Batch | undefined;
+  #delay: NodeJS.Timeout | undefined;
   #isFull = false;
   #failure: unknown;
 
@@ -130,13 +134,16 @@ export class WriteQueue {
   flush(): Promise<void> {
     const last = this.#next ?? this.#inFlight;
     if (last === undefined) return Promise.resolve();
-    return new Promise((resolve) => last.done.push(resolve));
+    return new Promise((resolve) => {
+      last.done.push(resolve);
+      this.#start();
+    });
   }
 
   /** Resolves with the applied index once everything up to it is durable. */
   sync(): Promise<LogIndex> {
     const index = this.#applied;
-    if (index === this.#synced) return Promise.resolve(index);
+    if (index === this.#synced) return this.flush().then(() => index);
     return new Promise((resolve) => {
       const batch = this.#nextBatch();
       batch.mustSync = true;
@@ -169,7 +176,16 @@ export class WriteQueue {
   }
 
   #start(): void {
+    const batch = this.#next;
+    if (batch === undefined) return;
+    if (batch.mustSync || batch.done.length > 0 || batch.bytes > delayedWriteBytesMax) this.#startNow();
+    else this.#delay ??= setTimeout(() => void this.flush(), stateWriteDelayMs);
+  }
+
+  #startNow(): void {
     if (this.#inFlight !== undefined || this.#failure !== undefined || this.#next === undefined) return;
+    clearTimeout(this.#delay);
+    this.#delay = undefined;
     const batch = this.#next;
     this.#next = undefined;
     this.#inFlight = batch;
