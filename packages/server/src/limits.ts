@@ -148,6 +148,8 @@ export const disabledMountPurgeDelayMs: number = requestDeadlineMsMax + requestD
  * Interval between the leader's cleanups of expired records. An expired token is rejected even before it is cleaned up.
  */
 export const expirySweepIntervalMs = 1_000;
+/** Delay of expiry above which issuance is limited to the removal rate. Long enough to absorb a burst or a failover. */
+export const expiryLagMsMax = 60_000;
 /** Deadline for one round of cleaning up expired records. Exceeding it indicates a lost quorum. */
 export const expirySweepTimeoutMs = 10_000;
 /**

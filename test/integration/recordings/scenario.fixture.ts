@@ -15,6 +15,7 @@ import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
 import { ldapScenarioVerificationRequests, runLdapScenario } from './ldap-scenario.fixture.ts';
 import { accessScenarioVerificationRequests, runAccessScenario } from './access-scenario.fixture.ts';
 import { secretsScenarioVerificationRequests, runSecretsEnginesScenario } from './secrets-engines-scenario.fixture.ts';
+import { issuanceLimitScenarioFacts } from './backpressure-scenario.fixture.ts';
 import { acmeScenarioFacts } from './acme-scenario.fixture.ts';
 import { databaseScenarioVerificationRequests, runDatabaseScenario } from './database-scenario.fixture.ts';
 import { testCaCertificatePem, loginScenarioVerificationRequests, runLoginScenario } from './login-scenario.fixture.ts';
@@ -78,6 +79,7 @@ export class BackwardCompatibilityScenario {
       mountId: (path) => this.#mountId(path),
       certificate: testCaCertificatePem,
     });
+    await this.#recordFacts({ facts: issuanceLimitScenarioFacts });
     await this.#recordIdempotentWrites();
     await this.#recordConflicts();
     await this.#send({ operation: 'delete', path: 'sys/mounts/old' });

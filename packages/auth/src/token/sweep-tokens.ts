@@ -22,16 +22,17 @@ interface SweepRange {
 
 /**
  * Finds up to `limit` expired tokens and returns facts that revoke them. This only frees storage: authentication
- * already rejects expired tokens and their descendants.
+ * already rejects expired tokens and their descendants. `lagMs` is the time since the oldest of them expired.
  */
 export async function findExpiredTokens(
   state: ReadableState,
   { nowMs, from, limit }: SweepRange,
-): Promise<TokenSweepBatch> {
+): Promise<TokenSweepBatch & { readonly lagMs: number }> {
   const keys = await state.keys({ prefix: expiryIndexPrefix, limit, ...(from === '' ? {} : { from }) });
   const due = keys.filter((key) => parseExpiryFromIndexKey(key) <= nowMs);
   const ids = due.map((key) => key.slice(key.lastIndexOf('/') + 1));
-  return { ...buildRevocations(state, ids), next: due.at(-1) ?? from };
+  const lagMs = due[0] === undefined ? 0 : nowMs - parseExpiryFromIndexKey(due[0]);
+  return { ...buildRevocations(state, ids), next: due.at(-1) ?? from, lagMs };
 }
 
 /**

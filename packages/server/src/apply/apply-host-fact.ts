@@ -4,6 +4,7 @@ import { mountPendingDeletionStorageKey } from '@lockstep/engine-system/keys';
 import { jobDeferredCodec, type HostFact } from './facts.generated.ts';
 import { externalCallsAllowedStorageKey } from './external-calls.ts';
 import { jobRetryStorageKey, setJobRunTime, getJobRunTime } from '@lockstep/storage/schedule-index';
+import { applyIssuanceCount, applyIssuanceLimit } from './issuance-limits.ts';
 import { deleteIdempotencyRecord } from './idempotency.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
@@ -42,6 +43,10 @@ export function applyHostFact(writer: LogEntryWriteBuffer, fact: HostFact): unde
       host.put(jobRetryStorageKey(fact), jobDeferredCodec.encode(fact));
       return undefined;
     }
+    case 'issuanceLimitSet':
+      return applyIssuanceLimit(writer.mount(internalMountId), fact);
+    case 'issuanceCounted':
+      return applyIssuanceCount(writer.mount(internalMountId), fact.group);
     case 'eventsPublished':
       // Nothing to do here: `NodeStateMachine` stores all events of a log entry together.
       return undefined;

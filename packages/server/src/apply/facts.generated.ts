@@ -117,6 +117,29 @@ export const eventsPublishedCodec: wire.MessageCodec<EventsPublished> = wire.mes
   events: wire.repeatedEmbed(1, eventRecordCodec),
 });
 
+/** Limits new credentials of a group whose expiry lags, and resets the group's count. */
+export interface IssuanceLimitSet {
+  /** `tokens`, or a mount ID and the name of an external system. */
+  readonly group: string;
+  /** Number of credentials that may be issued until the next limit is set. */
+  readonly allowance: number;
+  /** The time at which the limit lapses, or 0 to remove it. */
+  readonly untilMs: number;
+}
+export const issuanceLimitSetCodec: wire.MessageCodec<IssuanceLimitSet> = wire.message({
+  group: wire.text(1),
+  allowance: wire.uint(2),
+  untilMs: wire.uint(3),
+});
+
+/** Counts one new credential against its group's limit. */
+export interface IssuanceCounted {
+  readonly group: string;
+}
+export const issuanceCountedCodec: wire.MessageCodec<IssuanceCounted> = wire.message({
+  group: wire.text(1),
+});
+
 export type HostFact =
   | ({ readonly type: 'idempotencyRecordsExpired' } & IdempotencyRecordsExpired)
   | ({ readonly type: 'keysDropped' } & KeysDropped)
@@ -124,7 +147,9 @@ export type HostFact =
   | ({ readonly type: 'jobCompleted' } & JobCompleted)
   | ({ readonly type: 'jobDeferred' } & JobDeferred)
   | ({ readonly type: 'externalCallsAllowed' } & ExternalCallsAllowed)
-  | ({ readonly type: 'eventsPublished' } & EventsPublished);
+  | ({ readonly type: 'eventsPublished' } & EventsPublished)
+  | ({ readonly type: 'issuanceLimitSet' } & IssuanceLimitSet)
+  | ({ readonly type: 'issuanceCounted' } & IssuanceCounted);
 export const hostFacts: wire.Codec<HostFact> = wire.createFactCodec({
   idempotencyRecordsExpired: [1, idempotencyRecordsExpiredCodec],
   keysDropped: [2, keysDroppedCodec],
@@ -133,6 +158,8 @@ export const hostFacts: wire.Codec<HostFact> = wire.createFactCodec({
   jobDeferred: [5, jobDeferredCodec],
   externalCallsAllowed: [6, externalCallsAllowedCodec],
   eventsPublished: [7, eventsPublishedCodec],
+  issuanceLimitSet: [12, issuanceLimitSetCodec],
+  issuanceCounted: [13, issuanceCountedCodec],
 });
 
 /** The events of one log entry, as stored for subscribers. */

@@ -1,3 +1,4 @@
+import { ExpiryBackpressure } from '../features/cleanup/backpressure.ts';
 import { newSweepCursor, sweepExpiredRecords } from '../features/cleanup/sweep.ts';
 import { ExpirySweeper } from '../features/cleanup/sweeper.ts';
 import { ScheduledJobWorker } from '../features/scheduler/scheduled-job-worker.ts';
@@ -16,10 +17,16 @@ export function startLeaderJobs(
   const { host, log, opened } = options;
   const cursor = newSweepCursor();
   const isDue = (): boolean => !options.sealController.isSealed && options.consensus.status().raft.role === 'leader';
+  const backpressure = new ExpiryBackpressure(host, log.named('storage'));
+  const onRemoved = backpressure.removals.recordRemoval;
+  const updates = setInterval(() => {
+    backpressure.updateLimits().catch((error: unknown) => log.error('sweep-failed', toErrorLogFields(error)));
+  }, 1_000);
+  opened.defer(() => clearInterval(updates));
   const sweeper = new ExpirySweeper({
     shouldRun: isDue,
     sweep: async (deadline) => {
-      const swept = await sweepExpiredRecords(host, deadline, cursor);
+      const swept = await sweepExpiredRecords(host, deadline, cursor, onRemoved);
       if (swept.keys > 0) log.named('storage').debug('expired-records-deleted', { keys: swept.keys });
       return swept;
     },
@@ -29,6 +36,7 @@ export function startLeaderJobs(
   const due = new ScheduledJobWorker({
     host,
     log,
+    onRemoved,
     shouldRun: isDue,
     onFault: (error) => log.error('scheduled-job-failed', toErrorLogFields(error)),
   });

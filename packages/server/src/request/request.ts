@@ -20,6 +20,7 @@ import { transactionAttemptsMax, idempotencyReplyBytesMax, clientDisconnectCheck
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import type { WriteOutcome } from '../apply/pending-writes.ts';
 import { buildEventFacts } from '../apply/event-facts.ts';
+import { chargeIssuanceLimit } from './charge-issuance.ts';
 import { chargeRateLimitQuota } from './charge-quota.ts';
 import { runEffects } from './run-effects.ts';
 import { finalizeResponse } from './finalize-response.ts';
@@ -128,12 +129,13 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   if (performance.now() > deadline)
     throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
   const grants = buildIssuedCredentialFacts(host, { request, admitted, decision });
+  const charged = chargeIssuanceLimit(host, admitted, { decision, grants });
   // Public routes don't count against a token's use limit.
   const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
   const superseded = route.onRepeat === 'replay' ? buildCredentialRevocationFacts(host, previous?.results) : [];
   const hostChanges = {
-    facts: [...superseded, ...grants.facts, ...use.facts],
-    expects: [...replaceable, ...grants.expects, ...use.expects],
+    facts: [...superseded, ...grants.facts, ...use.facts, ...charged.facts],
+    expects: [...replaceable, ...grants.expects, ...use.expects, ...charged.expects],
     hasGrants: grants.facts.length > 0,
   };
   const outcome =

@@ -6,6 +6,8 @@ import { type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
 import { mountsPurgedPerCleanupMax, keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
+import { tokenIssuanceGroup } from '../../apply/issuance-limits.ts';
+import type { RemovalListener } from './backpressure.ts';
 import { sweepRemountedLeases } from './sweep-moved.ts';
 import { sweepMountsBeingDisabled, buildFactsToPurgeDisabledMounts } from './sweep-dependents.ts';
 import { type TokenCleanupCursor, sweepTokenChildrenAndLeases } from './sweep-token-dependents.ts';
@@ -53,6 +55,7 @@ export async function sweepExpiredRecords(
   host: Host,
   deadline: number,
   cursor: SweepCursor = newSweepCursor(),
+  onRemoved?: RemovalListener,
 ): Promise<{ readonly keys: number; readonly isMore: boolean }> {
   const now = await host.confirmRead(deadline);
   const { restoredIndex } = host;
@@ -71,7 +74,13 @@ export async function sweepExpiredRecords(
   const moved = await sweepRemountedLeases(host, cursor.moved);
   const batches = [
     { ...(await sweepIdempotencyRecords(host, now)), passed: () => undefined },
-    { ...toTokenBatch(host, expired), passed: () => (cursor.expired = expired.next) },
+    {
+      ...toTokenBatch(host, expired),
+      passed: () => {
+        cursor.expired = expired.next;
+        onRemoved?.(tokenIssuanceGroup, expired.facts.length, expired.lagMs);
+      },
+    },
     { ...toTokenBatch(host, dead), passed: () => undefined },
     { ...dependents, expects: [], passed: () => (cursor.dependents = dependents.next) },
     { ...closing, expects: [], passed: () => undefined },

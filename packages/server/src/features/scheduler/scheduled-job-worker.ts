@@ -21,6 +21,8 @@ import { findEngineForScheduledJob, findMountedEngine } from '../../request/reso
 import { runEffectSteps } from '../../request/run-effects.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { buildStuckLeaseEventFacts } from '../events/stuck-lease.ts';
+import { getLeaseIssuanceGroup } from '../../apply/issuance-limits.ts';
+import type { RemovalListener } from '../cleanup/backpressure.ts';
 import { FairQueue } from './fair-queue.ts';
 import { LeaseExpiryBatcher } from './lease-batcher.ts';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
@@ -38,6 +40,7 @@ export class ScheduledJobWorker {
   readonly #host: Host;
   readonly #shouldRun: () => boolean;
   readonly #onFault: (error: unknown) => void;
+  readonly #onRemoved: RemovalListener;
   readonly #log: Logger;
   /** Queue for jobs that may block on external systems. */
   readonly #externalQueue: FairQueue;
@@ -52,6 +55,8 @@ export class ScheduledJobWorker {
   #currentScan: Promise<void> | undefined;
   /** Scan position in the schedule index. Earlier jobs are queued, or were skipped because their queue was full. */
   #cursor = '';
+  /** Cluster time of the latest scan. A job that waits in a queue keeps the time of its own scan. */
+  #lastScanMs = 0;
   #wasQueueFull = false;
   #doneCount = 0;
   #failedCount = 0;
@@ -61,11 +66,13 @@ export class ScheduledJobWorker {
     /** Returns true if this node is the leader and is unsealed. */
     readonly shouldRun: () => boolean;
     readonly onFault: (error: unknown) => void;
+    readonly onRemoved: RemovalListener;
     readonly log: Logger;
   }) {
     this.#host = options.host;
     this.#shouldRun = options.shouldRun;
     this.#onFault = options.onFault;
+    this.#onRemoved = options.onRemoved;
     this.#log = options.log;
     const onDrained = (): void => {
       if (this.#wasQueueFull) this.#scheduleScan(0);
@@ -118,6 +125,7 @@ export class ScheduledJobWorker {
     if (!this.#shouldRun()) return;
     try {
       const now = await this.#host.confirmRead(performance.now() + jobDeadlineMs);
+      this.#lastScanMs = now;
       const keys = await listDueJobs(this.#host.state(internalMountId), {
         nowMs: now,
         from,
@@ -184,14 +192,26 @@ export class ScheduledJobWorker {
   async #endLeases(batch: readonly DueJob[], context: JobContext): Promise<void> {
     const facts: FactRecord[] = [];
     const expects: TransactionExpectation[] = [];
+    const reports: (() => void)[] = [];
     for (const due of batch) {
       const { lease, leaseUnchanged } = this.#readEndedLease(due, context.now);
       facts.push(this.#buildDoneFact(due));
       if (lease === undefined) continue;
       expects.push(leaseUnchanged);
+      reports.push(this.#prepareRemovalReport(lease, due));
       facts.push(...(await revokeCredential(this.#host, { lease, ...context })));
     }
     await this.#host.recordFacts({ facts, expects }, context.deadline);
+    for (const report of reports) report();
+  }
+
+  /** Returns the function to call once the lease is removed. */
+  #prepareRemovalReport(lease: Lease, { atMs }: DueJob): () => void {
+    const mount = findEngineForScheduledJob(this.#host, lease.mount);
+    if (mount === undefined) return () => undefined;
+    const { id } = mount.view;
+    const group = getLeaseIssuanceGroup({ id, engine: mount.engine, state: this.#host.state(id) }, lease.payload);
+    return () => this.#onRemoved(group, 1, this.#lastScanMs - atMs);
   }
 
   /** Reads a job's lease, and the precondition that it is unchanged. `lease` is undefined if it is still valid or gone. */
@@ -243,9 +263,11 @@ export class ScheduledJobWorker {
     const ending = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: [lease.id] });
     const endingFact = { mount, factVersion: host.factVersion, fact: ending };
     if (isExternal && !lease.isRevoking && !(await this.#recordIf(leaseUnchanged, [endingFact], context))) return;
+    const reportRemoval = this.#prepareRemovalReport(lease, due);
     const facts = [this.#buildDoneFact(due), ...(await revokeCredential(host, { lease, ...context }))];
     if (isExternal) await host.recordFacts({ facts, expects: [] }, context.deadline);
-    else await this.#recordIf(leaseUnchanged, facts, context);
+    else if (!(await this.#recordIf(leaseUnchanged, facts, context))) return;
+    reportRemoval();
   }
 
   /**
@@ -283,6 +305,9 @@ export class ScheduledJobWorker {
     const eventRecords = buildEventFacts(mount.view, decision.events, factVersion);
     await host.recordFacts({ facts: [this.#buildDoneFact(due), ...facts, ...eventRecords], expects }, context.deadline);
     await runEffectSteps(host, { call, decision, deadline: context.deadline });
+    // Run the next step of a long job, such as a PKI tidy, without waiting for the periodic scan.
+    const nextMs = getJobRunTime(host.state(internalMountId), due);
+    if (nextMs !== undefined && nextMs < context.now + jobScanIntervalMs) this.#scheduleScan(0);
   }
 
   #buildDoneFact({ mount, key, atMs }: DueJob): FactRecord {

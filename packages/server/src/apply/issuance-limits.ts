@@ -1,0 +1,44 @@
+// While expiry lags, the leader stores a limit on new credentials of the same group. The count is replicated, so the
+// limit holds for the cluster as a whole. `features/cleanup/backpressure.ts` sets the limits.
+import { encodeCounter, readCounter } from '@lockstep/contract/counter';
+import type { Engine } from '@lockstep/contract/engine';
+import type { MountId } from '@lockstep/contract/ids';
+import type { ReadableState, WritableState } from '@lockstep/contract/state';
+import { type IssuanceLimitSet, issuanceLimitSetCodec } from './facts.generated.ts';
+
+/** The group of all stored tokens. */
+export const tokenIssuanceGroup = 'tokens';
+
+/** Returns the group of a lease: its mount and, if it has one, its external system. */
+export function getLeaseIssuanceGroup(
+  mount: { readonly id: MountId; readonly engine: Engine; readonly state: ReadableState },
+  payload: Uint8Array,
+): string {
+  return `${mount.id}/${mount.engine.externalSystem?.({ kind: 'revoke', payload }, mount.state) ?? ''}`;
+}
+
+const limitStorageKey = (group: string): string => `issuance-limit/${group}`;
+
+/** Returns the key of the counter of credentials that were issued since the group's limit was set. */
+export const issuanceCountStorageKey = (group: string): string => `issuance-count/${group}`;
+
+/** Returns the group's limit, or undefined if it has none or the limit has lapsed. */
+export function readIssuanceLimit(host: ReadableState, group: string, nowMs: number): IssuanceLimitSet | undefined {
+  const stored = host.get(limitStorageKey(group));
+  const limit = stored === undefined ? undefined : issuanceLimitSetCodec.decode(stored);
+  return limit !== undefined && nowMs < limit.untilMs ? limit : undefined;
+}
+
+/** Replaces a group's limit and resets its count. A limit with `untilMs` 0 is removed. */
+export function applyIssuanceLimit(host: WritableState, limit: IssuanceLimitSet): undefined {
+  host.delete(issuanceCountStorageKey(limit.group));
+  if (limit.untilMs === 0) host.delete(limitStorageKey(limit.group));
+  else host.put(limitStorageKey(limit.group), issuanceLimitSetCodec.encode(limit));
+}
+
+/** Counts one credential against a group's limit, unless the limit was removed meanwhile. */
+export function applyIssuanceCount(host: WritableState, group: string): undefined {
+  if (host.get(limitStorageKey(group)) === undefined) return;
+  const key = issuanceCountStorageKey(group);
+  host.put(key, encodeCounter(readCounter(host.get(key)) + 1));
+}

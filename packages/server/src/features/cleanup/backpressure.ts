@@ -1,0 +1,92 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import { internalMountId } from '@lockstep/storage/mounts';
+import { hostFacts, type IssuanceLimitSet } from '../../apply/facts.generated.ts';
+import { expiryLagMsMax, expirySweepTimeoutMs } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+import type { Logger } from '../../telemetry/log.ts';
+
+/** Called after expired credentials of one issuance group were removed, the oldest `lagMs` after it was due. */
+export type RemovalListener = (group: string, count: number, lagMs: number) => void;
+
+/** Number of one-second intervals that are remembered for each group. */
+const intervalsKept = 10;
+/** Number of those intervals with late removals that start a limit. A short backlog, as after a restart, has fewer. */
+const lateIntervalsMin = 5;
+/** Share of the removal rate that may be issued. The remainder reduces the backlog. */
+const issuedShare = 0.8;
+/** Lifetime of a limit. A limit lapses by itself if its leader is lost. */
+const limitLifetimeMs = 3_000;
+
+/**
+ * Derives issuance limits from the rate at which overdue credentials are removed. The limit follows that rate, so a
+ * large backlog that drains quickly, as after an outage or a mass revocation, refuses no ordinary traffic.
+ */
+export class RemovalRateTracker {
+  /** Late removals by group and interval, newest first. */
+  readonly #counts = new Map<string, number[]>();
+
+  readonly recordRemoval: RemovalListener = (group, count, lagMs) => {
+    if (lagMs <= expiryLagMsMax || count === 0) return;
+    const [current = 0, ...earlier] = this.#counts.get(group) ?? [];
+    this.#counts.set(group, [current + count, ...earlier]);
+  };
+
+  /** Ends a one-second interval. Returns the credentials that each lagging group may issue in the next one. */
+  endInterval(): ReadonlyMap<string, number> {
+    const allowances = new Map<string, number>();
+    for (const [group, counts] of this.#counts) {
+      const late = counts.filter((count) => count > 0);
+      if (late.length === 0) this.#counts.delete(group);
+      else this.#counts.set(group, [0, ...counts].slice(0, intervalsKept));
+      const isRecent = counts.slice(0, 2).some((count) => count > 0);
+      if (late.length < lateIntervalsMin || !isRecent) continue;
+      const perSecond = late.reduce((sum, count) => sum + count) / counts.length;
+      allowances.set(group, Math.max(1, Math.floor(perSecond * issuedShare)));
+    }
+    return allowances;
+  }
+}
+
+/** Records issuance limits on the leader, so that an expiry backlog cannot grow without bound. */
+export class ExpiryBackpressure {
+  readonly removals: RemovalRateTracker = new RemovalRateTracker();
+  readonly #host: Pick<Host, 'confirmRead' | 'factVersion' | 'recordFacts'>;
+  readonly #log: Logger;
+  #limited: ReadonlySet<string> = new Set();
+
+  constructor(host: Pick<Host, 'confirmRead' | 'factVersion' | 'recordFacts'>, log: Logger) {
+    this.#host = host;
+    this.#log = log;
+  }
+
+  /** Sets the limits for the next second, and removes those of groups that have caught up. Call once a second. */
+  async updateLimits(): Promise<void> {
+    const allowances = this.removals.endInterval();
+    const lifted = [...this.#limited].filter((group) => !allowances.has(group));
+    if (allowances.size + lifted.length === 0) return;
+    const deadline = performance.now() + expirySweepTimeoutMs;
+    try {
+      const untilMs = (await this.#host.confirmRead(deadline)) + limitLifetimeMs;
+      const { factVersion } = this.#host;
+      if (factVersion < 5) return;
+      const limits: readonly IssuanceLimitSet[] = [
+        ...[...allowances].map(([group, allowance]) => ({ group, allowance, untilMs })),
+        ...lifted.map((group) => ({ group, allowance: 0, untilMs: 0 })),
+      ];
+      const facts = limits.map((limit) => ({
+        mount: internalMountId,
+        factVersion,
+        fact: hostFacts.encode({ type: 'issuanceLimitSet', ...limit }),
+      }));
+      await this.#host.recordFacts({ facts, expects: [] }, deadline);
+    } catch (error) {
+      // Errors such as a lost leader or quorum are expected. The next interval tries again.
+      if (error instanceof LockstepError) return;
+      throw error;
+    }
+    for (const [group, allowance] of allowances)
+      if (!this.#limited.has(group)) this.#log.warn('issuance-limited', { group, per_second: allowance });
+    for (const group of lifted) this.#log.info('issuance-limit-removed', { group });
+    this.#limited = new Set(allowances.keys());
+  }
+}

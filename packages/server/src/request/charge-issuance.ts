@@ -1,0 +1,57 @@
+import { readCounter } from '@lockstep/contract/counter';
+import type { Decision } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
+import { hostFacts } from '../apply/facts.generated.ts';
+import {
+  getLeaseIssuanceGroup,
+  issuanceCountStorageKey,
+  readIssuanceLimit,
+  tokenIssuanceGroup,
+} from '../apply/issuance-limits.ts';
+import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts';
+import type { AdmittedRequest } from './admit.ts';
+import type { IssuedCredentialFacts } from './grants.ts';
+import type { Host } from './host.ts';
+
+/**
+ * Counts the token or lease that a request stores against the issuance limit, if expiry lags and there is one.
+ *
+ * @throws {LockstepError} `rate-limited` if the limit is reached.
+ */
+export function chargeIssuanceLimit(
+  host: Pick<Host, 'state'>,
+  admitted: AdmittedRequest,
+  issued: { readonly decision: Decision<Uint8Array>; readonly grants: IssuedCredentialFacts },
+): { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] } {
+  const group = getIssuanceGroup(host, admitted, issued);
+  const state = host.state(internalMountId);
+  const limit = group === undefined ? undefined : readIssuanceLimit(state, group, admitted.call.now);
+  if (limit === undefined) return { facts: [], expects: [] };
+  const key = issuanceCountStorageKey(limit.group);
+  if (readCounter(state.get(key)) >= limit.allowance) {
+    const kind = limit.group === tokenIssuanceGroup ? 'tokens' : 'leases of this mount';
+    throw new LockstepError(
+      'rate-limited',
+      `the removal of expired ${kind} is behind, so new ones are limited to ${limit.allowance} a second; nothing was changed, try again shortly`,
+    );
+  }
+  const fact = hostFacts.encode({ type: 'issuanceCounted', group: limit.group });
+  return {
+    facts: [{ mount: internalMountId, factVersion: admitted.call.factVersion, fact }],
+    expects: [{ kind: 'below', mount: internalMountId, key, limit: limit.allowance }],
+  };
+}
+
+function getIssuanceGroup(
+  host: Pick<Host, 'state'>,
+  { mount, engine }: AdmittedRequest,
+  { decision, grants }: { readonly decision: Decision<Uint8Array>; readonly grants: IssuedCredentialFacts },
+): string | undefined {
+  const { id } = mount.view;
+  if (grants.lease !== undefined)
+    return getLeaseIssuanceGroup({ id, engine, state: host.state(id) }, grants.lease.payload);
+  const createsToken =
+    id === clusterMounts.token && mount.relativePath.startsWith('create') && (decision.facts ?? []).length > 0;
+  return createsToken || grants.login?.record !== undefined ? tokenIssuanceGroup : undefined;
+}

@@ -1,0 +1,123 @@
+import { randomBytes } from 'node:crypto';
+import { Secret } from '@lockstep/contract/secret';
+import { createEmptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
+import { createStaticSeal } from '@lockstep/seal/static/static-seal';
+import { ExpiryBackpressure } from '@lockstep/server/features/cleanup/backpressure';
+import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
+import { ScheduledJobWorker } from '@lockstep/server/features/scheduler/scheduled-job-worker';
+import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
+import { createLogger } from '@lockstep/server/telemetry/log';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import {
+  openRecordReplayNode,
+  type RecordReplayNode,
+  recordReplayNodeId,
+  waitForCondition,
+} from '../../support/recorded-node.fixture.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+
+// The node's clock moves only when a test advances it, and the tests run the leader's background work themselves.
+const folder = createTemporaryFolder('lockstep-backpressure-');
+const log = createLogger({ node: '', wallMs: () => 0, write: () => undefined });
+const faults: unknown[] = [];
+let node: RecordReplayNode;
+let rootToken: string;
+let backpressure: ExpiryBackpressure;
+let jobs: ScheduledJobWorker;
+
+beforeAll(async () => {
+  const [clusterId, staticKey] = ['backpressure', randomBytes(32)];
+  const seal = createStaticSeal({ key: new Secret(Buffer.from(staticKey)), random: randomBytes });
+  const startMs = Date.now();
+  const bootstrap = await prepareClusterInitialization({
+    clusterId,
+    seals: [{ kind: 'auto', seal }],
+    nowMs: startMs,
+    random: randomBytes,
+    signal: new AbortController().signal,
+  });
+  rootToken = bootstrap.rootToken.revealText();
+  const membership = { voters: [recordReplayNodeId], votersOutgoing: [], learners: [], learnersNext: [] };
+  const image = createEmptyMemoryLogImage({ ...membership, autoLeave: false });
+  node = await openRecordReplayNode({ directory: folder.path, clusterId, staticKey, image, startMs });
+  node.consensus.proposeControl(bootstrap.controlEntry, () => undefined);
+  await waitForCondition('the node is initialized', () => !node.sealController.isSealed && node.state.appliedIndex > 1);
+  backpressure = new ExpiryBackpressure(node.host, log);
+  const onRemoved = backpressure.removals.recordRemoval;
+  const onFault = (error: unknown): void => void faults.push(error);
+  jobs = new ScheduledJobWorker({ host: node.host, log, shouldRun: () => true, onFault, onRemoved });
+});
+
+afterAll(async () => {
+  await jobs.close();
+  await node.close();
+  folder.remove();
+  expect(faults).toEqual([]);
+});
+
+type Data = { readonly [name: string]: unknown };
+
+const write = (path: string, data: Data = {}): ReturnType<RecordReplayNode['send']> =>
+  node.send({ operation: 'write', path, data, token: rootToken });
+
+/** Sends a request `count` times at once, and returns the number of successes. Any failure must be due to the limit. */
+async function countAccepted(count: number, path: string, data: Data): Promise<number> {
+  const results = await Promise.allSettled(Array.from({ length: count }, () => write(path, data)));
+  const errors = results.flatMap((result) => (result.status === 'rejected' ? [String(result.reason)] : []));
+  for (const error of errors) expect(error).toMatch(/"rate-limited".*is behind.*"retryAfterSeconds":1/);
+  return count - errors.length;
+}
+
+test('limits new tokens to a share of the removal rate while removal is late', async () => {
+  await write('sys/auth/approle', { type: 'approle' });
+  await write('auth/approle/role/app', { role_id: 'app', bind_secret_id: false, token_bound_cidrs: '127.0.0.0/8' });
+  const renewable = (await write('auth/token/create', { ttl: '24h', policies: ['default'] })).auth?.clientToken;
+  const cursor = newSweepCursor();
+  for (let second = 0; second < 5; second++) {
+    expect(await countAccepted(10, 'auth/token/create', { ttl: '30s' })).toBe(10);
+    node.clock.advance(120_000);
+    await sweepExpiredRecords(node.host, performance.now() + 10_000, cursor, backpressure.removals.recordRemoval);
+    await backpressure.updateLimits();
+  }
+  expect(await countAccepted(5, 'auth/approle/login', { role_id: 'app' })).toBe(5);
+  expect(await countAccepted(20, 'auth/token/create-orphan', {})).toBe(3);
+  expect(await countAccepted(1, 'auth/approle/login', { role_id: 'app' })).toBe(0);
+  expect(await countAccepted(1, 'auth/token/create', { type: 'batch', policies: ['default'] })).toBe(1);
+  expect(await countAccepted(1, 'auth/token/renew', { token: renewable })).toBe(1);
+  // The limit lapses if no leader renews it.
+  node.clock.advance(3_000);
+  expect(await countAccepted(20, 'auth/token/create', {})).toBe(20);
+});
+
+test('limits the leases of a lagging mount only, and removes the limit once the mount has caught up', async () => {
+  for (const mount of ['slow', 'other']) {
+    await write(`sys/mounts/${mount}`, { type: 'ssh', config: { default_lease_ttl: '30s' } });
+    await write(`${mount}/roles/otp`, { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' });
+  }
+  const request = { ip: '127.0.0.1' };
+  for (let second = 0; second < 5; second++) {
+    const done = jobs.counts.done;
+    expect(await countAccepted(5, 'slow/creds/otp', request)).toBe(5);
+    node.clock.advance(120_000);
+    await waitForCondition('the leases are removed', () => jobs.counts.done >= done + 5);
+    await backpressure.updateLimits();
+  }
+  expect(await countAccepted(10, 'slow/creds/otp', request)).toBe(4);
+  expect(await countAccepted(10, 'other/creds/otp', request)).toBe(10);
+  await backpressure.updateLimits();
+  await backpressure.updateLimits();
+  expect(await countAccepted(10, 'slow/creds/otp', request)).toBe(10);
+});
+
+test('runs the steps of a PKI tidy without a scan interval between them', async () => {
+  await write('sys/mounts/pki', { type: 'pki' });
+  await write('pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '24h' });
+  await write('pki/roles/short', { allow_any_name: true, key_type: 'ec', ttl: '30s' });
+  // At one step for each scan interval, these would take longer than the test's timeout.
+  await write('pki/issue-many/short', { requests: Array.from({ length: 40 }, () => ({ common_name: 'a.test' })) });
+  node.clock.advance(120_000);
+  await write('pki/tidy', { tidy_cert_store: true, safety_buffer: '1s', page_size: 1 });
+  const readStatus = async () =>
+    (await node.send({ operation: 'read', path: 'pki/tidy-status', token: rootToken })).data;
+  await expect.poll(readStatus, { timeout: 15_000 }).toMatchObject({ state: 'Finished', cert_store_deleted_count: 40 });
+});

@@ -1,0 +1,18 @@
+import { type HostFact, hostFacts } from '@lockstep/server/apply/facts.generated';
+import type { FactRecord } from '@lockstep/server/apply/transaction';
+import { internalMountId } from '@lockstep/storage/mounts';
+
+const facts: readonly HostFact[] = [
+  { type: 'issuanceLimitSet', group: 'kept/', allowance: 5, untilMs: 1 },
+  { type: 'issuanceCounted', group: 'kept/' },
+  { type: 'issuanceLimitSet', group: 'removed/', allowance: 5, untilMs: 1 },
+  { type: 'issuanceCounted', group: 'removed/' },
+  { type: 'issuanceLimitSet', group: 'removed/', allowance: 0, untilMs: 0 },
+];
+
+/** Sets two issuance limits, counts a credential against each, and removes one. */
+export const issuanceLimitScenarioFacts: readonly FactRecord[] = facts.map((fact) => ({
+  mount: internalMountId,
+  factVersion: 5,
+  fact: hostFacts.encode(fact),
+}));
