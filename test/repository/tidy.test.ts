@@ -109,7 +109,7 @@ describe('rule detection', () => {
     ['environment', source, "const home = process.env['HOME'];"],
     ['engine-isolation', 'packages/auth/src/a.ts', "import { readFile } from 'node:fs/promises';"],
     ['engine-isolation', 'packages/auth/src/a.ts', "import { isIP, connect } from 'node:net';"],
-    ['engine-isolation', 'packages/engine-kv/src/a.ts', "const sdk = await import('@aws-sdk/client-sts');"],
+    ['engine-isolation', 'packages/engine-kv/src/a.ts', `const sdk = await import(${"'@aws-sdk/client-sts'"});`],
     ['engine-isolation', 'packages/engine-kv/src/a.ts', 'await fetch(url); await call.fetch(url);'],
     ['determinism', 'packages/engine-kv/src/apply.ts', 'const now = Date.now();'],
     ['determinism', 'packages/engine-kv/src/apply.ts', "import { hash } from 'node:crypto';"],

@@ -1,7 +1,7 @@
 // Encodes and signs OpenSSH certificates (PROTOCOL.certkeys).
 import { type KeyObject, sign } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
-import { rsaBitsForMainThreadSigningMax } from './limits.ts';
+import { rsaBitsForShortTaskMax } from './limits.ts';
 import { toSshPublicKey, type SshPublicKey } from './public-key.ts';
 import { encodeMpint, encodeSshString, encodeUint32, encodeUint64 } from './ssh-wire.ts';
 
@@ -68,9 +68,15 @@ interface SigningJob extends CaSigner {
 }
 
 async function signBody(call: Pick<Call, 'offload'>, work: SigningJob): Promise<Uint8Array> {
-  if ((work.key.asymmetricKeyDetails?.modulusLength ?? 0) <= rsaBitsForMainThreadSigningMax)
-    return createSshSignature(work);
-  return await call.offload({ module: new URL(import.meta.url), exportName: 'createSshSignature', argument: work });
+  const rsaBits = work.key.asymmetricKeyDetails?.modulusLength;
+  if (rsaBits === undefined) return createSshSignature(work);
+  const isShort = rsaBits <= rsaBitsForShortTaskMax;
+  return await call.offload({
+    module: new URL(import.meta.url),
+    exportName: 'createSshSignature',
+    argument: work,
+    isShort,
+  });
 }
 
 const hashes: { readonly [algorithm: string]: string | undefined } = {

@@ -17,8 +17,8 @@ export const certificateOptionsMax = 64;
 /** Minimum and maximum RSA key sizes, following Vault and OpenSSH. */
 export const rsaBitsMin = 2_048;
 export const rsaBitsMax = 16_384;
-/** Largest RSA key that signs on the event loop. Larger keys take several milliseconds and use a worker thread. */
-export const rsaBitsForMainThreadSigningMax = 2_048;
+/** Largest RSA key that signs in the worker pool for short tasks. Larger keys take tens of milliseconds. */
+export const rsaBitsForShortTaskMax = 4_096;
 /** Maximum CIDR blocks in one list of a role. */
 export const roleCidrBlocksMax = 1_000;
 /**

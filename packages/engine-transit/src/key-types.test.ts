@@ -179,6 +179,13 @@ test('SLH-DSA never runs on the event loop', async () => {
   ]);
 });
 
+test('an RSA key never signs on the event loop', async () => {
+  const name = await create('rsa-2048');
+  offloaded.length = 0;
+  await write(`verify/${name}`, await write(`sign/${name}`));
+  expect(offloaded).toEqual(['makeSignature']);
+});
+
 test('an SLH-DSA key whose halves do not match is refused', async () => {
   const type = 'slh-dsa-sha2-128f';
   const key = createPrivateKey({ key: randomBytes(64), format: 'raw-private', asymmetricKeyType: type });

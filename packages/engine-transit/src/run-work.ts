@@ -13,7 +13,7 @@ const operations: CryptoOperations = { makeSignature, checkSignature, decryptRsa
 
 /**
  * Runs an operation inline, or in a worker thread if its estimated `microseconds` would block the event loop for too
- * long.
+ * long. Operations with an RSA private key always use a worker thread.
  */
 export async function runCryptoOperation<N extends keyof CryptoOperations>(
   call: Pick<Call, 'offload'>,
@@ -22,7 +22,8 @@ export async function runCryptoOperation<N extends keyof CryptoOperations>(
   microseconds: number,
 ): Promise<ReturnType<CryptoOperations[N]>> {
   const run: (argument: never) => unknown = operations[name];
-  if (microseconds <= eventLoopBlockingMicrosecondsMax)
+  const usesRsaPrivateKey = name !== 'checkSignature' && 'key' in argument && argument.key.asymmetricKeyType === 'rsa';
+  if (microseconds <= eventLoopBlockingMicrosecondsMax && !usesRsaPrivateKey)
     return run(argument as never) as ReturnType<CryptoOperations[N]>;
   return await call.offload({
     // Reuse this module's extension, so that the path resolves in both source and compiled builds.
@@ -30,6 +31,7 @@ export async function runCryptoOperation<N extends keyof CryptoOperations>(
     exportName: name,
     argument,
     isSlow: isSlow(name, argument),
+    isShort: usesRsaPrivateKey,
   });
 }
 

@@ -1,6 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { bitString, type Der, encode, sequence } from './der.ts';
 import { type SignatureAlgorithm, type SigningKey, signBytes, signDer } from './sign-der.ts';
+import { buildTbsCertificate, type CertificateContent } from './write-certificate.ts';
 
 /**
  * Like `signDer`, but an RSA key signs in a worker thread, because that takes up to several milliseconds. Other keys
@@ -26,6 +27,16 @@ export async function signDerOffloaded(
   const module = new URL(import.meta.url);
   const signature = await call.offload<Uint8Array>({ module, exportName: 'runSigningTask', argument, isShort: true });
   return encode(sequence(bytes, algorithm.der, bitString(signature)));
+}
+
+/** Like `writeCertificate`, but signs as `signDerOffloaded` does. */
+export function writeCertificateOffloaded(
+  call: Pick<Call, 'offload'>,
+  content: CertificateContent,
+  key: SigningKey,
+  algorithm: SignatureAlgorithm,
+): Promise<Buffer> {
+  return signDerOffloaded(call, buildTbsCertificate(content, algorithm), key, algorithm);
 }
 
 interface SigningTask extends Pick<SigningKey, 'key'>, Pick<SignatureAlgorithm, 'hash' | 'isPss'> {

@@ -21,7 +21,7 @@ import {
   loadSigningKey,
 } from '@lockstep/x509/sign-der';
 import { buildSubjectName } from '@lockstep/x509/subject';
-import { writeCertificate } from '@lockstep/x509/write-certificate';
+import { writeCertificateOffloaded } from '@lockstep/x509/sign-offloaded';
 import type { Setting } from '../facts.generated.ts';
 import { caCertificateBytesMax, certificateBackdatedMs } from '../limits.ts';
 
@@ -58,7 +58,8 @@ export async function generateClientCertificate(
     buildSubjectKeyIdentifier(computeKeyIdentifier(publicKey)),
     buildAuthorityKeyIdentifier(authority.subjectKeyId),
   ].filter((extension) => extension !== undefined);
-  const der = writeCertificate(
+  const der = await writeCertificateOffloaded(
+    call,
     {
       serial: generateSerial(call.random),
       issuer: authority.subject,

@@ -13,7 +13,7 @@ import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { formatSerial, generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
-import { writeCertificate } from '@lockstep/x509/write-certificate';
+import { writeCertificateOffloaded } from '@lockstep/x509/sign-offloaded';
 import {
   copyCsrExtensions,
   getWarningsForIgnoredNames,
@@ -67,7 +67,10 @@ export const signIntermediateFields: {
 };
 
 /** Signs the CSR of an intermediate CA. */
-export function signIntermediate(call: Call, values: SignIntermediateParams & IssuerPathParams): Decision<PkiFact> {
+export async function signIntermediate(
+  call: Call,
+  values: SignIntermediateParams & IssuerPathParams,
+): Promise<Decision<PkiFact>> {
   checkSignatureBits(values);
   const found = requireSigningIssuer(call.state, values.issuer_ref ?? 'default');
   const { id, issuer, expects } = found;
@@ -80,7 +83,8 @@ export function signIntermediate(call: Call, values: SignIntermediateParams & Is
   const validity = computeIntermediateValidity(call, issuer, values);
   const serialBytes = generateSerial(call.random);
   const key = getIssuerSigningKey(call.state, issuer);
-  const certificate = writeCertificate(
+  const certificate = await writeCertificateOffloaded(
+    call,
     {
       serial: serialBytes,
       issuer: issuer.certificate.subject,

@@ -9,7 +9,7 @@ import { decodePem, encodePem } from '@lockstep/x509/pem';
 import { generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
-import { writeCertificate } from '@lockstep/x509/write-certificate';
+import { writeCertificateOffloaded } from '@lockstep/x509/sign-offloaded';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { certificateStorageKey } from '../keys.ts';
@@ -33,7 +33,10 @@ export const signSelfIssuedFields: { readonly [K in keyof SignSelfIssuedParams]:
   };
 
 /** Cross-signs another root's certificate, so that clients that trust this issuer also trust that root. */
-export function signSelfIssued(call: Call, values: SignSelfIssuedParams & IssuerPathParams): Decision<PkiFact> {
+export async function signSelfIssued(
+  call: Call,
+  values: SignSelfIssuedParams & IssuerPathParams,
+): Promise<Decision<PkiFact>> {
   const found = requireSigningIssuer(call.state, values.issuer_ref ?? 'default');
   const { id, issuer, expects } = found;
   const original = parseSelfIssued(values.certificate);
@@ -44,7 +47,8 @@ export function signSelfIssued(call: Call, values: SignSelfIssuedParams & Issuer
     );
   const serialBytes = generateSerial(call.random);
   const key = getIssuerSigningKey(call.state, issuer);
-  const certificate = writeCertificate(
+  const certificate = await writeCertificateOffloaded(
+    call,
     {
       serial: serialBytes,
       issuer: issuer.certificate.subject,
