@@ -21,8 +21,11 @@ catalog:
   zod: 4.6.7
   ws: 8.23.4
   '@types/ws': 8.18.2
+  '@aws-sdk/client-iam': 3.1183.0
   '@aws-sdk/client-kms': 3.1183.0
   '@aws-sdk/client-s3': 3.1183.0
+  '@aws-sdk/client-sts': 3.1183.0
+  '@rgrove/parse-xml': 5.0.0
   '@azure/identity': 4.14.1
   '@azure/keyvault-keys': 4.11.0
   google-auth-library: 11.4.1

@@ -10,6 +10,7 @@ import { repositoryRoot } from './source-tree.ts';
 const outputs: { readonly [name: string]: string } = {
   approle: 'packages/auth/src/approle/facts.generated.ts',
   audit: 'packages/engine-system/src/audit/facts.generated.ts',
+  aws: 'packages/auth/src/aws/facts.generated.ts',
   cert: 'packages/auth/src/cert/facts.generated.ts',
   common: 'packages/contract/src/token-terms.generated.ts',
   cubbyhole: 'packages/engine-system/src/cubbyhole/facts.generated.ts',

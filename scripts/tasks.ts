@@ -52,6 +52,10 @@ export const systemTests: Tasks = {
     file: 'test/compatibility/differential/main.ts',
     summary: 'Compare access decisions with OpenBao (needs bao)',
   },
+  'aws-login': {
+    file: 'test/compatibility/aws-login/main.ts',
+    summary: 'Compare AWS login with HashiCorp Vault, using its CLI and hvac (needs moto_server and micromamba)',
+  },
   migration: { file: 'test/compatibility/migration/main.ts', summary: 'Migrate from OpenBao under load (needs bao)' },
   'transit-interop': {
     file: 'test/compatibility/transit-interop/main.ts',

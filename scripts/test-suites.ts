@@ -57,6 +57,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
     'packages/server/src/features/snapshots/stores/backup-store.test.ts',
     'test/compatibility/vault-plugins.test.ts',
     'test/integration/audit/trail-under-load.test.ts',
+    'test/integration/aws/login.test.ts',
     'test/integration/client/managed-pool-mysql.test.ts',
     'test/integration/forwarding/forwarding.test.ts',
     'test/integration/forwarding/revocation.test.ts',

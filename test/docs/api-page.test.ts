@@ -6,7 +6,7 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Checks docs/reference/api.md against a node's OpenAPI document. `npm run generate -- api-docs` regenerates it.
 const engines = ['kv-v1', 'kv-v2', 'pki', 'transit', 'database', 'ssh', 'totp'];
-const logins = ['approle', 'cert', 'jwt', 'kubernetes', 'ldap', 'userpass'];
+const logins = ['approle', 'aws', 'cert', 'jwt', 'kubernetes', 'ldap', 'userpass'];
 const timeoutMs = 120_000;
 let node: RealNode;
 

@@ -18,6 +18,11 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'engine-isolation',
+    path: 'packages/auth/src/aws/iam-lookup.ts',
+    because: "the SDK sends through call.fetch, and uses the node's credentials only with the node's environment",
+  },
+  {
+    rule: 'engine-isolation',
     path: 'packages/auth/src/kubernetes/pod.ts',
     because: "reads the pod's files only with the node's environment, which a tenant does not have",
   },

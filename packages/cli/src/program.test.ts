@@ -105,7 +105,7 @@ describe('usage errors exit with 1 and send no request', () => {
     ['login', 'no token was given'],
     [
       'login -method=nonsense',
-      'method must be one of token, userpass, ldap, approle, kubernetes, jwt, oidc, cert, not "nonsense"',
+      'method must be one of token, userpass, ldap, approle, kubernetes, jwt, oidc, cert, aws, not "nonsense"',
     ],
     ['login -method=constructor', 'method must be one of'],
     ['login -method=userpass ann', '"ann" must be of the form key=value'],

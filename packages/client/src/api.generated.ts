@@ -12,8 +12,8 @@ export interface TypedMethods {
   readonly token: TokenService;
   /**
    * Authenticates clients. No call requires a token. `mount` is the method's path under auth/ and defaults to
-   * "approle", "kubernetes", "jwt", "userpass", "cert" or "ldap". A login with an idempotency key is safe to retry:
-   * each key yields one valid token.
+   * "approle", "kubernetes", "jwt", "userpass", "cert", "ldap" or "aws". A login with an idempotency key is safe to
+   * retry: each key yields one valid token.
    */
   readonly login: LoginService;
   /**
@@ -116,8 +116,8 @@ export interface TokenService {
 
 /**
  * Authenticates clients. No call requires a token. `mount` is the method's path under auth/ and defaults to "approle",
- * "kubernetes", "jwt", "userpass", "cert" or "ldap". A login with an idempotency key is safe to retry: each key yields
- * one valid token.
+ * "kubernetes", "jwt", "userpass", "cert", "ldap" or "aws". A login with an idempotency key is safe to retry: each key
+ * yields one valid token.
  */
 export interface LoginService {
   /** Logs in with an AppRole role ID and secret ID. */
@@ -132,6 +132,8 @@ export interface LoginService {
   readonly certificateLogin: (request?: CertificateLoginRequest, options?: CallOptions) => Promise<Outcome<CertificateLoginResponse>>;
   /** Logs in with the username and password of an LDAP directory. */
   readonly ldapLogin: (request: LdapLoginRequest, options?: CallOptions) => Promise<Outcome<LdapLoginResponse>>;
+  /** Logs in with an sts:GetCallerIdentity request that is signed with AWS credentials. */
+  readonly awsLogin: (request: AwsLoginRequest, options?: CallOptions) => Promise<Outcome<AwsLoginResponse>>;
 }
 
 /**
@@ -927,6 +929,25 @@ export interface LdapLoginRequest {
 }
 
 export interface LdapLoginResponse {
+  readonly auth: Auth;
+  readonly warnings: readonly string[];
+}
+
+export interface AwsLoginRequest {
+  readonly mount?: string | undefined;
+  /** Role name. Defaults to the name of the IAM user or role. */
+  readonly role?: string | undefined;
+  /** "POST", or "GET" for a presigned URL. */
+  readonly iam_http_request_method: string;
+  /** URL of the signed request, in base64. */
+  readonly iam_request_url: string;
+  /** Body of the signed request, in base64. Required for POST. */
+  readonly iam_request_body?: string | undefined;
+  /** Headers of the signed request as a JSON object, which may be in base64. */
+  readonly iam_request_headers: string;
+}
+
+export interface AwsLoginResponse {
   readonly auth: Auth;
   readonly warnings: readonly string[];
 }

@@ -1,5 +1,6 @@
 export type * from './api.generated.ts';
 export { type AuthenticatedClient, createAuthenticatedClient, type LoginConfig } from './authenticated-client.ts';
+export { type AwsLoginFields, type AwsLoginOptions, type AwsSigningClient, signAwsLogin } from './aws-login.ts';
 export type * from './client.ts';
 export { type GrpcClient, openClient } from './grpc-client.ts';
 export { openHttpClient } from './http-client.ts';

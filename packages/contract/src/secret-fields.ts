@@ -6,6 +6,8 @@ const jwtSecretName = /^(?:code|device_code|user_code|state|nonce|client_nonce|a
 
 /** Further secret fields, by mount type. */
 const secretNameByType: ReadonlyMap<string, RegExp> = new Map([
+  // A signed request can be replayed, and its URL or headers can hold a session token.
+  ['aws', /^(?:secret_key|iam_request_(?:url|headers|body)|pkcs7|identity|signature|nonce)$/],
   // The pattern for database mounts is broad, because plugins define their own connection settings.
   ['database', /password(?!_policy$|_authentication$)|secret|private|token|key$|^pem_|_json$|_url$/i],
   ['jwt', jwtSecretName],

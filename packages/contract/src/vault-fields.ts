@@ -48,6 +48,7 @@ function reject(target: string, fields: string, reason: string, defaultValue: un
 }
 
 const notImplemented = 'Lockstep does not implement this option';
+const noEc2 = 'the EC2 method and inference are not implemented; use auth_type=iam with bound_iam_principal_arn';
 const noReplication = 'Lockstep does not replicate between clusters';
 
 /** The rules for all engines. The first rule that matches a field applies. */
@@ -77,7 +78,13 @@ export const undeclaredVaultFieldRules: readonly UndeclaredVaultFieldRule[] = [
   reject('sys specs/openapi', 'context', notImplemented),
 
   // The remaining fields are from HashiCorp Vault.
-  reject('approle,cert,jwt,oidc,kubernetes,ldap,userpass *', 'alias_metadata', 'set custom_metadata on the entity alias'),
+  reject('approle,aws,cert,jwt,oidc,kubernetes,ldap,userpass *', 'alias_metadata', 'set custom_metadata on the entity alias'),
+  accept('aws login', 'nonce'),
+  reject('aws login', 'identity pkcs7 signature', noEc2),
+  reject('aws role/*', 'allow_instance_migration bound_account_id bound_ami_id bound_ec2_instance_id bound_iam_instance_profile_arn bound_iam_role_arn bound_region bound_subnet_id bound_vpc_id disallow_reauthentication inferred_aws_region inferred_entity_type role_tag', noEc2),
+  reject('aws config/client', 'endpoint', 'Lockstep never calls EC2; set iam_endpoint and sts_endpoint'),
+  reject('aws config/client', 'disable_automated_rotation identity_token_audience role_arn rotation_period rotation_policy rotation_schedule rotation_window', notImplemented),
+  reject('aws config/client', 'identity_token_ttl', notImplemented, 3600),
   reject('cert certs/*', 'ocsp_max_retries', notImplemented, 4),
   reject('cert certs/*', 'ocsp_this_update_max_age', notImplemented, 0),
   reject('database static-roles/*', 'password self_managed_password skip_import_rotation', notImplemented),

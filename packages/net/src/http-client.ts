@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module';
 import type { Socket } from 'node:net';
+import { checkServerIdentity } from 'node:tls';
 import { addAbortSignal } from 'node:stream';
 import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
 import type { buildConnector, Client, Dispatcher } from 'undici';
@@ -50,13 +51,16 @@ export class HttpClient {
     for (const connection of [...this.#active, ...this.#idle.splice(0)]) connection.destroy();
   }
 
-  #acquire({ origin }: URL, { ca, localAddress, socket, network }: HttpRequest): Connection {
+  #acquire({ origin, hostname }: URL, { ca, localAddress, socket, network }: HttpRequest): Connection {
     const key = JSON.stringify([origin, localAddress, ca, network?.id]);
     const idle = socket === undefined ? this.#takeIdle((each) => each.key === key) : undefined;
     if (idle !== undefined) return idle;
     const closed = new AbortController();
     const tls = ca === undefined ? {} : { secureContext: this.#contexts.get({ ca }) };
-    const options = { signal: closed.signal, ...tls };
+    // undici would verify the certificate for the name in the Host header, which a client of the node may have chosen.
+    const verifyName: typeof checkServerIdentity = (_, certificate) =>
+      checkServerIdentity(hostname.replace(/^\[|\]$/g, ''), certificate);
+    const options = { signal: closed.signal, checkServerIdentity: verifyName, ...tls };
     const UndiciClient = loadClient();
     const client = new UndiciClient(origin, {
       allowH2: false,
@@ -202,7 +206,9 @@ function dispatch(connection: Connection, url: URL, request: HttpRequest): Promi
       onResponseError: (_, error) => reject(error),
     };
     const headers = buildHeaders(url, request.headers ?? {});
-    connection.client.dispatch({ method, path: `${url.pathname}${url.search}`, headers, body }, handler);
+    // The TLS server name is also that of the URL. It must not be an IP address (RFC 6066, section 3).
+    const serverName = /^(?:\[|[\d.]+$)/.test(url.hostname) ? {} : { servername: url.hostname };
+    connection.client.dispatch({ method, path: `${url.pathname}${url.search}`, headers, body, ...serverName }, handler);
   });
 }
 

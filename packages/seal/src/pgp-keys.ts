@@ -3,7 +3,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { checkPgpKey } from '@lockstep/x509/untrusted-key';
 import { pgpKeyCharsMax } from './limits.ts';
-import { loadOptionalPackage } from './optional-package.ts';
+import { loadOptionalPackage } from '@lockstep/contract/optional-package';
 import { formatShare } from './shamir/share.ts';
 
 /** A validated OpenPGP public key. */

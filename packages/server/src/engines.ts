@@ -1,5 +1,6 @@
 // Registry of all secrets engines and auth methods. To register a new one, export it here.
 export { approle } from '@lockstep/auth/approle/engine';
+export { aws } from '@lockstep/auth/aws/engine';
 export { cert } from '@lockstep/auth/cert/engine';
 export { jwt, oidc } from '@lockstep/auth/jwt/engine';
 export { kubernetes } from '@lockstep/auth/kubernetes/engine';

@@ -15,7 +15,7 @@ export interface FuzzRequest {
  * Engines that connect to a configured address. Their config routes are excluded, so that fuzzing causes no outbound
  * traffic.
  */
-const outboundEngines = new Set(['database', 'jwt', 'oidc', 'kubernetes', 'ldap']);
+const outboundEngines = new Set(['aws', 'database', 'jwt', 'oidc', 'kubernetes', 'ldap']);
 
 const mounted = Object.values(engines).map(({ class: kind, kind: type, routes }) => ({
   path: kind === 'auth' ? `auth/${type}` : type,

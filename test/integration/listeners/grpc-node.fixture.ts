@@ -13,7 +13,7 @@ export async function startGrpcTestNode(): Promise<RealNode> {
   const mounts = [
     ['mounts/secret', 'kv-v2'],
     ...['pki', 'database', 'transit', 'ssh'].map((type) => [`mounts/${type}`, type]),
-    ...['approle', 'kubernetes', 'jwt', 'userpass', 'cert', 'ldap'].map((type) => [`auth/${type}`, type]),
+    ...['approle', 'kubernetes', 'jwt', 'userpass', 'cert', 'ldap', 'aws'].map((type) => [`auth/${type}`, type]),
   ];
   for (const [path, type] of mounts)
     expect((await node.call('POST', `sys/${path}`, { body: { type } })).status, path).toBe(204);

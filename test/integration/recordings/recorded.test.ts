@@ -17,6 +17,7 @@ import { webhookFacts } from '@lockstep/server/apply/webhooks/facts.generated';
 import { kvFacts } from '@lockstep/engine-kv/facts.generated';
 import { pkiFacts } from '@lockstep/engine-pki/facts.generated';
 import { appRoleFacts } from '@lockstep/auth/approle/facts.generated';
+import { awsFacts } from '@lockstep/auth/aws/facts.generated';
 import { kubernetesFacts } from '@lockstep/auth/kubernetes/facts.generated';
 import { jwtFacts } from '@lockstep/auth/jwt/facts.generated';
 import { transitFacts } from '@lockstep/engine-transit/facts.generated';
@@ -172,6 +173,7 @@ describe('the set of recordings', () => {
     kv: kvFacts,
     pki: pkiFacts,
     approle: appRoleFacts,
+    aws: awsFacts,
     kubernetes: kubernetesFacts,
     jwt: jwtFacts,
     transit: transitFacts,

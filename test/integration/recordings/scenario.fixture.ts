@@ -18,6 +18,7 @@ import { secretsScenarioVerificationRequests, runSecretsEnginesScenario } from '
 import { issuanceLimitScenarioFacts } from './backpressure-scenario.fixture.ts';
 import { acmeScenarioFacts } from './acme-scenario.fixture.ts';
 import { databaseScenarioVerificationRequests, runDatabaseScenario } from './database-scenario.fixture.ts';
+import { awsScenarioVerificationRequests, runAwsScenario } from './aws-scenario.fixture.ts';
 import { testCaCertificatePem, loginScenarioVerificationRequests, runLoginScenario } from './login-scenario.fixture.ts';
 import {
   type RecordedRequest,
@@ -70,6 +71,7 @@ export class BackwardCompatibilityScenario {
     const record = (path: string, facts: readonly Uint8Array[]): Promise<void> =>
       this.#recordFacts({ facts: facts.map((fact) => ({ mount: this.#mountId(path), factVersion: 1, fact })) });
     await runLoginScenario((request) => this.#send(request), record);
+    await runAwsScenario((request) => this.#send(request));
     await runLdapScenario((request) => this.#send(request), record);
     await runDatabaseScenario((request) => this.#send(request), record);
     await runSecretsEnginesScenario((request) => this.#send(request));
@@ -121,6 +123,7 @@ export class BackwardCompatibilityScenario {
         return { operation: 'write', path: 'auth/token/lookup-accessor', data: { accessor } };
       }),
       ...loginScenarioVerificationRequests,
+      ...awsScenarioVerificationRequests,
       ...secretsScenarioVerificationRequests,
       ...databaseScenarioVerificationRequests,
       ...accessScenarioVerificationRequests,

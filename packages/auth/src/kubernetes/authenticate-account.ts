@@ -1,6 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { ConcurrencyLimiter } from '../roles/concurrency-limiter.ts';
 import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
 import { fetchPublicKeysForJwt } from '../signed-token/remote-document.ts';
@@ -76,7 +77,7 @@ async function reviewToken(
   // checks the audience that the role requires.
   const audiences = getAudiences(token);
   const response = await call
-    .keep('reviews', () => new ReviewLimiter())
+    .keep('reviews', () => new ConcurrencyLimiter(concurrentTokenReviewsMax, 'the API server'))
     .run(() =>
       call.fetch(`${cluster.url}/apis/authentication.k8s.io/v1/tokenreviews`, {
         method: 'POST',
@@ -110,22 +111,6 @@ async function reviewToken(
 function getStatusHint(status: number): string {
   if (status === 401) return '; the reviewer token is no longer valid';
   return status === 403 ? '; the reviewer needs the cluster role system:auth-delegator' : '';
-}
-
-/** Limits the number of in-flight TokenReviews. */
-class ReviewLimiter {
-  #count = 0;
-
-  async run<T>(review: () => Promise<T>): Promise<T> {
-    if (this.#count >= concurrentTokenReviewsMax)
-      throw new LockstepError('unavailable', 'too many logins are waiting for the API server');
-    this.#count += 1;
-    try {
-      return await review();
-    } finally {
-      this.#count -= 1;
-    }
-  }
 }
 
 function readAccountFromReview(

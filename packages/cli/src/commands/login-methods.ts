@@ -1,5 +1,6 @@
 import { type NodeResponse, readFileOrStdin } from '../api.ts';
 import { createLocalError } from '../failure.ts';
+import { loginWithAws } from './login-aws.ts';
 import { type LoginInput, sendLoginRequest, getLoginField } from './login-input.ts';
 import { loginWithOidc } from './login-oidc.ts';
 
@@ -27,6 +28,7 @@ export const loginMethods: { readonly [method: string]: LoginHandler } = {
   },
   oidc: loginWithOidc,
   cert: async (input) => await sendLoginRequest(input, 'login', { name: getLoginField(input, 'name') ?? '' }),
+  aws: loginWithAws,
 };
 
 async function loginByPassword(input: LoginInput): Promise<NodeResponse> {

@@ -28,6 +28,7 @@ export function buildLoginCommand(connect: SessionFactory): Command {
     'lockstep login -method=userpass username=ann',
     'lockstep login -method=approle role_id=… secret_id=@secret-id.txt',
     'lockstep login -method=kubernetes role=web',
+    'lockstep login -method=aws role=web header_value=lockstep.example.com',
     'lockstep login -method=cert -client-cert=web.pem -client-key=web-key.pem name=web',
   ])
     .argument('[input...]', 'a token (- reads stdin; omit it to be prompted), or key=value fields for another method')

@@ -59,6 +59,14 @@ const constantDefaults: JsonObject = {
   renewable: true,
   role_type: 'oidc',
   token_type: 'default',
+  // AWS
+  auth_type: 'iam',
+  ec2_alias: 'role_id',
+  ec2_metadata: ['account_id', 'auth_type'],
+  iam_alias: 'role_id',
+  iam_metadata: ['account_id', 'auth_type'],
+  max_retries: -1,
+  resolve_aws_unique_ids: true,
   // LDAP
   connection_timeout: 30,
   deny_null_bind: true,

@@ -51,6 +51,10 @@ const withoutFields = `auth/approle/role/a auth/cert/config auth/ldap/groups/a a
 const objects: { readonly [path: string]: JsonObject } = {
   ...Object.fromEntries(withoutFields.map((path) => [path, {}])),
   'auth/approle/role/legacy': { policies: 'a', period: '1h', bound_cidr_list: '127.0.0.1/32' },
+  'auth/aws/config/client': { sts_endpoint: 'http://127.0.0.1:1', iam_endpoint: 'http://127.0.0.1:1' },
+  'auth/aws/config/identity': { ec2_alias: 'role_id' },
+  'auth/aws/config/sts/111122223333': { sts_role: 'arn:aws:iam::111122223333:role/a' },
+  'auth/aws/role/a': { bound_iam_principal_arn: 'arn:aws:iam::111122223333:role/*' },
   'auth/cert/certs/a': { certificate, lease: 60 },
   'auth/jwt/config': { jwt_validation_pubkeys: [publicKey] },
   'auth/jwt/role/a': { user_claim: 'sub', allowed_redirect_uris: 'http://127.0.0.1/' },
@@ -84,7 +88,7 @@ const declareMounts = (types: string): object => Object.fromEntries(types.split(
 const identity = { 'entities/ann': { aliases: { userpass: 'ann' } }, 'entities/eve': {}, 'groups/admins': {} };
 const cluster = {
   mounts: declareMounts('pki ssh totp transit database kv-v2'),
-  auth: declareMounts('approle cert jwt kubernetes ldap userpass'),
+  auth: declareMounts('approle aws cert jwt kubernetes ldap userpass'),
   pki: { pki: { common_name: 'Test CA', key_type: 'ec' } },
   objects,
   identity,
@@ -114,6 +118,9 @@ test.each([
   ['auth/userpass/users/a', 'token_policies', ['admin']],
   ['auth/approle/role/a', 'token_period', '1h'],
   ['auth/approle/role/legacy', 'bind_secret_id', false],
+  ['auth/aws/config/client', 'use_sts_region_from_client', true],
+  ['auth/aws/config/identity', 'iam_alias', 'full_arn'],
+  ['auth/aws/role/a', 'token_policies', ['admin']],
   ['auth/kubernetes/role/a', 'audience', ''],
   ['auth/ldap/config', 'insecure_tls', true],
   ['auth/ldap/groups/a', 'policies', ['admin']],

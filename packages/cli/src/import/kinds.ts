@@ -49,6 +49,12 @@ export const importableObjectsByAuthType: { readonly [type: string]: readonly Im
     { path: 'config', is: 'one', writeOnlyField: requiredIfSet('token_reviewer_jwt_set', 'token_reviewer_jwt') },
     { path: 'role', is: 'many' },
   ],
+  aws: [
+    { path: 'config/client', is: 'one', writeOnlyField: requiredIfSet('access_key', 'secret_key') },
+    { path: 'config/identity', is: 'one' },
+    { path: 'config/sts', is: 'many' },
+    { path: 'role', is: 'many', toRequest: toAwsRoleRequest },
+  ],
   jwt: [
     { path: 'config', is: 'one', writeOnlyField: requiredIfSet('oidc_client_id', 'oidc_client_secret') },
     { path: 'role', is: 'many' },
@@ -105,4 +111,12 @@ function toConnectionRequest({
     root_rotation_statements: root_credentials_rotate_statements ?? [],
     verify_connection: false,
   };
+}
+
+/**
+ * Converts an AWS role's read response to a write request. The role keeps its ID, which names its entity alias, and its
+ * unique IDs, because a new lookup would admit a principal that was recreated since.
+ */
+function toAwsRoleRequest({ role_id, bound_iam_principal_id, ...read }: JsonObject): JsonObject {
+  return { ...read, imported_role_id: role_id ?? '', imported_principal_ids: bound_iam_principal_id ?? [] };
 }

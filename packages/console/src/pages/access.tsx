@@ -147,6 +147,7 @@ function AuthMethods(): JSX.Element {
 /** Subpath that lists the roles or users of each auth method type. */
 const roleListPaths: { readonly [type: string]: string } = {
   approle: 'role',
+  aws: 'role',
   kubernetes: 'role',
   jwt: 'role',
   oidc: 'role',

@@ -107,7 +107,7 @@ function requireMount({ state }: Call, given: string): void {
 }
 
 /** Auth methods whose logins use a role. */
-const kindsWithRoles = ['approle', 'cert', 'jwt', 'kubernetes', 'oidc'];
+const kindsWithRoles = ['approle', 'aws', 'cert', 'jwt', 'kubernetes', 'oidc'];
 
 function requireRoleSupport({ state }: Call, given: string): void {
   const mount = findMountRecordByPath(state, given);

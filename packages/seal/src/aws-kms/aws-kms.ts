@@ -3,7 +3,7 @@ import { SealError, type SealFailureReason } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import type { KeyManagementService } from '../envelope-seal.ts';
 import { classifyHttpStatus, createKmsError } from '../kms-error.ts';
-import { loadOptionalPackage } from '../optional-package.ts';
+import { loadOptionalPackage } from '@lockstep/contract/optional-package';
 
 export const awsKmsKind = 'awskms';
 

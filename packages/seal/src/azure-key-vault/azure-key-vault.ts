@@ -4,7 +4,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { markTrustAnchors } from '@lockstep/net/tls-options';
 import type { KeyManagementService } from '../envelope-seal.ts';
 import { classifyHttpStatus, createKmsError } from '../kms-error.ts';
-import { loadOptionalPackage } from '../optional-package.ts';
+import { loadOptionalPackage } from '@lockstep/contract/optional-package';
 
 export const azureKeyVaultKind = 'azurekeyvault';
 

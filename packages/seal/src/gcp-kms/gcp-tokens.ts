@@ -5,7 +5,7 @@ import { Secret } from '@lockstep/contract/secret';
 import type * as GoogleAuth from 'google-auth-library';
 import { requestJson, requireStringField } from '../request-json.ts';
 import { cloudTokenRefreshMarginMs } from '../limits.ts';
-import { loadOptionalPackage } from '../optional-package.ts';
+import { loadOptionalPackage } from '@lockstep/contract/optional-package';
 
 /** Google Cloud credentials: a service account key, or the account attached to the instance or pod. */
 export type GcpAccount =

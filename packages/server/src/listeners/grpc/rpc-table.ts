@@ -42,6 +42,7 @@ const kubernetes = createMountedRoutes('auth/{mount=kubernetes}', 'kubernetes');
 const jwt = createMountedRoutes('auth/{mount=jwt}', 'jwt', 'oidc');
 const userpass = createMountedRoutes('auth/{mount=userpass}', 'userpass');
 const cert = createMountedRoutes('auth/{mount=cert}', 'cert');
+const aws = createMountedRoutes('auth/{mount=aws}', 'aws');
 const ldap = createMountedRoutes('auth/{mount=ldap}', 'ldap');
 
 /** The route of every typed RPC. `SysService.Call`, the snapshot streams and the health service have none. */
@@ -166,6 +167,7 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     UserpassLogin: userpass('write', 'login/{username}'),
     CertificateLogin: cert('write', 'login'),
     LdapLogin: ldap('write', 'login/{username}'),
+    AwsLogin: aws('write', 'login'),
   },
   'lockstep.auth.v1.AuthRoleService': {
     PutKubernetesRole: kubernetes('write', 'role/{name}'),

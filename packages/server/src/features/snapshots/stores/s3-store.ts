@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { S3Client, S3ClientConfig } from '@aws-sdk/client-s3';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
-import { loadOptionalPackage } from '@lockstep/seal/optional-package';
+import { loadOptionalPackage } from '@lockstep/contract/optional-package';
 import { backupFilesMax, s3ConnectTimeoutMs, s3IdleTimeoutMs, uploadPartBytes, uploadPartsMax } from './limits.ts';
 import { isBackupFileName } from './backup-file-name.ts';
 import type { BackupFile, BackupStore, ChunkSink } from './backup-store.ts';

@@ -1,0 +1,55 @@
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { type FieldSpecs, textField } from '@lockstep/contract/fields';
+import type { ReadableState } from '@lockstep/contract/state';
+import { type AwsAccountRole, awsAccountRoleCodec, type AwsFact } from './facts.generated.ts';
+import { accountRoleKey } from './keys.ts';
+import { arnLengthMax } from './limits.ts';
+
+interface AccountRequest {
+  readonly account_id: string;
+}
+
+interface AccountRoleRequest extends AccountRequest {
+  readonly sts_role: string;
+  readonly external_id: string;
+}
+
+export const accountFields: FieldSpecs<AccountRequest> = {
+  account_id: textField({ description: 'AWS account ID', required: true }),
+};
+
+export const accountRoleFields: FieldSpecs<AccountRoleRequest> = {
+  ...accountFields,
+  sts_role: textField({ description: 'ARN of the role to assume in the account', default: '', max: arnLengthMax }),
+  external_id: textField({ description: "External ID that the role's trust policy requires", default: '' }),
+};
+
+export function findAccountRole(state: ReadableState, accountId: string): AwsAccountRole | undefined {
+  const stored = state.get(accountRoleKey(accountId));
+  return stored === undefined ? undefined : awsAccountRoleCodec.decode(stored);
+}
+
+/** Replaces the role for an account, as in Vault. */
+export function writeAccountRole(call: Call, fields: AccountRoleRequest): Decision<AwsFact> {
+  const { account_id: accountId, sts_role: roleArn, external_id: externalId } = fields;
+  if (roleArn === '') throw new LockstepError('invalid-input', 'missing sts role', { field: 'sts_role' });
+  if (!/^\d{12}$/.test(accountId)) throw fieldError('account_id', 'must have 12 digits');
+  return {
+    facts: [{ type: 'accountRoleWritten', accountId, roleArn, externalId }],
+    expects: [expectUnchanged(call.state, accountRoleKey(accountId))],
+    reply: {},
+  };
+}
+
+export function readAccountRole(call: Call, fields: AccountRequest): Decision<AwsFact> {
+  const role = findAccountRole(call.state, fields.account_id);
+  if (role === undefined) throw new LockstepError('not-found', '');
+  const { roleArn, externalId } = role;
+  return { reply: { data: { sts_role: roleArn, ...(externalId === '' ? {} : { external_id: externalId }) } } };
+}
+
+export function deleteAccountRole(call: Call, { account_id: accountId }: AccountRequest): Decision<AwsFact> {
+  const exists = findAccountRole(call.state, accountId) !== undefined;
+  return { facts: exists ? [{ type: 'accountRoleDeleted', accountId }] : [], reply: {} };
+}

@@ -1,0 +1,55 @@
+import type { Call } from '@lockstep/contract/engine';
+import { getConfigScopedCache } from '../roles/config-cache.ts';
+import { formatAccountPrefix, formatCanonicalArn } from './arn.ts';
+import type { CallerIdentity } from './caller-identity.ts';
+import type { AwsRole } from './facts.generated.ts';
+import { lookUpPrincipal } from './iam-lookup.ts';
+import { accountRoleKey, clientConfigKey } from './keys.ts';
+import { fullArnCacheEntriesMax, fullArnCacheMs } from './limits.ts';
+
+/**
+ * Reports whether a role admits the caller: by unique ID, by canonical ARN if the role resolves no IDs, or by a trailing
+ * wildcard. As in Vault, a wildcard is matched against the full ARN from IAM, so it admits only accounts that the mount
+ * can read.
+ */
+export async function isCallerBound(call: Call, role: AwsRole, caller: CallerIdentity): Promise<boolean> {
+  const account = formatAccountPrefix(caller);
+  const isListed = role.resolvesUniqueIds
+    ? role.principalIds.includes(caller.uniqueId) && role.principalArns.some((arn) => arn.startsWith(account))
+    : role.principalArns.includes(formatCanonicalArn(caller));
+  if (isListed) return true;
+  // Any AWS customer can authenticate, so call IAM only if a wildcard can match the caller's account.
+  const prefixes = role.principalArns
+    .filter(isWildcardArn)
+    .map((arn) => arn.slice(0, -1))
+    .filter((prefix) => prefix.startsWith(account) || account.startsWith(prefix));
+  if (prefixes.length === 0) return false;
+  const fullArn = await resolveFullArn(call, caller);
+  return fullArn !== undefined && prefixes.some((prefix) => fullArn.startsWith(prefix));
+}
+
+/** Reports whether a bound ARN is a prefix followed by `*`. As in Vault, `*` alone matches no principal. */
+export function isWildcardArn(arn: string): boolean {
+  return arn.length > 1 && arn.indexOf('*') === arn.length - 1;
+}
+
+/** Returns the caller's ARN with its path, or undefined if another principal now has the caller's name. */
+async function resolveFullArn(call: Call, caller: CallerIdentity): Promise<string | undefined> {
+  const cache = getConfigScopedCache(
+    call,
+    { name: 'full-arns', configKey: clientConfigKey },
+    () => new Map<string, { readonly fullArn: string; readonly expiresMs: number }>(),
+  );
+  const key = [formatCanonicalArn(caller), caller.uniqueId, call.state.version(accountRoleKey(caller.accountId))].join(
+    ' ',
+  );
+  const cached = cache.get(key);
+  if (cached !== undefined && call.now < cached.expiresMs) return cached.fullArn;
+  const { fullArn, uniqueId } = await lookUpPrincipal(call, caller);
+  if (uniqueId !== caller.uniqueId) return undefined;
+  cache.delete(key);
+  const [oldest] = cache.keys();
+  if (oldest !== undefined && cache.size >= fullArnCacheEntriesMax) cache.delete(oldest);
+  cache.set(key, { fullArn, expiresMs: call.now + fullArnCacheMs });
+  return fullArn;
+}

@@ -1,0 +1,99 @@
+import { caseInsensitiveField } from '@lockstep/contract/canonical';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { booleanField, type FieldSpecs, integerField, listField, textField } from '@lockstep/contract/fields';
+import { Secret } from '@lockstep/contract/secret';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { type AwsClientConfig, awsClientConfigCodec, type AwsFact } from './facts.generated.ts';
+import { clientConfigKey } from './keys.ts';
+import { retriesMax, signedRequestHeadersMax } from './limits.ts';
+import { isRegion } from './sts-hosts.ts';
+
+interface ClientConfigRequest {
+  readonly access_key: string | undefined;
+  readonly secret_key: string | undefined;
+  readonly sts_endpoint: string | undefined;
+  readonly sts_region: string | undefined;
+  readonly use_sts_region_from_client: boolean | undefined;
+  readonly iam_endpoint: string | undefined;
+  readonly iam_server_id_header_value: string | undefined;
+  readonly allowed_sts_header_values: readonly string[] | undefined;
+  readonly max_retries: number | undefined;
+}
+
+export const clientConfigFields: FieldSpecs<ClientConfigRequest> = {
+  access_key: textField({ description: "Access key ID for IAM lookups; defaults to the node's AWS credentials" }),
+  secret_key: textField({ description: 'Secret access key for IAM lookups' }),
+  sts_endpoint: textField({ description: 'URL of STS; defaults to https://sts.amazonaws.com' }),
+  sts_region: textField({ description: 'Region of sts_endpoint, for assuming roles in other accounts' }),
+  use_sts_region_from_client: booleanField({
+    description: 'Verify each login in the region for which it was signed, instead of at sts_endpoint',
+  }),
+  iam_endpoint: textField({ description: "URL of IAM; defaults to the endpoint of the principal's partition" }),
+  iam_server_id_header_value: textField({
+    description: 'Value that each login must sign in the X-Vault-AWS-IAM-Server-ID header',
+  }),
+  allowed_sts_header_values: caseInsensitiveField(
+    listField({ description: 'Additional X-Amz-* headers that a login may contain', max: signedRequestHeadersMax }),
+  ),
+  max_retries: integerField({ description: 'Retries of an IAM lookup; -1 uses the default', min: -1, max: retriesMax }),
+};
+
+const decodeConfig = memoizeParser((bytes) => awsClientConfigCodec.decode(bytes));
+
+/** Returns the mount's client configuration, or the defaults if it has none. */
+export function getClientConfig(state: ReadableState): AwsClientConfig {
+  const stored = state.get(clientConfigKey);
+  return stored === undefined ? awsClientConfigCodec.initial : decodeConfig(stored);
+}
+
+/** Creates the configuration, or updates the supplied fields, as in Vault. */
+export function writeClientConfig(call: Call, fields: ClientConfigRequest): Decision<AwsFact> {
+  const before = getClientConfig(call.state);
+  const config: AwsClientConfig = {
+    accessKey: fields.access_key ?? before.accessKey,
+    secretKey: fields.secret_key === undefined ? before.secretKey : Secret.fromText(fields.secret_key),
+    stsEndpoint: fields.sts_endpoint ?? before.stsEndpoint,
+    stsRegion: fields.sts_region ?? before.stsRegion,
+    usesClientRegion: fields.use_sts_region_from_client ?? before.usesClientRegion,
+    iamEndpoint: fields.iam_endpoint ?? before.iamEndpoint,
+    serverId: fields.iam_server_id_header_value ?? before.serverId,
+    allowedHeaders: fields.allowed_sts_header_values?.map(canonicalizeHeaderName) ?? before.allowedHeaders,
+    attemptsMax: fields.max_retries === undefined ? before.attemptsMax : fields.max_retries + 1,
+  };
+  validateEndpoint('sts_endpoint', config.stsEndpoint);
+  validateEndpoint('iam_endpoint', config.iamEndpoint);
+  if (config.stsRegion !== '' && !isRegion(config.stsRegion))
+    throw fieldError('sts_region', 'must be a region such as eu-central-1');
+  return {
+    facts: [{ type: 'clientConfigWritten', ...config }],
+    expects: [expectUnchanged(call.state, clientConfigKey)],
+    reply: {},
+  };
+}
+
+function validateEndpoint(field: string, endpoint: string): void {
+  if (endpoint !== '' && !(/^https?:\/\/[^\s/?#@\\]+(?:\/[^\s?#]*)?$/.test(endpoint) && URL.canParse(endpoint)))
+    throw fieldError(field, 'must be a URL such as https://host, without credentials or a query');
+}
+
+function canonicalizeHeaderName(name: string): string {
+  return name.toLowerCase().replace(/(?:^|-)[a-z]/g, (start) => start.toUpperCase());
+}
+
+export function readClientConfig(call: Call): Decision<AwsFact> {
+  if (call.state.get(clientConfigKey) === undefined) throw new LockstepError('not-found', '');
+  const config = getClientConfig(call.state);
+  const data = {
+    access_key: config.accessKey,
+    endpoint: '',
+    sts_endpoint: config.stsEndpoint,
+    sts_region: config.stsRegion,
+    use_sts_region_from_client: config.usesClientRegion,
+    iam_endpoint: config.iamEndpoint,
+    iam_server_id_header_value: config.serverId,
+    allowed_sts_header_values: config.allowedHeaders,
+    max_retries: config.attemptsMax - 1,
+  };
+  return { reply: { data } };
+}

@@ -1,0 +1,64 @@
+// Routes of the AWS auth method. A client logs in with a signed sts:GetCallerIdentity request, which STS verifies.
+import {
+  type Call,
+  createRouteFactory,
+  type Decision,
+  defineEngine,
+  type Engine,
+  type Route,
+} from '@lockstep/contract/engine';
+import { listNames, paginationFields } from '../roles/list-names.ts';
+import { roleNameField, rolePrefix } from '../roles/role-name.ts';
+import {
+  accountFields,
+  accountRoleFields,
+  deleteAccountRole,
+  findAccountRole,
+  readAccountRole,
+  writeAccountRole,
+} from './account-roles.ts';
+import { applyAwsFact } from './apply.ts';
+import { clientConfigFields, readClientConfig, writeClientConfig } from './client-config.ts';
+import { type AwsFact, awsFacts } from './facts.generated.ts';
+import { identityConfigFields, readIdentityConfig, writeIdentityConfig } from './identity-config.ts';
+import { accountRolePrefix, clientConfigKey } from './keys.ts';
+import { logIn, loginFields, renewLogin } from './log-in.ts';
+import { awsRoles, formatRole, roleFields, writeRole } from './roles.ts';
+
+const route = createRouteFactory<AwsFact>();
+const nameFields = { role: roleNameField };
+const listUnder =
+  (prefix: string) =>
+  async (call: Call, page: Parameters<typeof listNames>[2]): Promise<Decision<AwsFact>> => ({
+    reply: { data: { keys: await listNames(call, prefix, page) } },
+  });
+
+// biome-ignore format: a table, one row for each route
+const routes: readonly Route<AwsFact>[] = [
+  route({ operation: 'write', path: 'config/client', summary: 'Configure the AWS endpoints and credentials', fields: clientConfigFields, exists: (call) => call.state.get(clientConfigKey) !== undefined, handle: writeClientConfig }),
+  route({ operation: 'read', path: 'config/client', summary: 'Read the client configuration, without the secret key', fields: {}, handle: readClientConfig }),
+  route({ operation: 'delete', path: 'config/client', summary: 'Delete the client configuration', fields: {}, handle: () => ({ facts: [{ type: 'clientConfigDeleted' }], reply: {} }) }),
+  route({ operation: 'write', path: 'config/identity', summary: 'Configure the name and metadata of aliases', fields: identityConfigFields, handle: writeIdentityConfig }),
+  route({ operation: 'read', path: 'config/identity', summary: 'Read the identity configuration', fields: {}, handle: readIdentityConfig }),
+  route({ operation: 'list', path: 'config/sts', summary: 'List the accounts that have a role to assume', fields: paginationFields, handle: listUnder(accountRolePrefix) }),
+  route({ operation: 'write', path: 'config/sts/:account_id', summary: 'Set the role to assume for lookups in an account', fields: accountRoleFields, exists: (call, { account_id }) => findAccountRole(call.state, account_id) !== undefined, handle: writeAccountRole }),
+  route({ operation: 'read', path: 'config/sts/:account_id', summary: "Read an account's role", fields: accountFields, handle: readAccountRole }),
+  route({ operation: 'delete', path: 'config/sts/:account_id', summary: "Delete an account's role", fields: accountFields, handle: deleteAccountRole }),
+  route({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: listUnder(rolePrefix) }),
+  route({ operation: 'list', path: 'roles', summary: 'List roles', fields: paginationFields, handle: listUnder(rolePrefix) }),
+  route({ operation: 'write', path: 'role/:role', summary: 'Create or update a role', fields: roleFields, exists: (call, { role }) => awsRoles.find(call.state, role) !== undefined, handle: writeRole }),
+  route({ operation: 'read', path: 'role/:role', summary: 'Read a role', fields: nameFields, handle: (call, { role }) => ({ reply: { data: formatRole(awsRoles.require(call.state, role).role) } }) }),
+  route({ operation: 'delete', path: 'role/:role', summary: 'Delete a role', fields: nameFields, handle: (call, { role }) => ({ facts: awsRoles.find(call.state, role) === undefined ? [] : [{ type: 'roleDeleted', name: role }], reply: {} }) }),
+  route({ operation: 'write', path: 'login', summary: 'Log in with a signed sts:GetCallerIdentity request', fields: loginFields, isPublic: true, handle: logIn }),
+];
+
+export const aws: Engine = defineEngine<AwsFact>({
+  class: 'auth',
+  kind: 'aws',
+  since: 5,
+  description: 'Login with AWS IAM credentials',
+  facts: awsFacts,
+  routes,
+  apply: applyAwsFact,
+  renew: renewLogin,
+});

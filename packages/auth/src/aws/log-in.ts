@@ -1,0 +1,112 @@
+import { caseInsensitiveField } from '@lockstep/contract/canonical';
+import { type Call, type Decision, expectUnchanged, type IssuedLeaseOrToken } from '@lockstep/contract/engine';
+import { assert, LockstepError } from '@lockstep/contract/errors';
+import { type FieldSpec, type FieldSpecs, isObject, textField } from '@lockstep/contract/fields';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { ConcurrencyLimiter } from '../roles/concurrency-limiter.ts';
+import type { FoundRole } from '../roles/find-role.ts';
+import { roleNameLengthMax } from '../roles/limits.ts';
+import { formatCanonicalArn, parsePrincipalArn } from './arn.ts';
+import { isCallerBound } from './bound-principals.ts';
+import { type CallerIdentity, fetchCallerIdentity } from './caller-identity.ts';
+import { getClientConfig } from './client-config.ts';
+import { type AwsFact, awsLoginCodec, type AwsRole } from './facts.generated.ts';
+import { getIdentityConfig } from './identity-config.ts';
+import { accountRoleKey, clientConfigKey, identityConfigKey } from './keys.ts';
+import { concurrentLoginsMax, signedRequestPartLengthMax } from './limits.ts';
+import { awsRoles } from './roles.ts';
+import { parseSignedRequest, type SignedRequestFields } from './signed-request.ts';
+
+interface LoginRequest extends SignedRequestFields {
+  readonly role: string;
+}
+
+const signedPartField = (description: string): FieldSpec<string> =>
+  textField({ description, default: '', max: signedRequestPartLengthMax });
+const headersField = signedPartField('Headers of the signed request: a JSON object, which may be in base64');
+
+export const loginFields: FieldSpecs<LoginRequest> = {
+  role: caseInsensitiveField(
+    textField({
+      description: 'Role name; defaults to the name of the IAM user or role',
+      default: '',
+      max: roleNameLengthMax,
+    }),
+  ),
+  iam_http_request_method: textField({ description: 'Method of the signed request: POST or GET', default: '' }),
+  iam_request_url: signedPartField('URL of the signed request, in base64'),
+  iam_request_body: signedPartField('Body of the signed request, in base64'),
+  iam_request_headers: {
+    ...headersField,
+    parse: (name, raw) => headersField.parse(name, isObject(raw) ? JSON.stringify(raw) : raw),
+  },
+};
+
+/** Logs in with a signed GetCallerIdentity request. The errors and their status codes follow Vault's. */
+export async function logIn(call: Call, fields: LoginRequest): Promise<Decision<AwsFact>> {
+  if ([fields.iam_http_request_method, fields.iam_request_url, fields.iam_request_headers].includes(''))
+    throw new LockstepError('invalid-input', "didn't supply required authentication values");
+  call.noteLogin({ role: awsRoles.find(call.state, fields.role)?.role.name });
+  const request = parseSignedRequest(fields, getClientConfig(call.state));
+  return await limitConcurrency(call, async () => {
+    const caller = await fetchCallerIdentity(call, request);
+    const name = fields.role || caller.name;
+    const found = awsRoles.find(call.state, name);
+    call.noteLogin({ role: found?.role.name, user: formatCanonicalArn(caller) });
+    if (found === undefined) throw new LockstepError('invalid-input', `entry for role ${name} not found`);
+    if (!(await isCallerBound(call, found.role, caller)))
+      throw new LockstepError('invalid-input', `IAM Principal "${caller.arn}" does not belong to the role "${name}"`);
+    return grantLogin(call, found, caller);
+  });
+}
+
+/** Renews a token with the role's current settings, if the role still admits the principal. */
+export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<Decision<AwsFact>> {
+  const { roleName, arn, uniqueId } = awsLoginCodec.decode(held.payload);
+  const principal = parsePrincipalArn(arn);
+  assert(principal !== undefined, 'a login stores a valid ARN');
+  const caller = { ...principal, uniqueId };
+  const found = awsRoles.find(call.state, roleName);
+  if (found === undefined)
+    throw new LockstepError('failed-precondition', `role "${roleName}" does not exist during renewal`);
+  if (!(await isCallerBound(call, found.role, caller)))
+    throw new LockstepError('denied', `role no longer bound to ARN "${formatCanonicalArn(caller)}"`);
+  return grantLogin(call, found, caller);
+}
+
+function limitConcurrency<T>(call: Call, work: () => Promise<T>): Promise<T> {
+  return call.keep('logins', () => new ConcurrencyLimiter(concurrentLoginsMax, 'AWS')).run(work);
+}
+
+function grantLogin(call: Call, { role, unchanged }: FoundRole<AwsRole>, caller: CallerIdentity): Decision<AwsFact> {
+  const { iamAlias, iamMetadata } = getIdentityConfig(call.state);
+  const { arn, uniqueId } = caller;
+  const canonicalArn = formatCanonicalArn(caller);
+  const aliasNames: { readonly [source: string]: string } = {
+    unique_id: uniqueId,
+    full_arn: arn,
+    canonical_arn: canonicalArn,
+  };
+  const available = {
+    account_id: caller.accountId,
+    auth_type: 'iam',
+    canonical_arn: canonicalArn,
+    client_arn: arn,
+    client_user_id: uniqueId,
+  };
+  const metadata = Object.fromEntries(Object.entries(available).filter(([key]) => iamMetadata.includes(key)));
+  const configKeys = [clientConfigKey, identityConfigKey, accountRoleKey(caller.accountId)];
+  return {
+    expects: [unchanged, ...configKeys.map((key) => expectUnchanged(call.state, key))],
+    reply: {},
+    login: {
+      alias: { name: aliasNames[iamAlias] ?? role.roleId, metadata },
+      groups: [],
+      displayName: caller.session === undefined ? caller.name : `${caller.name}/${caller.session}`,
+      metadata: { ...metadata, role_id: role.roleId },
+      terms: parseStoredTokenSettings(role.terms),
+      payload: awsLoginCodec.encode({ roleName: role.name, arn, uniqueId }),
+      allowsAddedPolicies: true,
+    },
+  };
+}
