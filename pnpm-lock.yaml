@@ -282,6 +282,9 @@ importers:
       '@lockstep/net':
         specifier: workspace:*
         version: link:../net
+      '@lockstep/otp':
+        specifier: workspace:*
+        version: link:../otp
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../x509
@@ -535,6 +538,10 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/otp':
+        specifier: workspace:*
+        version: link:../otp
+    devDependencies:
       qr:
         specifier: 'catalog:'
         version: 0.7.2
@@ -562,6 +569,12 @@ importers:
       undici:
         specifier: 'catalog:'
         version: 8.14.1
+
+  packages/otp:
+    dependencies:
+      qr:
+        specifier: 'catalog:'
+        version: 0.7.2
 
   packages/policy:
     dependencies:

@@ -25,9 +25,12 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // Certificate encoding and parsing.
   x509: ['contract', 'net/ip-address'],
 
+  // One-time passwords.
+  otp: [],
+
   // The policy, auth, seal, audit and engine packages may import shared packages, but never each other.
   policy: ['contract', 'protos'],
-  auth: ['contract', 'net', 'protos', 'x509'],
+  auth: ['contract', 'net', 'otp', 'protos', 'x509'],
   seal: ['contract', 'net', 'protos', 'x509/untrusted-key'],
   audit: ['contract', 'net', 'protos', 'x509/untrusted-key'],
   'engine-system': ['contract', 'protos'],
@@ -35,7 +38,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   'engine-pki': ['contract', 'protos', 'x509'],
   'engine-transit': ['contract', 'protos', 'x509'],
   'engine-ssh': ['contract', 'net', 'protos', 'x509'],
-  'engine-totp': ['contract', 'protos'],
+  'engine-totp': ['contract', 'otp', 'protos'],
   'engine-database': ['contract', 'protos', 'database-plugin', 'net', 'x509'],
   // The database plugin interface, which third-party plugins also use.
   'database-plugin': ['contract', 'x509'],

@@ -138,7 +138,9 @@ class DataWriter {
     for (const [name, member] of Object.entries(value)) {
       if (member === undefined) continue;
       const exposure = outer === 'secret' ? outer : getExposure(this.#nonHmac, name);
-      json += `${json === '' ? '{' : ','}${JSON.stringify(name)}:${this.write(member, depth + 1, exposure)}`;
+      // Hash MFA passcodes as a whole, because a client may send one as a number or as a property name.
+      const logged = name === 'mfa_payload' ? stringify([member]) : member;
+      json += `${json === '' ? '{' : ','}${JSON.stringify(name)}:${this.write(logged, depth + 1, exposure)}`;
     }
     return json === '' ? '{}' : `${json}}`;
   }

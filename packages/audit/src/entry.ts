@@ -194,6 +194,11 @@ function formatWrapInfo(
 }
 
 function formatAuth(fingerprints: AuditHasher, auth: AuthReply, form: AuditLineFormat): JsonObject {
+  if (auth.mfaRequirement !== undefined) {
+    const { requestId, constraints } = auth.mfaRequirement;
+    const enforcements = constraints.map(({ name }) => name);
+    return { mfa_requirement: { mfa_request_id: fingerprints.hashText(requestId), enforcements } };
+  }
   return {
     client_token: fingerprints.hashText(auth.clientToken),
     accessor: formatAccessor(form, fingerprints, auth.accessor),

@@ -13,7 +13,9 @@ export interface TypedMethods {
   /**
    * Authenticates clients. No call requires a token. `mount` is the method's path under auth/ and defaults to
    * "approle", "kubernetes", "jwt", "userpass", "cert", "ldap" or "aws". A login with an idempotency key is safe to
-   * retry: each key yields one valid token.
+   * retry: each key yields one valid token.  If login MFA applies, the response has `auth.mfa_requirement` instead of a
+   * token; continue with ValidateMfa. To log in with one call, send the metadata `x-vault-mfa: METHOD:PASSCODE`, where
+   * METHOD is the ID or name of the MFA method.
    */
   readonly login: LoginService;
   /**
@@ -117,7 +119,9 @@ export interface TokenService {
 /**
  * Authenticates clients. No call requires a token. `mount` is the method's path under auth/ and defaults to "approle",
  * "kubernetes", "jwt", "userpass", "cert", "ldap" or "aws". A login with an idempotency key is safe to retry: each key
- * yields one valid token.
+ * yields one valid token.  If login MFA applies, the response has `auth.mfa_requirement` instead of a token; continue
+ * with ValidateMfa. To log in with one call, send the metadata `x-vault-mfa: METHOD:PASSCODE`, where METHOD is the ID
+ * or name of the MFA method.
  */
 export interface LoginService {
   /** Logs in with an AppRole role ID and secret ID. */
@@ -134,6 +138,8 @@ export interface LoginService {
   readonly ldapLogin: (request: LdapLoginRequest, options?: CallOptions) => Promise<Outcome<LdapLoginResponse>>;
   /** Logs in with an sts:GetCallerIdentity request that is signed with AWS credentials. */
   readonly awsLogin: (request: AwsLoginRequest, options?: CallOptions) => Promise<Outcome<AwsLoginResponse>>;
+  /** Completes a login that returned an MFA requirement. Any node accepts the call. */
+  readonly validateMfa: (request: LoginValidateMfaRequest, options?: CallOptions) => Promise<Outcome<LoginValidateMfaResponse>>;
 }
 
 /**
@@ -644,6 +650,29 @@ export interface Auth {
   readonly entity_id: string;
   /** Policies inherited from the entity and its groups. Included in `policies` but not in `token_policies`. */
   readonly identity_policies: readonly string[];
+  /** Set instead of the token if the login needs a second factor. Continue with LoginService.ValidateMfa. */
+  readonly mfa_requirement: MfaRequirement;
+}
+
+/** The second factors that a login still needs. */
+export interface MfaRequirement {
+  /** Identifies the login for five minutes. */
+  readonly mfa_request_id: string;
+  /** Constraints by the name of their enforcement. All of them must be satisfied. */
+  readonly mfa_constraints: { readonly [key: string]: MfaConstraint };
+}
+
+export interface MfaConstraint {
+  /** A passcode for any one of these methods satisfies the constraint. */
+  readonly any: readonly MfaMethod[];
+}
+
+export interface MfaMethod {
+  /** Always "totp". */
+  readonly type: string;
+  readonly id: string;
+  readonly uses_passcode: boolean;
+  readonly name: string;
 }
 
 export interface TokenCreateOrphanRequest {
@@ -948,6 +977,18 @@ export interface AwsLoginRequest {
 }
 
 export interface AwsLoginResponse {
+  readonly auth: Auth;
+  readonly warnings: readonly string[];
+}
+
+export interface LoginValidateMfaRequest {
+  /** From `auth.mfa_requirement` of the login's response. */
+  readonly mfa_request_id: string;
+  /** Passcodes by method ID or name, such as {"METHOD": ["123456"]}. */
+  readonly mfa_payload: JsonObject;
+}
+
+export interface LoginValidateMfaResponse {
   readonly auth: Auth;
   readonly warnings: readonly string[];
 }

@@ -11,6 +11,7 @@ import type { JsonObject } from './json.ts';
 import type { LockoutSettings } from './lockout.ts';
 import type { NodeEnvironment } from './node-environment.ts';
 import type { OutboundNetwork } from './outbound-network.ts';
+import type { MfaRequirement, MfaValidation } from './login-mfa.ts';
 import type { OutboundRequest } from './outbound-request.ts';
 import type { ScheduledJob } from './scheduled-job.ts';
 import type { Secret } from './secret.ts';
@@ -109,6 +110,8 @@ export interface AuthReply {
   /** The subset of `policies` attached to the token itself. Defaults to all of them. */
   readonly tokenPolicies?: readonly string[];
   readonly identityPolicies?: readonly string[];
+  /** Set if the login awaits a second factor. No token was issued, and the other fields are empty. */
+  readonly mfaRequirement?: MfaRequirement;
 }
 
 /** A handler's result: the facts to record, their preconditions, and the reply to send once they are applied. */
@@ -132,6 +135,8 @@ export interface Decision<Fact> {
   readonly refusal?: LockstepError;
   /** The identity that a login authenticated. The server issues a token for it and returns the token to the client. */
   readonly login?: LoginGrant;
+  /** Continues a login that awaits a second factor. Only `sys/mfa/validate` sets it, together with `login`. */
+  readonly mfaValidation?: MfaValidation;
   /** Requests a lease. The server creates it and adds it to the reply. */
   readonly lease?: LeaseGrant;
   /**

@@ -1,7 +1,7 @@
 /** Options for an HTTP request to an external system. Redirects are not followed. */
 export interface OutboundRequest {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE' | 'SCAN';
-  readonly headers?: { readonly [name: string]: string };
+  readonly headers?: { readonly [name: string]: string | string[] };
   readonly body?: string | Uint8Array;
   /** PEM-encoded CA certificates to trust instead of the default trust store. */
   readonly ca?: string | undefined;

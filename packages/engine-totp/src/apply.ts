@@ -1,11 +1,9 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
+import { retainedPeriods } from '@lockstep/otp/limits';
 import { failuresCodec, type TotpFact, totpKeyCodec, usedCodesCodec } from './facts.generated.ts';
 import { failedAttemptsStorageKey, totpRecordStorageKey, usedCodesStorageKey } from './keys.ts';
 import { readUsedTimeSteps } from './records.ts';
-
-/** Number of periods for which used codes are retained. Older codes are invalid even with the maximum skew. */
-const retainedPeriods = 3;
 
 export function applyTotpFact(state: WritableState, fact: TotpFact): JsonObject | undefined {
   switch (fact.type) {

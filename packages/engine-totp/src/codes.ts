@@ -1,21 +1,13 @@
-import { createHmac, timingSafeEqual } from 'node:crypto';
 import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { formatGoDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
+import { lockoutMsMax } from '@lockstep/otp/limits';
+import { computeTotpCode, findTimeStep, getValidFromMs } from '@lockstep/otp/totp';
 import type { TotpFact, TotpKey } from './facts.generated.ts';
 import { failedAttemptsStorageKey, totpRecordStorageKey, usedCodesStorageKey } from './keys.ts';
-import { failedAttemptsBeforeLockout, initialLockoutMs, lockoutMsMax } from './limits.ts';
+import { failedAttemptsBeforeLockout, initialLockoutMs } from './limits.ts';
 import { readFailedAttempts, readTotpKey, readUsedTimeSteps } from './records.ts';
-
-/** Computes the code for time step `counter` (RFC 6238, RFC 4226 §5.3). */
-export function computeTotpCode({ secret, algorithm, digits }: TotpKey, counter: number): string {
-  const movingFactor = Buffer.alloc(8);
-  movingFactor.writeBigUInt64BE(BigInt(counter));
-  const mac = createHmac(algorithm.toLowerCase(), secret).update(movingFactor).digest();
-  const at = (mac.at(-1) ?? 0) & 15;
-  return String((mac.readUInt32BE(at) & 0x7fff_ffff) % 10 ** digits).padStart(digits, '0');
-}
 
 function requireKey(call: Call, name: string): TotpKey {
   const key = readTotpKey(call.state, name);
@@ -57,11 +49,7 @@ export function checkCode(call: Call, request: { readonly name: string; readonly
   const expects = [failedAttemptsStorageKey, usedCodesStorageKey, totpRecordStorageKey].map((buildKey) =>
     expectUnchanged(call.state, buildKey(name)),
   );
-  const now = Math.floor(call.now / 1_000 / key.periodSeconds);
-  const periods = Array.from({ length: 2 * key.skew + 1 }, (_, at) => now - key.skew + at);
-  const counter = periods.find((period) =>
-    timingSafeEqual(Buffer.from(computeTotpCode(key, period)), Buffer.from(code)),
-  );
+  const counter = findTimeStep(key, code, call.now);
   if (counter === undefined)
     return { facts: buildFailureFacts(call, name, count + 1), expects, reply: { data: { valid: false } } };
   if (readUsedTimeSteps(call.state, name).includes(counter) || wasValidBeforeRollback(call, name, key, counter))
@@ -91,6 +79,6 @@ function buildFailureFacts(call: Call, name: string, count: number): readonly To
  * used already, and the restored state would not show it.
  */
 function wasValidBeforeRollback(call: Call, name: string, key: TotpKey, counter: number): boolean {
-  const validFromMs = (counter - key.skew) * key.periodSeconds * 1_000;
+  const validFromMs = getValidFromMs(key, counter);
   return validFromMs < call.cluster.rollback().timeMs && wasWrittenBeforeRollback(call, totpRecordStorageKey(name));
 }

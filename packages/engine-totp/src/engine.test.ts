@@ -5,10 +5,10 @@ import fc from 'fast-check';
 import { decodeQR } from 'qr/decode.js';
 import { inflateSync } from 'node:zlib';
 import { expect, it, test } from 'vitest';
-import { decodeBase32, encodeBase32 } from './base32.ts';
-import { computeTotpCode } from './codes.ts';
+import { decodeBase32, encodeBase32 } from '@lockstep/otp/base32';
+import { computeTotpCode } from '@lockstep/otp/totp';
 import { totp } from './engine.ts';
-import { barcodePixelsMax, totpSecretBytesMax, totpPeriodSecondsMax } from './limits.ts';
+import { barcodePixelsMax, totpSecretBytesMax, totpPeriodSecondsMax } from '@lockstep/otp/limits';
 
 type Body = { readonly [name: string]: unknown };
 const ada = { issuer: 'Acme', account_name: 'ada@example.com' };
@@ -37,10 +37,6 @@ test.each([
         secret: Buffer.from('1234567890'.repeat(7).slice(0, Number(length))),
         algorithm: String(algorithm),
         digits: 8,
-        periodSeconds: 30,
-        skew: 1,
-        issuer: '',
-        accountName: '',
       },
       Math.floor(seconds / 30),
     ),

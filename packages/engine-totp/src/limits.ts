@@ -1,18 +1,6 @@
-/** Maximum length of a key name, issuer or account name. */
-export const totpNameLengthMax = 128;
-/** Maximum length of an `otpauth://` URL. */
-export const otpauthUrlLengthMax = 2_048;
-/** Maximum size of a generated key, equal to the largest HMAC block size. HMAC would hash a longer key first. */
-export const totpSecretBytesMax = 128;
-/** Maximum validity period of a TOTP code. A longer one would defeat the purpose of a one-time password. */
-export const totpPeriodSecondsMax = 3_600;
-/** Maximum width and height of a QR code image, enough for a large screen. */
-export const barcodePixelsMax = 1_000;
 /** Maximum keys in a list response. Longer lists must be paginated, because a truncated list would look complete. */
 export const keysPerListResponseMax = 20_000;
 /** Number of consecutive wrong codes that locks a key, as in Vault's login MFA. */
 export const failedAttemptsBeforeLockout = 5;
 /** Duration of the first lockout after too many wrong codes. Each further wrong code doubles it. */
 export const initialLockoutMs = 30_000;
-/** Maximum duration of a lockout. It limits an attacker to 24 guesses a day. */
-export const lockoutMsMax = 3_600_000;

@@ -8,17 +8,18 @@ import {
   integerField,
   textField,
 } from '@lockstep/contract/fields';
-import { renderQrCodePng } from './barcode.ts';
-import { decodeBase32, encodeBase32 } from './base32.ts';
-import type { TotpFact, TotpKey } from './facts.generated.ts';
-import { usedCodesStorageKey } from './keys.ts';
+import { renderQrCodePng } from '@lockstep/otp/barcode';
+import { decodeBase32 } from '@lockstep/otp/base32';
 import {
   barcodePixelsMax,
   totpSecretBytesMax,
   totpNameLengthMax,
   totpPeriodSecondsMax,
   otpauthUrlLengthMax,
-} from './limits.ts';
+} from '@lockstep/otp/limits';
+import { buildOtpauthUrl } from '@lockstep/otp/totp';
+import type { TotpFact, TotpKey } from './facts.generated.ts';
+import { usedCodesStorageKey } from './keys.ts';
 import { readTotpKey, readUsedTimeSteps } from './records.ts';
 
 export interface WriteTotpKeyRequest {
@@ -160,10 +161,4 @@ function parseLabel({ pathname }: URL): { readonly issuer: string; readonly acco
   }
   const colon = label.indexOf(':');
   return { issuer: label.slice(0, Math.max(colon, 0)), accountName: label.slice(colon + 1).trim() };
-}
-
-function buildOtpauthUrl({ issuer, accountName, algorithm, digits, periodSeconds, secret }: TotpKey): string {
-  const parameters = { algorithm, digits, issuer, period: periodSeconds, secret: encodeBase32(secret) };
-  const query = Object.entries(parameters).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
-  return `otpauth://totp/${encodeURIComponent(issuer)}:${encodeURIComponent(accountName)}?${query.join('&')}`;
 }

@@ -14,6 +14,7 @@ import { encodeTransaction, type FactRecord, type TransactionExpectation } from 
 import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
 import { ldapScenarioVerificationRequests, runLdapScenario } from './ldap-scenario.fixture.ts';
 import { accessScenarioVerificationRequests, runAccessScenario } from './access-scenario.fixture.ts';
+import { runMfaScenario } from './mfa-scenario.fixture.ts';
 import { secretsScenarioVerificationRequests, runSecretsEnginesScenario } from './secrets-engines-scenario.fixture.ts';
 import { issuanceLimitScenarioFacts } from './backpressure-scenario.fixture.ts';
 import { acmeScenarioFacts } from './acme-scenario.fixture.ts';
@@ -82,6 +83,10 @@ export class BackwardCompatibilityScenario {
       certificate: testCaCertificatePem,
     });
     await this.#recordFacts({ facts: issuanceLimitScenarioFacts });
+    await runMfaScenario({
+      send: (request) => this.#send(request),
+      record: (mount, facts) => this.#recordFacts({ facts: facts.map((fact) => ({ mount, factVersion: 5, fact })) }),
+    });
     await this.#recordIdempotentWrites();
     await this.#recordConflicts();
     await this.#send({ operation: 'delete', path: 'sys/mounts/old' });

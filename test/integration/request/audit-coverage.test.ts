@@ -142,10 +142,10 @@ describe('audits requests that a listener rejects', () => {
     [
       'GET',
       '/v1/a',
-      { headers: { 'X-Vault-MFA': canary } },
+      { headers: { 'X-Vault-Policy-Override': canary } },
       400,
       { path: 'a' },
-      'invalid-input: header x-vault-mfa is not supported',
+      'invalid-input: header x-vault-policy-override is not supported',
     ],
     [
       'GET',

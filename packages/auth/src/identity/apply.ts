@@ -1,5 +1,6 @@
 import { encodeCounter } from '@lockstep/contract/counter';
 import type { FactApplyContext } from '@lockstep/contract/engine';
+import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import {
   aliasStorageKey,
@@ -29,12 +30,14 @@ import {
   oidcKeyCodec,
   oidcRoleCodec,
 } from './facts.generated.ts';
+import { applyMfaFact } from './mfa/apply.ts';
+import { mfaSecretsStorageKey } from './mfa/keys.ts';
 
 export function applyIdentityFact(
   state: WritableState,
   fact: IdentityFact,
   at: Pick<FactApplyContext, 'factVersion'>,
-): undefined {
+): JsonObject | undefined {
   switch (fact.type) {
     case 'entityStored':
       storeEntity(state, fact);
@@ -74,7 +77,7 @@ export function applyIdentityFact(
       state.put(oidcConfigStorageKey, oidcConfigCodec.encode(fact));
       return undefined;
     default:
-      return fact satisfies never;
+      return applyMfaFact(state, fact);
   }
 }
 
@@ -101,6 +104,7 @@ function removeEntity(state: WritableState, id: string): undefined {
   leaveAll(state, id);
   state.delete(entityNameIndexKey(before.name));
   state.delete(entityStorageKey(id));
+  if (state.get(mfaSecretsStorageKey(id)) !== undefined) state.delete(mfaSecretsStorageKey(id));
 }
 
 function storeAlias(state: WritableState, stored: Alias): undefined {

@@ -7,6 +7,8 @@ import { applyIdentityFact } from './apply.ts';
 import { entityRoutes } from './entity-routes.ts';
 import { type IdentityFact, identityFacts } from './facts.generated.ts';
 import { groupRoutes } from './group-routes.ts';
+import { pendingLoginPrefix } from './mfa/keys.ts';
+import { expirePendingLogin } from './mfa/pending-login.ts';
 import { signingKeyRoutes } from './oidc/key-routes.ts';
 import { roleRoutes } from './oidc/role-routes.ts';
 import { rotateKeyIfDue } from './oidc/signing-keys.ts';
@@ -82,5 +84,6 @@ export const identity: Engine = defineEngine<IdentityFact>({
     }),
   ],
   apply: applyIdentityFact,
-  due: rotateKeyIfDue,
+  due: async (call, key) =>
+    key.startsWith(pendingLoginPrefix) ? expirePendingLogin(key) : await rotateKeyIfDue(call, key),
 });

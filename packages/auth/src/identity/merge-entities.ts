@@ -4,6 +4,8 @@ import { booleanField, type FieldSpecs, listField, textField } from '@lockstep/c
 import type { Alias, Entity, IdentityFact } from './facts.generated.ts';
 import { entityStorageKey, groupStorageKey, groupMembershipsStorageKey } from './keys.ts';
 import { aliasesPerEntityMax } from './limits.ts';
+import { mfaSecretsStorageKey } from './mfa/keys.ts';
+import { readMfaSecrets } from './mfa/records.ts';
 import { listDirectGroups, readAlias, readEntity } from './read-identity.ts';
 
 interface MergeInput {
@@ -21,12 +23,15 @@ export const entityMergeFields: FieldSpecs<MergeInput> = {
     default: [],
     max: aliasesPerEntityMax,
   }),
-  force: booleanField({ description: 'Accepted for compatibility; has no effect', default: false }),
+  force: booleanField({
+    description: "Keep the target's MFA secret if a source has one for the same method",
+    default: false,
+  }),
 };
 
 /**
- * Merges source entities into a target entity and deletes the sources. The target receives their aliases and group
- * memberships. As in Vault, it does not receive their policies.
+ * Merges source entities into a target entity and deletes the sources. The target receives their aliases, group
+ * memberships and MFA secrets. As in Vault, it does not receive their policies.
  */
 export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityFact> {
   const { to_entity_id: to, from_entity_ids: from } = input;
@@ -47,7 +52,9 @@ export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityF
   if (retained.length > aliasesPerEntityMax)
     throw new LockstepError('invalid-input', `an entity has at most ${aliasesPerEntityMax} aliases`);
   const expects: readonly Expectation[] = all.flatMap((one) =>
-    [entityStorageKey(one.id), groupMembershipsStorageKey(one.id)].map((key) => expectUnchanged(call.state, key)),
+    [entityStorageKey, groupMembershipsStorageKey, mfaSecretsStorageKey].map((buildKey) =>
+      expectUnchanged(call.state, buildKey(one.id)),
+    ),
   );
   const mergedIds = [...new Set([...target.mergedIds, ...merged.flatMap((one) => [one.id, ...one.mergedIds])])];
   const groups = new Set(merged.flatMap((one) => listDirectGroups(call.state, one.id).map(({ id }) => id)));
@@ -59,11 +66,28 @@ export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityF
         .filter((one) => one.ownerId !== to)
         .map((one): IdentityFact => ({ type: 'aliasStored', ...one, ownerId: to, updatedMs: call.now })),
       ...[...groups].map((groupId): IdentityFact => ({ type: 'membersChanged', groupId, added: [to], removed: [] })),
+      ...moveMfaSecrets(call, merged, input),
       ...merged.map((one): IdentityFact => ({ type: 'entityRemoved', id: one.id })),
     ],
     expects: [...expects, ...[...groups].map((id) => expectUnchanged(call.state, groupStorageKey(id)))],
     reply: {},
   };
+}
+
+function moveMfaSecrets({ state }: Call, sources: readonly Entity[], input: MergeInput): readonly IdentityFact[] {
+  const { to_entity_id: entityId } = input;
+  const methodIds = new Set(readMfaSecrets(state, entityId).map(({ methodId }) => methodId));
+  const facts: IdentityFact[] = [];
+  for (const secret of sources.flatMap(({ id }) => readMfaSecrets(state, id))) {
+    if (!methodIds.has(secret.methodId)) facts.push({ type: 'mfaSecretStored', ...secret, entityId });
+    else if (!input.force)
+      throw new LockstepError(
+        'invalid-input',
+        `several entities have a secret for MFA method "${secret.methodId}"; set force to keep the first, starting with the target's`,
+      );
+    methodIds.add(secret.methodId);
+  }
+  return facts;
 }
 
 function requireEntity(call: Call, entityId: string, which: 'to' | 'from'): Entity {

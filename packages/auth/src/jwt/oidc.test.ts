@@ -178,7 +178,7 @@ describe('Entra ID', () => {
     const requested: string[] = [];
     const fetch: typeof realFetch = async (url, init) => {
       if (url.startsWith(large.url)) return await realFetch(url, init);
-      requested.push(`${init?.method} ${url} ${/^Bearer ./.test(init?.headers?.['authorization'] ?? '')}`);
+      requested.push(`${init?.method} ${url} ${/^Bearer ./.test(String(init?.headers?.['authorization'] ?? ''))}`);
       return Response.json({ value: ['dev', 'ops'] });
     };
     mount = tryEngine(oidc, { random: randomBytes, fetch, startMs: Date.now() });

@@ -119,7 +119,7 @@ function createHeaderRoutes(): readonly Route<AuditFact>[] {
 
 /** Reports whether a header carries credentials. Such headers are always hashed, regardless of `hmac`. */
 function isCredential(name: string): boolean {
-  return ['authorization', 'cookie', 'proxy-authorization', 'x-vault-token'].includes(name);
+  return ['authorization', 'cookie', 'proxy-authorization', 'x-vault-mfa', 'x-vault-token'].includes(name);
 }
 
 function formatHeaders(call: Call): JsonObject {

@@ -135,7 +135,7 @@ describe('unauthenticated HTTP clients', () => {
     expect(await send(await open(port), head + buildTinyChunks(bodyChunksMax - 1))).toBe('200');
     expect(await send(await open(port), head + buildTinyChunks(1.1 * bodyChunksMax))).toBe('closed');
     const refused = await open(port);
-    expect(await send(refused, `${head}X-Vault-MFA: x\r\n${buildTinyChunks(1.1 * bodyChunksMax)}`)).toMatch(
+    expect(await send(refused, `${head}X-Vault-Policy-Override: x\r\n${buildTinyChunks(1.1 * bodyChunksMax)}`)).toMatch(
       /400|closed/,
     );
     await expect.poll(() => refused.resume().closed, pollOptions).toBe(true);

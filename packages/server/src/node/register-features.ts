@@ -1,4 +1,6 @@
 import { identity } from '@lockstep/auth/identity/engine';
+import { createMfaEngine } from '@lockstep/auth/identity/mfa/engine';
+import { mfaValidationEngine } from '@lockstep/auth/identity/mfa/validation-engine';
 import type { Engine } from '@lockstep/contract/engine';
 import type { Consensus } from '@lockstep/core/port';
 import { auditEngine } from '@lockstep/engine-system/audit/engine';
@@ -26,6 +28,7 @@ import { requestDeadlineMs } from '../limits.ts';
 import { capabilityRoutes } from '../request/capability-routes.ts';
 import type { Host } from '../request/host.ts';
 import type { HostFeatures } from '../request/host-features.ts';
+import { createMfaEngineHost } from '../request/login-mfa.ts';
 
 export interface FeatureOptions {
   readonly consensus: Consensus;
@@ -51,7 +54,9 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
       { path: 'sys/', id: mounts.token, engine: wrappingRoutes(host) },
       { path: 'auth/token/', id: mounts.token, engine: host.tokenEngine },
       { path: 'cubbyhole/', id: mounts.cubbyhole, engine: cubbyhole },
+      { path: 'identity/', id: mounts.identity, engine: createMfaEngine(createMfaEngineHost(host)) },
       { path: 'identity/', id: mounts.identity, engine: identity },
+      { path: 'sys/', id: mounts.identity, engine: mfaValidationEngine },
       { path: 'sys/', id: internalMountId, engine: toolsEngine },
       { path: 'sys/', id: mounts.forwarding, engine: forwardingRoutes(host) },
       { path: 'sys/', id: mounts.event, engine: createWebhookRoutes(host) },

@@ -53,5 +53,7 @@ function getIssuanceGroup(
     return getLeaseIssuanceGroup({ id, engine, state: host.state(id) }, grants.lease.payload);
   const createsToken =
     id === clusterMounts.token && mount.relativePath.startsWith('create') && (decision.facts ?? []).length > 0;
-  return createsToken || grants.login?.record !== undefined ? tokenIssuanceGroup : undefined;
+  // Limit a login with a wrong MFA passcode too. Otherwise the limit's error would identify the correct passcode.
+  const isLogin = grants.login?.record !== undefined || grants.refusal !== undefined;
+  return createsToken || isLogin ? tokenIssuanceGroup : undefined;
 }

@@ -70,7 +70,7 @@ async function revalidateIssuedTokens(
   { deadline }: RequestContext,
   issued: readonly (string | undefined)[],
 ): Promise<void> {
-  const tokens = issued.filter((token) => token !== undefined);
+  const tokens = issued.filter((token) => token !== undefined).filter((token) => token !== '');
   if (tokens.length === 0) return;
   const now = await host.confirmRead(deadline);
   if (tokens.some((token) => findValidToken(host, Secret.fromText(token), now) === undefined))

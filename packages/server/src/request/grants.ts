@@ -1,40 +1,38 @@
 import { tokenHasDependentsStorageKey, tokenUseCountStorageKey } from '@lockstep/auth/token/keys';
 import { isTokenAlive } from '@lockstep/auth/token/lookup';
-import { resolveLoginEntity } from '@lockstep/auth/identity/log-in-entity';
-import { previewStateAfterFacts } from '@lockstep/auth/identity/preview-facts';
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
-import { withIdentityPolicies } from '@lockstep/auth/token/replies';
-import { issueLoginToken, type LoginToken } from '@lockstep/auth/token/issue-login';
 import { readCounter } from '@lockstep/contract/counter';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
-import type { Call, Decision, LeaseGrant, LoginGrant, MountView, Reply } from '@lockstep/contract/engine';
+import type { Decision, LeaseGrant, MountView, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { trackReadVersions } from '@lockstep/contract/state';
 import { calculateTtl } from '@lockstep/contract/ttl';
 import { leaseCountKey, totalLeaseCountKey } from '@lockstep/engine-system/leases/keys';
 import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
-import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts';
 import { createExternalCallsPausedError } from '../apply/external-calls.ts';
 import type { ApiRequest } from './api-request.ts';
 import type { AdmittedRequest } from './admit.ts';
-import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
 import { rootScope } from './scope.ts';
+import { buildLoginFacts, type LoginFacts } from './login.ts';
+import { replacePendingLogin } from './login-mfa.ts';
 
 /** The token or lease issued for a request, with the facts and preconditions that store it. */
-export interface IssuedCredentialFacts {
-  readonly facts: readonly FactRecord[];
-  readonly expects: readonly TransactionExpectation[];
+export interface IssuedCredentialFacts extends LoginFacts {
   readonly lease: Lease | undefined;
-  readonly login: LoginToken | undefined;
 }
 
-const noGrants: IssuedCredentialFacts = { facts: [], expects: [], lease: undefined, login: undefined };
+const noGrants: IssuedCredentialFacts = {
+  facts: [],
+  expects: [],
+  lease: undefined,
+  login: undefined,
+  refusal: undefined,
+};
 
 /** Creates the token or lease that an engine's handler asked for, with the facts and preconditions that store it. */
 export function buildIssuedCredentialFacts(
@@ -43,9 +41,11 @@ export function buildIssuedCredentialFacts(
     readonly request: ApiRequest;
     readonly admitted: AdmittedRequest;
     readonly decision: Decision<Uint8Array>;
+    /** The apply results of the earlier request with the same idempotency key. */
+    readonly previous: readonly (JsonObject | undefined)[];
   },
 ): IssuedCredentialFacts {
-  const { login, lease, effect } = options.decision;
+  const { login, lease, effect, mfaValidation: validation } = options.decision;
   if (options.admitted.mount.view.id === rootScope.mounts.cubbyhole)
     return { ...noGrants, facts: markCubbyholeOwner(host, options.admitted) };
   const hasExternalEffect = effect !== undefined && options.admitted.engine.isSelfContained !== true;
@@ -58,102 +58,23 @@ export function buildIssuedCredentialFacts(
   if (hasExternalEffect && !host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
   const newLease = lease === undefined ? undefined : buildLease(options, lease);
   const quotaExpects = newLease === undefined ? [] : checkLeaseQuotas(host, options.admitted.mount.view);
-  const entity = login === undefined ? undefined : findOrCreateLoginEntity(host, options.admitted, login);
-  const token =
-    login === undefined ? undefined : grantLogin(host, { ...options, entityId: entity?.entityId ?? '' }, login);
-  rejectIdempotentBatchLogin(options.request, token);
+  const { request, admitted, previous } = options;
+  const isRetry = previous.some((result) => result?.['issuedTokenId'] !== undefined);
+  const loggedIn =
+    login === undefined
+      ? noGrants
+      : buildLoginFacts(host, { request, call: admitted.call, grant: login, validation, isRetry });
+  const replaced = replacePendingLogin(host, admitted.call, previous);
   return {
-    facts: [
-      ...(newLease === undefined ? [] : buildLeaseFacts(host, newLease)),
-      ...(entity?.facts ?? []),
-      ...(token?.record === undefined ? [] : [toTokenFactRecord(host, token.record)]),
-    ],
-    expects: [
-      ...(token?.record === undefined ? [] : [{ ...token.record.expect, mount: clusterMounts.token }]),
-      ...(entity?.expects ?? []),
-      options.admitted.mountsUnchanged,
-      ...quotaExpects,
-    ],
+    ...loggedIn,
+    facts: [...(newLease === undefined ? [] : buildLeaseFacts(host, newLease)), ...replaced.facts, ...loggedIn.facts],
+    expects: [...replaced.expects, ...loggedIn.expects, admitted.mountsUnchanged, ...quotaExpects],
     lease: newLease,
-    login:
-      token === undefined || entity === undefined
-        ? undefined
-        : { ...token, auth: withIdentityPolicies(token.auth, entity.policies) },
   };
 }
 
 function toTokenFactRecord(host: Host, { fact }: { readonly fact: Uint8Array }): FactRecord {
   return { mount: clusterMounts.token, factVersion: host.factVersion, fact };
-}
-
-/** Finds or creates the entity for a login. Also returns the facts that store it, and their preconditions. */
-export function findOrCreateLoginEntity(
-  host: Host,
-  { call, mount }: { readonly call: Call; readonly mount: { readonly view: MountView } },
-  login: Pick<LoginGrant, 'alias' | 'groups'>,
-): {
-  readonly entityId: string;
-  /** Policies of the entity and its groups, after this login has updated its group memberships. */
-  readonly policies: readonly string[];
-  readonly facts: readonly FactRecord[];
-  readonly expects: readonly TransactionExpectation[];
-} {
-  const state = trackReadVersions(host.state(rootScope.mounts.identity));
-  const { accessor: mountAccessor } = mount.view;
-  const { entityId, facts, keys } = resolveLoginEntity({
-    state,
-    mountAccessor,
-    login,
-    now: call.now,
-    random: call.random,
-  });
-  const { factVersion } = host;
-  const preview = previewStateAfterFacts(host.state(rootScope.mounts.identity), facts, factVersion);
-  return {
-    entityId,
-    policies: listIdentityPolicies(readIdentity(host, entityId, preview)),
-    facts: facts.map((fact) => ({ mount: rootScope.mounts.identity, factVersion, fact: identityFacts.encode(fact) })),
-    expects: keys.map((key) => ({
-      kind: 'unchanged',
-      mount: rootScope.mounts.identity,
-      key,
-      version: state.version(key),
-    })),
-  };
-}
-
-/** Rejects an idempotency key for a batch token. The token is not stored, so a retry could not revoke it. */
-function rejectIdempotentBatchLogin(request: ApiRequest, token: LoginToken | undefined): void {
-  if (token !== undefined && token.record === undefined && request.idempotencyKey !== undefined)
-    throw new LockstepError(
-      'invalid-input',
-      'an idempotency key cannot be honoured for a batch token: leave the key out',
-      { field: 'idempotency-key' },
-    );
-}
-
-function grantLogin(
-  host: Host,
-  {
-    request,
-    admitted,
-    entityId,
-  }: { readonly request: ApiRequest; readonly admitted: AdmittedRequest; readonly entityId: string },
-  login: NonNullable<Decision<Uint8Array>['login']>,
-): LoginToken {
-  const { now, random } = admitted.call;
-  const { view } = admitted.mount;
-  return issueLoginToken({
-    tokens: host.state(clusterMounts.token),
-    host: host.tokens,
-    mount: view,
-    path: request.path,
-    login,
-    address: request.remoteAddress,
-    entityId,
-    now,
-    random,
-  });
 }
 
 function buildLease(
@@ -293,7 +214,9 @@ export function requireTokensReplaceableOnRetry(
   });
 }
 
-/** Returns true if a request's stored results include a token or lease. A retry must then issue a new one. */
+/** Returns true if a request's stored results include a token, lease or pending login. A retry must then issue a new one. */
 export function hasIssuedCredentials(results: readonly (JsonObject | undefined)[]): boolean {
-  return results.some((result) => result?.['issuedTokenId'] !== undefined || result?.['leaseId'] !== undefined);
+  return results.some((result) =>
+    ['issuedTokenId', 'leaseId', 'pendingLoginId'].some((name) => result?.[name] !== undefined),
+  );
 }

@@ -1,3 +1,4 @@
+import { mfaValidationEngine } from '@lockstep/auth/identity/mfa/validation-engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LoginFailedError, LoginPendingError, type LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import {
@@ -33,7 +34,8 @@ export function describeLoginFailure(
   subject: LoginRoleAndUser,
   error: unknown,
 ): LoginFailure | undefined {
-  if (engine.class !== 'auth' || !route.isPublic || error instanceof LoginPendingError) return undefined;
+  const isLogin = route.isPublic && (engine.class === 'auth' || engine === mfaValidationEngine);
+  if (!isLogin || error instanceof LoginPendingError) return undefined;
   const truncate = (text = ''): string => text.slice(0, loginFailureTextLengthMax).toWellFormed();
   return {
     request: request.requestId,

@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import { mfaHeader } from '@lockstep/auth/identity/mfa/parse-passcodes';
 import { readSalt } from '@lockstep/auth/token/token-id';
 import type { Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -128,7 +129,8 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   // A write proposed after the deadline would have an unknown outcome, and no client would be waiting for it.
   if (performance.now() > deadline)
     throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
-  const grants = buildIssuedCredentialFacts(host, { request, admitted, decision });
+  const grants = buildIssuedCredentialFacts(host, { request, admitted, decision, previous: previous?.results ?? [] });
+  const refusal = decision.refusal ?? grants.refusal;
   const charged = chargeIssuanceLimit(host, admitted, { decision, grants });
   // Public routes don't count against a token's use limit.
   const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
@@ -137,6 +139,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
     facts: [...superseded, ...grants.facts, ...use.facts, ...charged.facts],
     expects: [...replaceable, ...grants.expects, ...use.expects, ...charged.expects],
     hasGrants: grants.facts.length > 0,
+    isRefused: refusal !== undefined,
   };
   const outcome =
     (decision.facts ?? []).length + hostChanges.facts.length === 0
@@ -150,7 +153,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   trace?.endStep('record');
   if (outcome.kind === 'retry') return outcome;
   if (use.facts.length > 0) host.chargedRequests.add(request);
-  if (decision.refusal !== undefined) throw decision.refusal;
+  if (refusal !== undefined) throw refusal;
   const reply =
     decision.effect === undefined
       ? outcome.reply
@@ -242,7 +245,11 @@ function findIdempotencyRecord(
     idempotencyKey: request.idempotencyKey,
     tokenId: admitted.caller?.tokenId ?? '',
     path: `${request.operation} ${request.path}`,
-    body: JSON.stringify(request.readExactData?.() ?? request.data),
+    // A retry may repeat a used MFA passcode, so the passcode must be the same.
+    body: [
+      JSON.stringify(request.readExactData?.() ?? request.data),
+      ...(request.headerValues?.(mfaHeader) ?? []),
+    ].join('\n'),
   });
   return { key, ...readIdempotencyRecord(host.state(internalMountId), key, admitted.call.now) };
 }
@@ -268,6 +275,8 @@ interface TransactionInput {
     readonly expects: readonly TransactionExpectation[];
     /** Whether these facts change anything besides the token's use count. */
     readonly hasGrants: boolean;
+    /** Whether the request fails after its facts are recorded. */
+    readonly isRefused: boolean;
   };
 }
 
@@ -293,7 +302,7 @@ function buildTransaction({ admitted, decision, idempotency, hostChanges }: Tran
     // - The request changes nothing. It is safe to repeat, and its reply may contain a token.
     // - The request was rejected. Replaying its empty reply would report success.
     idempotency:
-      idempotency === undefined || decision.refusal !== undefined || (!hostChanges.hasGrants && facts.length === 0)
+      idempotency === undefined || hostChanges.isRefused || (!hostChanges.hasGrants && facts.length === 0)
         ? undefined
         : buildIdempotencyWrite(idempotency, { admitted, decision }),
   });

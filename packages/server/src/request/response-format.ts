@@ -2,6 +2,7 @@ import type { AuthReply, Operation, Reply } from '@lockstep/contract/engine';
 import { isReadOperation } from '@lockstep/contract/operation';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
+import type { MfaRequirement } from '@lockstep/contract/login-mfa';
 import type { ApiResponse } from './api-request.ts';
 
 /** Returns whether a read or list has no result, which Vault reports as `not-found` without a message. */
@@ -16,6 +17,7 @@ export function isEmptyReadResult(operation: Operation, reply: Reply): boolean {
 
 /** Builds the `auth` object of a Vault response. */
 export function formatAuth(auth: AuthReply): JsonObject {
+  if (auth.mfaRequirement !== undefined) return formatPendingAuth(auth.mfaRequirement);
   return {
     client_token: auth.clientToken,
     accessor: auth.accessor,
@@ -31,6 +33,28 @@ export function formatAuth(auth: AuthReply): JsonObject {
     orphan: auth.isOrphan,
     mfa_requirement: null,
     num_uses: auth.numUses,
+  };
+}
+
+function formatPendingAuth({ requestId, constraints }: MfaRequirement): JsonObject {
+  const formatted = constraints.map(({ name, methods }) => [
+    name,
+    {
+      any: methods.map(({ id, name }) => ({ type: 'totp', id, uses_passcode: true, ...(name === '' ? {} : { name }) })),
+    },
+  ]);
+  return {
+    client_token: '',
+    accessor: '',
+    policies: null,
+    metadata: null,
+    lease_duration: 0,
+    renewable: false,
+    entity_id: '',
+    token_type: 'default',
+    orphan: false,
+    mfa_requirement: { mfa_request_id: requestId, mfa_constraints: Object.fromEntries(formatted) },
+    num_uses: 0,
   };
 }
 

@@ -5,7 +5,7 @@ import { requestDeadlineMs } from '../limits.ts';
 import { renewLoginToken } from './renew-login.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import { ClientHeldValueEncryptor } from './keyring-sealer.ts';
-import { findOrCreateLoginEntity } from './grants.ts';
+import { findOrCreateLoginEntity } from './login.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
 import { rootScope } from './scope.ts';

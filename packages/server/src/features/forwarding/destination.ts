@@ -1,3 +1,5 @@
+import { derivePendingLoginId } from '@lockstep/auth/identity/mfa/pending-login';
+import { readPendingLogin } from '@lockstep/auth/identity/mfa/records';
 import { findTokenByAccessor } from '@lockstep/auth/token/lookup';
 import { Secret } from '@lockstep/contract/secret';
 import type { ForwardedMount, OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
@@ -50,6 +52,10 @@ export function resolveForwardingDestination(
   const targetPath = path.startsWith(mountLookupPrefix) ? path.slice(mountLookupPrefix.length) : path;
   const mount = findForwardedMount(readForwardedMounts(state), targetPath);
   if (mount !== undefined) return buildDestination(mount);
+  if (path === 'sys/mfa/validate')
+    return continuesForwardedLogin(host, request)
+      ? { vault, mount: undefined, as: 'caller', token: undefined }
+      : undefined;
   const inner = request.data['token'];
   if (wrappingPaths.test(path) && typeof inner === 'string' && inner !== '') {
     const wrapping = Secret.fromText(inner);
@@ -62,6 +68,18 @@ export function resolveForwardingDestination(
   const issuer =
     findTargetIssuer(host, request, now) ?? (!isLocalToken && tokenScopedPaths.test(path) ? 'old' : 'local');
   return issuer === 'old' ? buildDestination(undefined) : undefined;
+}
+
+/** Returns whether an MFA request ID may come from a login that was forwarded to the source Vault. */
+function continuesForwardedLogin(host: Host, { operation, transport, data }: ApiRequest): boolean {
+  const requestId = data['mfa_request_id'];
+  return (
+    operation === 'write' &&
+    transport === 'http' &&
+    typeof requestId === 'string' &&
+    readForwardedMounts(host.state(clusterMounts.forwarding)).some(({ path }) => path.startsWith('auth/')) &&
+    readPendingLogin(host.state(rootScope.mounts.identity), derivePendingLoginId(requestId)) === undefined
+  );
 }
 
 /** Returns the mount whose path is the longest prefix of `path`. */

@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import { mfaHeader } from '@lockstep/auth/identity/mfa/parse-passcodes';
 import type { Reply } from '@lockstep/contract/engine';
 import { isReadOperation } from '@lockstep/contract/operation';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -122,7 +123,7 @@ function identifyClient(
 
 /** Paths that Vault may serve without authentication: logins, CA certificates, CRLs and SSH public keys. */
 const publicPaths =
-  /^(?:auth|sys\/wrapping)\/|\/(?:acme|ca|ca_chain|cert|crl|est|issuers?|ocsp|public_key|unified-crl|unified-ocsp|verify)(?:\/|$)/;
+  /^(?:auth|sys\/wrapping|sys\/mfa)\/|\/(?:acme|ca|ca_chain|cert|crl|est|issuers?|ocsp|public_key|unified-crl|unified-ocsp|verify)(?:\/|$)/;
 
 /** Returns true if the response shows that the source Vault accepts the request's token. */
 function provesTokenValid({ path }: ApiRequest, { http }: Reply): boolean {
@@ -194,6 +195,7 @@ async function waitForSwitch(
 /** Rebuilds the client's request for the Vault server being migrated from, without Lockstep-specific headers. */
 function buildOutboundRequest(request: ApiRequest, token: Secret | undefined): OutboundRequest {
   const { operation, data, rawBody, wrapTtl } = request;
+  const passcodes = request.headerValues?.(mfaHeader) ?? [];
   const hasBody = operation === 'write' || operation === 'patch';
   const type = rawBody === undefined ? 'application/json' : 'application/ocsp-request';
   // Send a scan with the SCAN method, even though Vault rejects it. The alternative, `GET ?scan=true`, is unsafe: Vault
@@ -204,6 +206,7 @@ function buildOutboundRequest(request: ApiRequest, token: Secret | undefined): O
     headers: {
       ...(token === undefined ? {} : { 'x-vault-token': token.reveal().toString() }),
       ...(wrapTtl === undefined ? {} : { 'x-vault-wrap-ttl': wrapTtl }),
+      ...(passcodes.length === 0 ? {} : { [mfaHeader]: [...passcodes] }),
       ...(hasBody ? { 'content-type': operation === 'patch' ? 'application/merge-patch+json' : type } : {}),
       'x-forwarded-for': request.remoteAddress,
     },

@@ -168,6 +168,7 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     CertificateLogin: cert('write', 'login'),
     LdapLogin: ldap('write', 'login/{username}'),
     AwsLogin: aws('write', 'login'),
+    ValidateMfa: { operation: 'write', path: 'sys/mfa/validate' },
   },
   'lockstep.auth.v1.AuthRoleService': {
     PutKubernetesRole: kubernetes('write', 'role/{name}'),

@@ -201,7 +201,7 @@ function omitParameter(query: Parameters, name: string): Parameters {
 }
 
 /** Unsupported Vault headers. They change a request's meaning, so they are rejected instead of ignored. */
-const unsupportedHeaders = ['x-vault-mfa', 'x-vault-wrap-format', 'x-vault-policy-override'] as const;
+const unsupportedHeaders = ['x-vault-wrap-format', 'x-vault-policy-override'] as const;
 
 function rejectUnsupportedHeaders(headers: IncomingMessage['headers']): void {
   for (const name of unsupportedHeaders)

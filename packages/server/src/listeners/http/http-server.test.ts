@@ -124,7 +124,7 @@ describe('invalid requests', () => {
       400,
       'conflicting credentials: X-Vault-Token and Authorization differ',
     ],
-    ['GET', '/v1/a', { 'X-Vault-MFA': 'x' }, '', 400, 'header x-vault-mfa is not supported'],
+    ['GET', '/v1/a', { 'X-Vault-Policy-Override': 'x' }, '', 400, 'header x-vault-policy-override is not supported'],
     [
       'GET',
       '/v1/a',

@@ -1,0 +1,145 @@
+import { type Call, createRouteFactory, type Decision, expectUnchanged, type Route } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { type FieldValues, listField, textField } from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
+import { generateUuid } from '@lockstep/contract/uuid';
+import type { IdentityFact, MfaEnforcement } from '../facts.generated.ts';
+import { readEntity, readGroup } from '../read-identity.ts';
+import { mfaConfigStorageKey } from './keys.ts';
+import { mfaEnforcementsMax, mfaMethodsMax, mfaNameLengthMax, mfaTargetsMax } from './limits.ts';
+import type { MfaEngineHost } from './mfa-host.ts';
+import { findMfaMethod, type NamespaceMfaConfig } from './namespaces.ts';
+
+const route = createRouteFactory<IdentityFact>();
+const path = 'mfa/login-enforcement/:name';
+const nameField = {
+  name: textField({ description: 'Name of the enforcement', required: true, max: mfaNameLengthMax }),
+};
+const elementMax = mfaNameLengthMax;
+const enforcementFields = {
+  ...nameField,
+  mfa_method_ids: listField({
+    description: 'IDs of the methods; a login needs any one of them',
+    required: true,
+    max: mfaMethodsMax,
+    elementMax,
+  }),
+  auth_method_accessors: listField({ description: 'Accessors of the auth mounts whose logins need MFA', elementMax }),
+  auth_method_types: listField({ description: 'Types of the auth mounts whose logins need MFA', elementMax }),
+  identity_group_ids: listField({ description: 'Groups whose direct and inherited members need MFA', elementMax }),
+  identity_entity_ids: listField({ description: 'Entities that need MFA', elementMax }),
+};
+type EnforcementInput = FieldValues<typeof enforcementFields>;
+
+export function createEnforcementRoutes(host: MfaEngineHost): readonly Route<IdentityFact>[] {
+  return [
+    route({
+      operation: 'list',
+      path: 'mfa/login-enforcement',
+      summary: 'List the login enforcements',
+      fields: {},
+      handle: (call) => {
+        const [config] = host.readConfigs(call);
+        const info = Object.fromEntries(config.enforcements.map((one) => [one.name, formatEnforcement(config, one)]));
+        return { reply: { data: { keys: Object.keys(info).sort(), key_info: info } } };
+      },
+    }),
+    route({
+      operation: 'read',
+      path,
+      summary: 'Read a login enforcement',
+      fields: nameField,
+      handle: (call, { name }) => {
+        const [config] = host.readConfigs(call);
+        const found = config.enforcements.find((one) => one.name === name);
+        return { reply: found === undefined ? {} : { data: formatEnforcement(config, found) } };
+      },
+    }),
+    route({
+      operation: 'write',
+      path,
+      summary: 'Create or update a login enforcement',
+      fields: enforcementFields,
+      handle: (call, input) => writeEnforcement(host, call, input),
+    }),
+    route({
+      operation: 'delete',
+      path,
+      summary: 'Delete a login enforcement',
+      fields: nameField,
+      handle: (call, { name }) => {
+        const found = host.readConfigs(call)[0].enforcements.find((one) => one.name === name);
+        return { facts: found === undefined ? [] : [{ type: 'mfaEnforcementRemoved', id: found.id }], reply: {} };
+      },
+    }),
+  ];
+}
+
+/** Creates or updates an enforcement. As in Vault, an omitted list keeps its value. */
+function writeEnforcement(host: MfaEngineHost, call: Call, input: EnforcementInput): Decision<IdentityFact> {
+  validateEnforcement(host, call, input);
+  const [{ enforcements }] = host.readConfigs(call);
+  const before = enforcements.find(({ name }) => name === input.name);
+  const enforcement: MfaEnforcement = {
+    id: before?.id ?? generateUuid(call.random),
+    name: input.name,
+    methodIds: input.mfa_method_ids,
+    mountAccessors: input.auth_method_accessors ?? before?.mountAccessors ?? [],
+    mountTypes: input.auth_method_types ?? before?.mountTypes ?? [],
+    groupIds: input.identity_group_ids ?? before?.groupIds ?? [],
+    entityIds: input.identity_entity_ids ?? before?.entityIds ?? [],
+  };
+  const all = [...enforcements.filter((other) => other !== before), enforcement];
+  if (all.length > mfaEnforcementsMax)
+    throw new LockstepError('invalid-input', `a namespace has at most ${mfaEnforcementsMax} login enforcements`);
+  if (
+    all.flatMap((one) => [one.mountAccessors, one.mountTypes, one.groupIds, one.entityIds].flat()).length >
+    mfaTargetsMax
+  )
+    throw new LockstepError(
+      'invalid-input',
+      `the login enforcements of a namespace list at most ${mfaTargetsMax} targets; put the entities in a group`,
+    );
+  return {
+    facts: [{ type: 'mfaEnforcementStored', ...enforcement }],
+    expects: [expectUnchanged(call.state, mfaConfigStorageKey)],
+    reply: {},
+  };
+}
+
+/** Rejects a target that does not exist, because a misspelled one would silently leave logins without MFA. */
+function validateEnforcement(host: MfaEngineHost, call: Call, input: EnforcementInput): void {
+  if (!/^\w(?:[\w.-]*\w)?$/.test(input.name))
+    throw fieldError('name', 'may contain letters, digits, "_", and between them "." and "-"');
+  if (input.mfa_method_ids.length === 0) throw fieldError('mfa_method_ids', 'must not be empty');
+  const configs = host.readConfigs(call);
+  const requireAll = (field: Exclude<keyof EnforcementInput, 'name'>, exists: (value: string) => boolean): void => {
+    const unknown = input[field]?.find((value) => !exists(value));
+    if (unknown !== undefined) throw fieldError(field, `contains "${unknown}", which does not exist`);
+  };
+  requireAll('mfa_method_ids', (id) => findMfaMethod(configs, id) !== undefined);
+  requireAll('auth_method_accessors', (accessor) => call.cluster.loginMount(accessor) !== undefined);
+  requireAll('auth_method_types', (type) => host.hasAuthType(call, type));
+  requireAll('identity_group_ids', (id) => readGroup(call.state, id) !== undefined);
+  requireAll('identity_entity_ids', (id) => readEntity(call.state, id) !== undefined);
+  const { auth_method_accessors, auth_method_types, identity_group_ids, identity_entity_ids } = input;
+  if ((auth_method_accessors ?? auth_method_types ?? identity_group_ids ?? identity_entity_ids) === undefined)
+    throw new LockstepError(
+      'invalid-input',
+      'one of auth_method_accessors, auth_method_types, identity_group_ids, identity_entity_ids must be specified',
+    );
+}
+
+function formatEnforcement(config: NamespaceMfaConfig, enforcement: MfaEnforcement): JsonObject {
+  return {
+    auth_method_accessors: enforcement.mountAccessors,
+    auth_method_types: enforcement.mountTypes,
+    id: enforcement.id,
+    identity_entity_ids: enforcement.entityIds,
+    identity_group_ids: enforcement.groupIds,
+    mfa_method_ids: enforcement.methodIds,
+    name: enforcement.name,
+    namespace_id: config.namespaceId,
+    namespace_path: config.namespacePath,
+  };
+}

@@ -1,0 +1,15 @@
+export const mfaConfigStorageKey = 'mfa-config';
+export const pendingLoginPrefix = 'mfa-login/';
+
+export function mfaSecretsStorageKey(entityId: string): string {
+  return `mfa-secrets/${entityId}`;
+}
+
+export function pendingLoginStorageKey(id: string): string {
+  return `${pendingLoginPrefix}${id}`;
+}
+
+/** Returns the storage key of the list of an entity's pending logins. */
+export function pendingLoginIdsStorageKey(entityId: string): string {
+  return `mfa-logins-of/${entityId}`;
+}

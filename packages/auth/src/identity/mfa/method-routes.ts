@@ -1,0 +1,198 @@
+import { type Call, createRouteFactory, type Decision, expectUnchanged, type Route } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import { durationField, type FieldValues, integerField, textField } from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
+import { generateUuid } from '@lockstep/contract/uuid';
+import { barcodePixelsMax, totpNameLengthMax, totpSecretBytesMax } from '@lockstep/otp/limits';
+import type { IdentityFact, MfaMethod } from '../facts.generated.ts';
+import { mfaConfigStorageKey } from './keys.ts';
+import { defaultMfaAttemptsMax, mfaMethodsMax, mfaNameLengthMax } from './limits.ts';
+import type { MfaEngineHost } from './mfa-host.ts';
+import { findMfaMethod, listMfaMethods, type MfaConfigChain, type NamespacedMfaMethod } from './namespaces.ts';
+import { totpAlgorithms, validateTotpParameters } from './totp-parameters.ts';
+
+const route = createRouteFactory<IdentityFact>();
+const idField = { method_id: textField({ description: 'ID of the method', default: '', max: mfaNameLengthMax }) };
+const methodFields = {
+  ...idField,
+  method_name: textField({
+    description: 'Unique name, which clients can use instead of the ID',
+    default: '',
+    max: mfaNameLengthMax,
+  }),
+  issuer: textField({ description: 'Name that authenticator apps show', required: true, max: totpNameLengthMax }),
+  algorithm: textField({ description: 'Hash algorithm', oneOf: totpAlgorithms, default: 'SHA1' }),
+  digits: integerField({ description: 'Number of digits in a code: 6 or 8', default: 6 }),
+  period: durationField({ description: 'Validity period of each code', default: 30 }),
+  skew: integerField({ description: 'Allowed clock skew in periods: 0 or 1', default: 1, max: 1 }),
+  key_size: integerField({ description: 'Size of a secret in bytes', default: 20, min: 1, max: totpSecretBytesMax }),
+  qr_size: integerField({
+    description: 'Size of the QR code in pixels; 0 omits it',
+    default: 200,
+    max: barcodePixelsMax,
+  }),
+  max_validation_attempts: integerField({
+    description: `Number of consecutive wrong codes that starts a lockout; 0 selects ${defaultMfaAttemptsMax}`,
+    default: 0,
+  }),
+};
+type MethodInput = FieldValues<typeof methodFields>;
+
+export function createMethodRoutes(host: MfaEngineHost): readonly Route<IdentityFact>[] {
+  return [
+    ...['mfa/method', 'mfa/method/totp'].flatMap((path) => createReadRoutes(host, path)),
+    ...['mfa/method/totp', 'mfa/method/totp/:method_id'].map((path) =>
+      route({
+        operation: 'write',
+        path,
+        summary: path.includes(':') ? 'Update a TOTP method' : 'Create a TOTP method, or update the one with this name',
+        fields: methodFields,
+        handle: (call, input) => writeMethod(call, host.readConfigs(call), input),
+      }),
+    ),
+    route({
+      operation: 'write',
+      path: 'mfa/method/totp/import',
+      summary: 'Create or update a TOTP method with the ID that it has on another server',
+      needsSudo: true,
+      fields: methodFields,
+      handle: (call, input) => {
+        if (!/^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/.test(input.method_id))
+          throw fieldError('method_id', 'must be a UUID in lower case');
+        return { ...storeMethod(call, host.readConfigs(call), buildMethod(input.method_id, input)), reply: {} };
+      },
+    }),
+    route({
+      operation: 'delete',
+      path: 'mfa/method/totp/:method_id',
+      summary: 'Delete a TOTP method that no enforcement uses',
+      fields: idField,
+      handle: (call, input) => deleteMethod(call, host.readConfigs(call), input.method_id),
+    }),
+    ...['duo', 'okta', 'pingid'].flatMap(createUnsupportedTypeRoutes),
+  ];
+}
+
+function createReadRoutes(host: MfaEngineHost, path: string): readonly Route<IdentityFact>[] {
+  return [
+    route({
+      operation: 'list',
+      path,
+      summary: 'List the MFA methods',
+      fields: {},
+      handle: (call) => {
+        const methods = listMfaMethods(host.readConfigs(call));
+        const info = Object.fromEntries(methods.map((method) => [method.id, formatMethod(method)]));
+        return { reply: { data: { keys: Object.keys(info).sort(), key_info: info } } };
+      },
+    }),
+    route({
+      operation: 'read',
+      path: `${path}/:method_id`,
+      summary: 'Read an MFA method',
+      fields: idField,
+      handle: (call, input) => {
+        const method = findMfaMethod(host.readConfigs(call), input.method_id);
+        return { reply: method === undefined ? {} : { data: formatMethod(method) } };
+      },
+    }),
+  ];
+}
+
+function createUnsupportedTypeRoutes(type: string): readonly Route<IdentityFact>[] {
+  return [`mfa/method/${type}`, `mfa/method/${type}/:method_id`].map((path) =>
+    route({
+      operation: 'write',
+      path,
+      summary: 'Report that this MFA type is not supported',
+      isPathHint: true,
+      fields: idField,
+      handle: () => {
+        throw new LockstepError(
+          'not-found',
+          `unsupported path: MFA type ${type} is not implemented; use identity/mfa/method/totp, or require MFA at your OIDC provider`,
+        );
+      },
+    }),
+  );
+}
+
+/** Creates or replaces a method. As in Vault, an omitted setting returns to its default, but the name is kept. */
+function writeMethod(call: Call, configs: MfaConfigChain, input: MethodInput): Decision<IdentityFact> {
+  const { method_id: id, method_name: name } = input;
+  const before =
+    id === '' ? configs[0].methods.find((method) => name !== '' && method.name === name) : findMfaMethod(configs, id);
+  if (id !== '' && before === undefined) throw new LockstepError('not-found', `MFA method "${id}" does not exist`);
+  const method = { ...buildMethod(before?.id ?? generateUuid(call.random), input), name: name || (before?.name ?? '') };
+  return { ...storeMethod(call, configs, method), reply: id === '' ? { data: { method_id: method.id } } : {} };
+}
+
+function buildMethod(id: string, input: MethodInput): MfaMethod {
+  if (input.issuer === '') throw fieldError('issuer', 'must be set');
+  return {
+    id,
+    name: input.method_name,
+    issuer: input.issuer,
+    ...validateTotpParameters(input),
+    keyBytes: input.key_size,
+    qrPixels: input.qr_size,
+    attemptsMax: input.max_validation_attempts || defaultMfaAttemptsMax,
+  };
+}
+
+function storeMethod(call: Call, configs: MfaConfigChain, method: MfaMethod): Omit<Decision<IdentityFact>, 'reply'> {
+  requireFactVersion(call, 5, 'login MFA');
+  requireNotInherited(configs, method.id);
+  const others = configs[0].methods.filter(({ id }) => id !== method.id);
+  if (method.name !== '' && others.some(({ name }) => name === method.name))
+    throw fieldError('method_name', `"${method.name}" is the name of another MFA method`);
+  if (others.length >= mfaMethodsMax)
+    throw new LockstepError('invalid-input', `a namespace has at most ${mfaMethodsMax} MFA methods`);
+  return {
+    facts: [{ type: 'mfaMethodStored', ...method }],
+    expects: [expectUnchanged(call.state, mfaConfigStorageKey)],
+  };
+}
+
+function deleteMethod(call: Call, configs: MfaConfigChain, id: string): Decision<IdentityFact> {
+  const [{ methods, enforcements }] = configs;
+  if (!methods.some((method) => method.id === id)) {
+    requireNotInherited(configs, id);
+    return { reply: {} };
+  }
+  const user = enforcements.find(({ methodIds }) => methodIds.includes(id));
+  if (user !== undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      `MFA method "${id}" is still used by login enforcement "${user.name}"; change or delete the enforcement first`,
+    );
+  return {
+    facts: [{ type: 'mfaMethodRemoved', id }],
+    expects: [expectUnchanged(call.state, mfaConfigStorageKey)],
+    reply: {},
+  };
+}
+
+function requireNotInherited([, ...ancestors]: MfaConfigChain, id: string): void {
+  if (findMfaMethod(ancestors, id) !== undefined)
+    throw new LockstepError('invalid-input', 'request namespace does not match method namespace');
+}
+
+function formatMethod(method: NamespacedMfaMethod): JsonObject {
+  return {
+    algorithm: method.algorithm,
+    digits: method.digits,
+    id: method.id,
+    issuer: method.issuer,
+    key_size: method.keyBytes,
+    max_validation_attempts: method.attemptsMax,
+    name: method.name,
+    namespace_id: method.namespaceId,
+    namespace_path: method.namespacePath,
+    period: method.periodSeconds,
+    qr_size: method.qrPixels,
+    skew: method.skew,
+    type: 'totp',
+  };
+}

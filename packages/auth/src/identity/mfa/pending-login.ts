@@ -1,0 +1,69 @@
+import { hash } from 'node:crypto';
+import type { AuthReply, Call, Decision, LoginGrant } from '@lockstep/contract/engine';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { generateUuid } from '@lockstep/contract/uuid';
+import type { IdentityFact, PendingLogin } from '../facts.generated.ts';
+import type { MfaConstraint } from './constraints.ts';
+import { pendingLoginPrefix } from './keys.ts';
+import { pendingLoginTtlMs } from './limits.ts';
+
+/** Vault's warning for the first phase of a login. */
+export const mfaRequiredWarning =
+  'A login request was issued that is subject to MFA validation. Please make sure to validate the login by sending another request to mfa/validate endpoint.';
+
+/** Suspends a login until `sys/mfa/validate`. Returns the fact that stores it, and the response in place of a token. */
+export function suspendLogin(
+  { now, random }: Pick<Call, 'now' | 'random'>,
+  login: LoginGrant,
+  origin: Pick<PendingLogin, 'entityId' | 'mountId' | 'path' | 'address'>,
+  constraints: readonly MfaConstraint[],
+): { readonly fact: IdentityFact; readonly auth: AuthReply } {
+  const requestId = generateUuid(random);
+  const { displayName, terms, payload } = login;
+  const metadata = Object.entries(login.metadata).map(([key, value]) => ({ key, value }));
+  const pending = { ...origin, displayName, metadata, terms, payload, expiresMs: now + pendingLoginTtlMs };
+  return {
+    fact: { type: 'pendingLoginStored', id: derivePendingLoginId(requestId), ...pending, isCompleted: false },
+    auth: {
+      clientToken: '',
+      accessor: '',
+      policies: [],
+      metadata: {},
+      leaseDurationSeconds: 0,
+      isRenewable: false,
+      isOrphan: false,
+      tokenType: 'service',
+      numUses: 0,
+      mfaRequirement: {
+        requestId,
+        constraints: constraints.map(({ name, methods }) => ({
+          name,
+          methods: methods.map((method) => ({ id: method.id, name: method.name })),
+        })),
+      },
+    },
+  };
+}
+
+/** Rebuilds a suspended login. Its first phase has already resolved the entity and checked the client's address. */
+export function resumeLogin({ displayName, metadata, terms, payload }: PendingLogin): LoginGrant {
+  return {
+    alias: undefined,
+    groups: [],
+    allowsAnyLoginAddress: true,
+    displayName,
+    metadata: Object.fromEntries(metadata.map(({ key, value }) => [key, value])),
+    terms: parseStoredTokenSettings(terms),
+    payload,
+  };
+}
+
+/** Returns the ID under which a login is stored. The request ID proves the first factor, so only its hash is stored. */
+export function derivePendingLoginId(requestId: string): string {
+  return hash('sha256', requestId);
+}
+
+/** Handles the timer that is set for a pending login's expiry. */
+export function expirePendingLogin(storageKey: string): Decision<IdentityFact> {
+  return { facts: [{ type: 'pendingLoginRemoved', id: storageKey.slice(pendingLoginPrefix.length) }], reply: {} };
+}

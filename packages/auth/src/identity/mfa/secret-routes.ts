@@ -1,0 +1,165 @@
+import {
+  type Call,
+  createRouteFactory,
+  type Decision,
+  type Expectation,
+  expectUnchanged,
+  type Route,
+} from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { durationField, type FieldValues, integerField, textField } from '@lockstep/contract/fields';
+import { Secret } from '@lockstep/contract/secret';
+import { renderQrCodePng } from '@lockstep/otp/barcode';
+import { decodeBase32 } from '@lockstep/otp/base32';
+import { totpSecretBytesMax } from '@lockstep/otp/limits';
+import { buildOtpauthUrl, type TotpParameters } from '@lockstep/otp/totp';
+import type { IdentityFact, MfaMethod, MfaSecret } from '../facts.generated.ts';
+import { entityStorageKey } from '../keys.ts';
+import { readEntity } from '../read-identity.ts';
+import { mfaSecretsStorageKey } from './keys.ts';
+import { mfaNameLengthMax } from './limits.ts';
+import type { MfaEngineHost } from './mfa-host.ts';
+import { findMfaMethod, listMfaMethods } from './namespaces.ts';
+import { readMfaSecrets } from './records.ts';
+import { totpAlgorithms, validateTotpParameters } from './totp-parameters.ts';
+
+const route = createRouteFactory<IdentityFact>();
+const methodField = textField({ description: 'ID of the method', required: true, max: mfaNameLengthMax });
+const enrollmentFields = {
+  method_id: methodField,
+  entity_id: textField({ description: 'ID of the entity', required: true, max: mfaNameLengthMax }),
+};
+const importFields = {
+  ...enrollmentFields,
+  key: textField({ description: 'The secret in base32', required: true }),
+  algorithm: textField({ description: "Hash algorithm; defaults to the method's", oneOf: totpAlgorithms }),
+  digits: integerField({ description: "Number of digits in a code; defaults to the method's" }),
+  period: durationField({ description: "Validity period of each code; defaults to the method's" }),
+  skew: integerField({ description: "Allowed clock skew in periods; defaults to the method's", max: 1 }),
+};
+
+/** An entity's enrollment in a method. */
+interface Enrollment {
+  readonly entityId: string;
+  readonly method: MfaMethod;
+  /** Undefined if the entity is not enrolled. */
+  readonly secret: MfaSecret | undefined;
+  /** Removes the entity's secrets for deleted methods. Deleting a method does not scan the entities. */
+  readonly cleanup: readonly IdentityFact[];
+  readonly expects: readonly Expectation[];
+}
+
+export function createSecretRoutes(host: MfaEngineHost): readonly Route<IdentityFact>[] {
+  return [
+    route({
+      operation: 'write',
+      path: 'mfa/method/totp/generate',
+      summary: "Generate a TOTP secret for the caller's entity",
+      fields: { method_id: methodField },
+      handle: (call, input) => {
+        const entityId = call.caller?.entityId ?? '';
+        if (entityId === '')
+          throw new LockstepError('invalid-input', 'the token has no entity; log in with an auth method first');
+        return generateSecret(call, readEnrollment(host, call, { ...input, entity_id: entityId }));
+      },
+    }),
+    route({
+      operation: 'write',
+      path: 'mfa/method/totp/admin-generate',
+      summary: 'Generate a TOTP secret for an entity',
+      fields: enrollmentFields,
+      handle: (call, input) => generateSecret(call, readEnrollment(host, call, input)),
+    }),
+    route({
+      operation: 'write',
+      path: 'mfa/method/totp/admin-import',
+      summary: "Import an entity's TOTP secret from another server",
+      needsSudo: true,
+      fields: importFields,
+      handle: (call, input) => importSecret(call, readEnrollment(host, call, input), input),
+    }),
+    route({
+      operation: 'write',
+      path: 'mfa/method/totp/admin-destroy',
+      summary: "Destroy an entity's TOTP secret, which also ends its lockout",
+      allowedWhenDiskFull: true,
+      fields: enrollmentFields,
+      handle: (call, input) => {
+        const { entityId, method, secret, cleanup } = readEnrollment(host, call, input);
+        const removal = { type: 'mfaSecretRemoved', entityId, methodId: method.id } as const;
+        return { facts: secret === undefined ? cleanup : [...cleanup, removal], reply: {} };
+      },
+    }),
+  ];
+}
+
+function readEnrollment(host: MfaEngineHost, call: Call, input: FieldValues<typeof enrollmentFields>): Enrollment {
+  const { method_id: methodId, entity_id: entityId } = input;
+  const configs = host.readConfigs(call);
+  const method = findMfaMethod(configs, methodId);
+  if (method === undefined)
+    throw new LockstepError('invalid-input', `configuration for method ID "${methodId}" does not exist`);
+  if (readEntity(call.state, entityId) === undefined) throw new LockstepError('invalid-input', 'invalid entity ID');
+  const secrets = readMfaSecrets(call.state, entityId);
+  const methodIds = new Set(listMfaMethods(configs).map(({ id }) => id));
+  return {
+    entityId,
+    method,
+    secret: secrets.find((secret) => secret.methodId === methodId),
+    cleanup: secrets
+      .filter((secret) => !methodIds.has(secret.methodId))
+      .map((secret) => ({ type: 'mfaSecretRemoved', entityId, methodId: secret.methodId })),
+    expects: [entityStorageKey(entityId), mfaSecretsStorageKey(entityId)].map((key) =>
+      expectUnchanged(call.state, key),
+    ),
+  };
+}
+
+/** Never replaces a secret. Otherwise a stolen token would be enough to take over the second factor. */
+function generateSecret(call: Call, enrollment: Enrollment): Decision<IdentityFact> {
+  const { entityId, method } = enrollment;
+  if (enrollment.secret !== undefined)
+    return { reply: { warnings: [`Entity already has a secret for MFA method "${method.name}"`] } };
+  const key = { ...method, secret: call.random(method.keyBytes) };
+  const url = buildOtpauthUrl({ ...key, accountName: entityId });
+  const barcode = method.qrPixels === 0 ? '' : renderBarcode(url, method.qrPixels);
+  return { ...storeSecret(call, enrollment, key), reply: { data: { barcode, url } }, isSecret: true };
+}
+
+function renderBarcode(url: string, pixels: number): string {
+  try {
+    return renderQrCodePng(url, pixels).toString('base64');
+  } catch {
+    // The cause is omitted because it could quote the URL.
+    throw new LockstepError('failed-precondition', "the method's issuer is too long for a QR code; shorten it");
+  }
+}
+
+function importSecret(
+  call: Call,
+  enrollment: Enrollment,
+  input: FieldValues<typeof importFields>,
+): Decision<IdentityFact> {
+  const { method } = enrollment;
+  const secret = decodeBase32(input.key);
+  if (secret === undefined || secret.length === 0 || secret.length > totpSecretBytesMax)
+    throw fieldError('key', `must be 1 to ${totpSecretBytesMax} bytes in base32`);
+  const parameters = validateTotpParameters({
+    algorithm: input.algorithm ?? method.algorithm,
+    digits: input.digits ?? method.digits,
+    period: input.period ?? method.periodSeconds,
+    skew: input.skew ?? method.skew,
+  });
+  return { ...storeSecret(call, enrollment, { ...parameters, secret }), reply: {} };
+}
+
+function storeSecret(call: Call, enrollment: Enrollment, totp: TotpParameters): Omit<Decision<IdentityFact>, 'reply'> {
+  const { entityId, method, secret: before, cleanup, expects } = enrollment;
+  const { algorithm, digits, periodSeconds, skew } = totp;
+  const key = new Secret(Buffer.from(totp.secret));
+  // A repeated import must not make used codes valid again, or end a lockout.
+  const isRepeat = before !== undefined && before.key.equals(key) && before.periodSeconds === periodSeconds;
+  const history = isRepeat ? before : { createdMs: call.now, usedCounters: [], failureCount: 0, lockedUntilMs: 0 };
+  const secret = { ...history, entityId, methodId: method.id, key, algorithm, digits, periodSeconds, skew };
+  return { facts: [...cleanup, { type: 'mfaSecretStored', ...secret }], expects };
+}
