@@ -54,6 +54,7 @@ catalog:
   testcontainers: 12.2.2
   preact: 11.2.0
   uplot: 1.6.32
+  dotenv: 18.0.10
   vite: 8.3.8
   playwright-core: 1.65.2
   '@fontsource-variable/geist-mono': 5.3.0

@@ -95,6 +95,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'audit',
     'auth',
     'client',
+    'console',
     'contract',
     'core',
     'database-plugin',

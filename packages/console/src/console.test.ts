@@ -1,4 +1,8 @@
+import { X509Certificate } from 'node:crypto';
+import { rootCertificates } from 'node:tls';
 import { describe, expect, it } from 'vitest';
+import { decodeBase64Text, encodeBase64 } from './api/base64.ts';
+import { readNotAfterMs } from './api/certificate-validity.ts';
 import { buildKvGetCommand } from './api/kv.ts';
 import { parseHashRoute } from './router.ts';
 import { bucketByExpiry } from './pages/expiry-histogram.tsx';
@@ -75,4 +79,18 @@ it.each([
   [400 * 86_400_000, '400 days'],
 ])('formats %i ms as %s', (ms, expected) => {
   expect(formatDuration(ms)).toBe(expected);
+});
+
+it("reads the same expiry as OpenSSL from Node's root certificates", () => {
+  expect(rootCertificates.length).toBeGreaterThan(50);
+  expect(rootCertificates.map(readNotAfterMs)).toEqual(
+    rootCertificates.map((pem) => new X509Certificate(pem).validToDate.getTime()),
+  );
+});
+
+it('encodes text as UTF-8 in base64, and does not decode binary data as text', () => {
+  const text = '\uFEFFgrüße 🔑';
+  expect(encodeBase64(text)).toBe(Buffer.from(text).toString('base64'));
+  expect(decodeBase64Text(encodeBase64(text))).toBe(text);
+  expect(decodeBase64Text('/w==')).toBeUndefined();
 });

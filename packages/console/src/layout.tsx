@@ -8,23 +8,37 @@ import { AuditPage } from './pages/audit.tsx';
 import { CertificatesPage } from './pages/certificates.tsx';
 import { ClusterPage } from './pages/cluster.tsx';
 import { CredentialsPage } from './pages/credentials.tsx';
+import { SetupPage } from './pages/guides/setup.tsx';
+import { HomePage } from './pages/home/home.tsx';
+import { EnginesPage, IdentityPage } from './pages/mounts/engines.tsx';
+import { ToolsPage } from './pages/tools/tools.tsx';
 import { SearchPage } from './pages/search.tsx';
 import { SecretsPage } from './pages/secrets.tsx';
 import { ClusterLogo, type ClusterLogoMember } from './components/cluster-logo.tsx';
 import { ExpiryBar, useNow } from './components/time.tsx';
 import { navigate, buildLink, type HashRoute, useHashRoute } from './router.ts';
 
-const sections: readonly {
+interface Section {
   readonly section: string;
-  readonly name: string;
+  /** Text of the navigation link. A section without one is reached from other pages. */
+  readonly name?: string;
   readonly Page: (route: HashRoute) => JSX.Element;
-}[] = [
+}
+
+const home: Section = { section: 'home', name: 'Home', Page: HomePage };
+const sections: readonly Section[] = [
+  home,
   { section: 'secrets', name: 'Secrets', Page: SecretsPage },
   { section: 'certificates', name: 'Certificates', Page: CertificatesPage },
   { section: 'credentials', name: 'Credentials', Page: CredentialsPage },
+  { section: 'tools', name: 'Tools', Page: ToolsPage },
+  { section: 'engines', name: 'Engines', Page: EnginesPage },
   { section: 'access', name: 'Access', Page: AccessPage },
+  { section: 'identity', name: 'Identity', Page: IdentityPage },
   { section: 'audit', name: 'Audit', Page: AuditPage },
   { section: 'cluster', name: 'Cluster', Page: ClusterPage },
+  { section: 'find', Page: SearchPage },
+  { section: 'setup', Page: SetupPage },
 ];
 const pollIntervalMs = 3_000;
 
@@ -36,12 +50,15 @@ interface LayoutProps {
 /** Renders the navigation, cluster status and session status around the current page. */
 export function Layout({ isWaiting, onTokenRenewed }: LayoutProps): JSX.Element {
   const route = useHashRoute();
-  const active = sections.find(({ section }) => section === route.section) ?? sections[0];
+  const active = sections.find(({ section }) => section === route.section) ?? home;
   const isSearching = route.section === 'find';
   const heading = useRef<HTMLElement>(null);
   const routeKey = [route.section, ...route.parts].join('/');
   // Move focus after navigation, so that screen readers announce the new page.
-  useEffect(() => heading.current?.focus({ preventScroll: true }), [routeKey]);
+  useEffect(() => {
+    heading.current?.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  }, [routeKey]);
   return (
     <div class="frame">
       <a class="skip" href="#page" onClick={(event) => (event.preventDefault(), heading.current?.focus())}>
@@ -51,15 +68,13 @@ export function Layout({ isWaiting, onTokenRenewed }: LayoutProps): JSX.Element 
         <HeaderLogo />
         <SearchBox query={isSearching ? (route.query.get('q') ?? '') : ''} />
         <nav aria-label="Sections">
-          {sections.map(({ section, name }) => (
-            <a
-              key={section}
-              href={buildLink(section)}
-              aria-current={!isSearching && section === active?.section ? 'page' : undefined}
-            >
-              {name}
-            </a>
-          ))}
+          {sections
+            .filter(({ name }) => name !== undefined)
+            .map(({ section, name }) => (
+              <a key={section} href={buildLink(section)} aria-current={section === active.section ? 'page' : undefined}>
+                {name}
+              </a>
+            ))}
         </nav>
         <SessionPanel onTokenRenewed={onTokenRenewed} />
       </header>
@@ -69,7 +84,7 @@ export function Layout({ isWaiting, onTokenRenewed }: LayoutProps): JSX.Element 
             The cluster is electing a leader, or this node is unreachable. Retrying automatically.
           </p>
         ) : null}
-        {isSearching || active === undefined ? <SearchPage {...route} /> : <active.Page {...route} />}
+        <active.Page {...route} />
       </main>
     </div>
   );
@@ -89,7 +104,7 @@ function HeaderLogo(): JSX.Element {
     state: member['is_reachable'] !== true ? 'unreachable' : member['is_leader'] === true ? 'leader' : 'follower',
   }));
   return (
-    <a class="mark" href={buildLink('cluster')}>
+    <a class="mark" href={buildLink('home')}>
       <ClusterLogo members={indicators} />
       <span>Lockstep</span>
     </a>

@@ -15,6 +15,8 @@ export interface FieldSpec<T> {
   readonly isRequired: boolean;
   /** Default value, used if the client omits the field. */
   readonly initial: T;
+  /** The allowed values of a string field, if they are limited. */
+  readonly oneOf?: readonly string[];
   /** Treats an empty string as a value, for example to clear a list. Otherwise it means that the field is unset. */
   readonly takesEmpty?: boolean;
   /**
@@ -107,7 +109,8 @@ function parseText(options: TextOptions): (name: string, raw: unknown) => string
 export function textField(options: TextOptions & (WithDefault<string> | RequiredOptions)): FieldSpec<string>;
 export function textField(options: TextOptions & BaseOptions): FieldSpec<string | undefined>;
 export function textField(options: TextOptions & BaseOptions): FieldSpec<string | undefined> {
-  return createField('string', options, parseText(options));
+  const field = createField('string', options, parseText(options));
+  return options.oneOf === undefined ? field : { ...field, oneOf: options.oneOf };
 }
 
 interface IntegerOptions {

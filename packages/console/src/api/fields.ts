@@ -30,6 +30,10 @@ export function asStringArray(value: unknown): readonly string[] {
   return Array.isArray(value) ? value.map(String) : [];
 }
 
+export function asObjectArray(value: unknown): readonly JsonObject[] {
+  return Array.isArray(value) ? value.map(asObject) : [];
+}
+
 export function asNumber(value: unknown): number {
   const number = Number(value);
   return Number.isFinite(number) ? number : 0;

@@ -120,7 +120,7 @@ export function buildKvGetCommand({ path }: KvMount, name: string): string {
   return `lockstep kv get -mount=${shellQuote(path)} ${shellQuote(name)}`;
 }
 
-function shellQuote(text: string): string {
+export function shellQuote(text: string): string {
   return /^[\w./@:+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
 

@@ -5,6 +5,10 @@ export type HttpMethod = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 export interface RequestOptions {
   readonly method?: HttpMethod;
   readonly token?: string | undefined;
+  /** Path of the namespace, such as `team/dev`. Empty or absent for the root namespace. */
+  readonly namespace?: string | undefined;
+  /** Wraps the response in a single-use token with this TTL, such as `30m`. */
+  readonly wrapTtl?: string;
   readonly query?: { readonly [name: string]: string | number | undefined };
   readonly body?: unknown;
   readonly signal?: AbortSignal | undefined;
@@ -14,11 +18,15 @@ export interface RequestOptions {
 export interface ApiResponse {
   readonly data: JsonObject;
   readonly auth: JsonObject | undefined;
+  readonly wrapInfo: JsonObject | undefined;
   readonly leaseId: string;
   readonly leaseSeconds: number;
   readonly isRenewable: boolean;
   readonly warnings: readonly string[];
 }
+
+/** Sends an authenticated request. `path` is relative to `/v1/`. */
+export type Requester = (path: string, options?: Omit<RequestOptions, 'token'>) => Promise<ApiResponse>;
 
 /** A failed API request. `status` is 0 if no response was received. */
 export class ApiError extends Error {
@@ -69,7 +77,7 @@ const dotSegmentPattern = /(^|\/)(\.|%2e){1,2}(\/|$)/i;
 
 async function callApiOnce(
   path: string,
-  { method = 'GET', token, query, body, signal }: RequestOptions,
+  { method = 'GET', token, namespace = '', wrapTtl, query, body, signal }: RequestOptions,
 ): Promise<ApiResponse> {
   if (dotSegmentPattern.test(path)) throw new ApiError(400, 'paths must not contain "." or ".." segments');
   const search = new URLSearchParams();
@@ -80,6 +88,8 @@ async function callApiOnce(
     headers: {
       'X-Vault-Request': 'true',
       ...(token === undefined ? {} : { 'X-Vault-Token': token }),
+      ...(namespace === '' ? {} : { 'X-Vault-Namespace': namespace }),
+      ...(wrapTtl === undefined ? {} : { 'X-Vault-Wrap-TTL': wrapTtl }),
       ...(body === undefined ? {} : { 'Content-Type': contentType }),
     },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
@@ -96,13 +106,14 @@ async function callApiOnce(
   return parseResponse(json);
 }
 
-function parseResponse(json: unknown): ApiResponse {
+export function parseResponse(json: unknown): ApiResponse {
   const all = isJsonObject(json) ? json : {};
-  const { data, auth, warnings } = all;
+  const { data, auth, warnings, wrap_info: wrapInfo } = all;
   return {
     // Some `sys/` endpoints return their fields at the top level instead of under `data`.
     data: isJsonObject(data) ? data : 'request_id' in all ? {} : all,
     auth: isJsonObject(auth) ? auth : undefined,
+    wrapInfo: isJsonObject(wrapInfo) ? wrapInfo : undefined,
     leaseId: asString(all['lease_id']),
     leaseSeconds: Number(all['lease_duration'] ?? 0),
     isRenewable: all['renewable'] === true,
@@ -115,4 +126,13 @@ function getErrorMessage(json: unknown, status: number): string {
   const text = Array.isArray(errors) ? errors.map(String).join('; ') : '';
   if (text !== '') return text;
   return status === 404 ? 'not found' : `request failed with status ${status}`;
+}
+
+/** Percent-encodes each segment of a path, because names may contain `?`, `#` and `%`. */
+export function encodePath(path: string): string {
+  return path.split('/').map(encodeURIComponent).join('/');
+}
+
+export function hasStatus(error: unknown, ...statuses: readonly number[]): boolean {
+  return error instanceof ApiError && statuses.includes(error.status);
 }

@@ -1,6 +1,6 @@
 import { type Context, createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import { type ApiResponse, callApi, type RequestOptions, ApiError } from './request.ts';
+import { callApi, type Requester, ApiError } from './request.ts';
 import type { JsonObject } from './fields.ts';
 
 /** The current login. The token is held only in memory, so reloading the page ends the session. */
@@ -8,7 +8,7 @@ export interface Session {
   readonly token: string;
   /** Response data of `auth/token/lookup-self`. */
   readonly self: JsonObject;
-  readonly request: (path: string, options?: Omit<RequestOptions, 'token'>) => Promise<ApiResponse>;
+  readonly request: Requester;
   readonly end: () => void;
 }
 

@@ -12,6 +12,7 @@ interface TextFieldProps {
   readonly isMono?: boolean;
   readonly required?: boolean;
   readonly autoFocus?: boolean;
+  readonly onInput?: (value: string) => void;
 }
 
 export function TextField({
@@ -21,6 +22,7 @@ export function TextField({
   value,
   isMono = false,
   type = 'text',
+  onInput,
   ...input
 }: TextFieldProps): JSX.Element {
   const id = useId();
@@ -42,6 +44,30 @@ export function TextField({
         class={isMono ? 'mono' : ''}
         autocomplete="off"
         spellcheck={false}
+        onInput={(event) => onInput?.(event.currentTarget.value)}
+        {...(hint === undefined ? {} : { 'aria-describedby': `${id}-hint` })}
+      />
+      {hint === undefined ? null : <small id={`${id}-hint`}>{hint}</small>}
+    </div>
+  );
+}
+
+interface TextAreaFieldProps extends Pick<TextFieldProps, 'name' | 'label' | 'hint' | 'required'> {
+  /** Masks the text unless the field has the focus. */
+  readonly isMasked?: boolean;
+}
+
+export function TextAreaField({ label, hint, isMasked = false, ...input }: TextAreaFieldProps): JSX.Element {
+  const id = useId();
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      <textarea
+        {...input}
+        id={id}
+        class={isMasked ? 'mono masked' : 'mono'}
+        rows={5}
+        spellcheck={false}
         {...(hint === undefined ? {} : { 'aria-describedby': `${id}-hint` })}
       />
       {hint === undefined ? null : <small id={`${id}-hint`}>{hint}</small>}
@@ -54,16 +80,17 @@ interface SelectFieldProps {
   readonly label: string;
   readonly value?: string;
   readonly choices: readonly { readonly value: string; readonly label: string }[];
+  readonly onChange?: (value: string) => void;
 }
 
-export function SelectField({ name, label, value = '', choices }: SelectFieldProps): JSX.Element {
+export function SelectField({ name, label, value = '', choices, onChange }: SelectFieldProps): JSX.Element {
   const id = useId();
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      <select id={id} name={name}>
+      <select id={id} name={name} onChange={(event) => onChange?.(event.currentTarget.value)}>
         {choices.map((choice) => (
-          <option key={choice.value} value={choice.value} selected={choice.value === value}>
+          <option key={choice.value} value={choice.value} selected={choice.value === value || undefined}>
             {choice.label}
           </option>
         ))}

@@ -1,26 +1,29 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { asObject, asStringArray, asString } from '../api/fields.ts';
+import { asStringArray } from '../api/fields.ts';
 import { listKeys } from '../api/pki.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { ActionForm, TextField } from '../components/forms.tsx';
-import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
+import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { buildLink, type HashRoute } from '../router.ts';
+import { EnableMountPage, MountList } from './mounts/mount-list.tsx';
+import { MountPage } from './mounts/mount.tsx';
 import { PolicyPage } from './policy.tsx';
 import { ExplainDenialPage } from './explain-denial.tsx';
 
-/** Renders `#/access`, `#/access/policy/NAME`, `#/access/why?id=…` and `#/access/method/MOUNT`. */
-export function AccessPage({ parts: [kind = '', name = ''], query }: HashRoute): JSX.Element {
+/** Renders `#/access`, `#/access/policy/NAME`, `#/access/why?id=…`, `#/access/enable` and `#/access/method/MOUNT/…`. */
+export function AccessPage({ parts: [kind = '', name = '', ...rest], query }: HashRoute): JSX.Element {
   if (kind === 'policy') return <PolicyPage key={name} name={name} />;
   if (kind === 'why') return <ExplainDenialPage id={query.get('id') ?? ''} />;
-  if (kind === 'method') return <AuthMethodPage key={name} mount={name} />;
+  if (kind === 'method') return <MountPage key={name} path={`auth/${name}`} parts={rest} />;
+  if (kind === 'enable') return <EnableMountPage mountClass="auth" />;
   return (
     <>
       <h1>Access</h1>
       <CapabilityCheck />
-      <Policies />
       <AuthMethods />
+      <Policies />
     </>
   );
 }
@@ -120,105 +123,18 @@ function Policies(): JSX.Element {
 }
 
 function AuthMethods(): JSX.Element {
-  const session = useSession();
-  const [methods] = useQuery('methods', async (signal) => (await session.request('sys/auth', { signal })).data);
   return (
     <section>
-      <h2>Auth methods</h2>
-      {methods.kind === 'failed' ? <ApiErrorNotice error={methods.error} resource="auth methods" /> : null}
-      {methods.kind === 'loading' ? <LoadingIndicator resource="auth methods" /> : null}
-      {methods.kind === 'loaded' ? (
-        <ul class="rows">
-          {Object.entries(methods.value).map(([path, info]) => (
-            <li key={path}>
-              <a class="row" href={buildLink('access', ['method', path.replace(/\/$/, '')])}>
-                <span class="name">{path}</span>
-                <span class="about">{asString(asObject(info)['type'])}</span>
-                <span class="about">{asString(asObject(info)['description'])}</span>
-              </a>
-            </li>
-          ))}
-        </ul>
-      ) : null}
+      <header class="title">
+        <h2>Auth methods</h2>
+        <a class="button" href={buildLink('access', ['enable'])}>
+          Enable a method
+        </a>
+      </header>
+      <MountList mountClass="auth" />
+      <p class="muted">
+        Guided setup: <a href={buildLink('setup', ['kubernetes'])}>Kubernetes login</a>.
+      </p>
     </section>
-  );
-}
-
-/** Subpath that lists the roles or users of each auth method type. */
-const roleListPaths: { readonly [type: string]: string } = {
-  approle: 'role',
-  aws: 'role',
-  kubernetes: 'role',
-  jwt: 'role',
-  oidc: 'role',
-  cert: 'certs',
-  userpass: 'users',
-  ldap: 'users',
-  token: 'roles',
-};
-
-function AuthMethodPage({ mount }: { readonly mount: string }): JSX.Element {
-  const session = useSession();
-  const [roles] = useQuery(`roles of ${mount}`, async (signal) => {
-    const info = asObject((await session.request('sys/auth', { signal })).data[`${mount}/`]);
-    const list = roleListPaths[asString(info['type'])];
-    const names = list === undefined ? [] : await listKeys(session, `auth/${mount}/${list}`, signal);
-    return { type: asString(info['type']), list, names };
-  });
-  const [open, setOpen] = useState<string>();
-  return (
-    <>
-      <nav class="breadcrumbs" aria-label="Breadcrumb">
-        <a href={buildLink('access')}>Access</a>
-        <span>{mount}</span>
-      </nav>
-      <h1 class="mono">auth/{mount}/</h1>
-      {roles.kind === 'failed' ? <ApiErrorNotice error={roles.error} resource="roles" /> : null}
-      {roles.kind === 'loading' ? <LoadingIndicator resource="roles" /> : null}
-      {roles.kind === 'loaded' && roles.value.names.length === 0 ? <EmptyState title="No roles or users" /> : null}
-      {roles.kind === 'loaded' ? (
-        <ul class="rows">
-          {roles.value.names.map((name) => (
-            <li key={name} class="row">
-              <button
-                type="button"
-                class="name link"
-                aria-expanded={open === name}
-                onClick={() => setOpen(open === name ? undefined : name)}
-              >
-                {name}
-              </button>
-              {open === name ? (
-                <Settings path={`auth/${mount}/${roles.value.list}/${encodeURIComponent(name)}`} />
-              ) : null}
-            </li>
-          ))}
-        </ul>
-      ) : null}
-    </>
-  );
-}
-
-function Settings({ path }: { readonly path: string }): JSX.Element {
-  const session = useSession();
-  const [settings] = useQuery(path, async (signal) => (await session.request(path, { signal })).data);
-  if (settings.kind === 'failed') return <ApiErrorNotice error={settings.error} resource="settings" />;
-  if (settings.kind === 'loading') return <LoadingIndicator resource="settings" />;
-  const set = Object.entries(settings.value).filter(([, value]) => !isUnset(value));
-  return (
-    <dl class="settings">
-      {set.map(([key, value]) => (
-        <div key={key}>
-          <dt>{key}</dt>
-          <dd class="mono">{Array.isArray(value) ? value.join(', ') : asString(value)}</dd>
-        </div>
-      ))}
-    </dl>
-  );
-}
-
-function isUnset(value: unknown): boolean {
-  return (
-    value === null || value === '' || value === 0 || value === false || (Array.isArray(value) && value.length === 0)
   );
 }

@@ -71,7 +71,7 @@ export function AuditPage({ query }: HashRoute): JSX.Element {
             value={query.get('display_name') ?? ''}
             hint="Token display name"
           />
-          <TextField name="since" label="Since" value={query.get('since') ?? ''} hint="24h ago, or 2026-03-01" />
+          <TextField name="since" label="Since" value={query.get('since') ?? ''} hint="24h or 2026-03-01" />
         </ActionForm>
       </div>
       {first.kind === 'failed' ? <ApiErrorNotice error={first.error} resource="the audit log" /> : null}

@@ -29,12 +29,7 @@ export function CertificatesPage({ parts }: HashRoute): JSX.Element {
       <>
         <h1>Certificates</h1>
         <EmptyState title="No accessible certificate authority">
-          <p>An operator can create one:</p>
-          <pre>
-            {
-              'lockstep secrets enable pki\nlockstep write pki/root/generate/internal common_name="Example Root" ttl=87600h'
-            }
-          </pre>
+          <a href={buildLink('setup', ['ca'])}>Set up a certificate authority</a>
         </EmptyState>
       </>
     );

@@ -8,7 +8,7 @@ import { useQuery } from '../api/use-query.ts';
 import { MaskedValue } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
 import { ExpiryBar } from '../components/time.tsx';
-import type { HashRoute } from '../router.ts';
+import { buildLink, type HashRoute } from '../router.ts';
 import { LeaseList } from './leases.tsx';
 
 interface Role {
@@ -44,9 +44,8 @@ export function CredentialsPage({ query }: HashRoute): JSX.Element {
       {roles.kind === 'loading' ? <LoadingIndicator resource="roles" /> : null}
       {roles.kind === 'loaded' && roles.value.length === 0 ? (
         <EmptyState title="No accessible database roles">
-          <p>
-            A role issues database credentials that expire automatically. See docs/engines/database.md to create one.
-          </p>
+          <p>A role issues database credentials that expire automatically.</p>
+          <a href={buildLink('setup', ['database'])}>Set up a database</a>
         </EmptyState>
       ) : null}
       {roles.kind === 'loaded' ? (

@@ -6,6 +6,7 @@ import { useSession } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
 import { ActionForm } from '../components/forms.tsx';
 import { ErrorMessage } from '../components/notices.tsx';
+import { ImportEnvDialog } from './import-env.tsx';
 
 interface EditProps {
   readonly mount: KvMount;
@@ -49,9 +50,12 @@ export function SecretEditor({ mount, name, initialValue, cas, onDone, onCancel 
     <>
       <header class="title">
         <h1 class="mono">{name.split('/').at(-1)}</h1>
-        <button type="button" class="quiet" onClick={toggleMode}>
-          {json === undefined ? 'Edit as JSON' : 'Edit as rows'}
-        </button>
+        <span class="buttons">
+          {json === undefined ? <ImportEnvButton rows={rows} onChange={setRows} /> : null}
+          <button type="button" class="quiet" onClick={toggleMode}>
+            {json === undefined ? 'Edit as JSON' : 'Edit as rows'}
+          </button>
+        </span>
       </header>
       {initialValue === undefined ? (
         <p class="verdict no">You cannot read the current value. Saving replaces all of its fields.</p>
@@ -68,30 +72,54 @@ export function SecretEditor({ mount, name, initialValue, cas, onDone, onCancel 
           onDone();
         }}
       >
-        {json === undefined ? (
-          <Rows rows={rows} onChange={setRows} />
-        ) : (
-          <textarea
-            class="mono code"
-            aria-label="The secret as JSON"
-            rows={16}
-            spellcheck={false}
-            value={json}
-            onInput={(event) => setJson(event.currentTarget.value)}
-          />
-        )}
+        {json === undefined ? <Rows rows={rows} onChange={setRows} /> : <JsonBox json={json} onChange={setJson} />}
       </ActionForm>
     </>
   );
 }
 
-function Rows({
-  rows,
+function JsonBox({
+  json,
   onChange,
 }: {
+  readonly json: string;
+  readonly onChange: (json: string) => void;
+}): JSX.Element {
+  return (
+    <textarea
+      class="mono code"
+      aria-label="The secret as JSON"
+      rows={16}
+      spellcheck={false}
+      value={json}
+      onInput={(event) => onChange(event.currentTarget.value)}
+    />
+  );
+}
+
+interface RowsProps {
   readonly rows: readonly Row[];
   readonly onChange: (rows: readonly Row[]) => void;
-}): JSX.Element {
+}
+
+function ImportEnvButton({ rows, onChange }: RowsProps): JSX.Element {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <button type="button" class="quiet" onClick={() => setOpen(true)}>
+        Import .env
+      </button>
+      {isOpen ? (
+        <ImportEnvDialog
+          onImport={(variables) => onChange(secretToRows({ ...rowsToSecret(rows), ...variables }))}
+          onClose={() => setOpen(false)}
+        />
+      ) : null}
+    </>
+  );
+}
+
+function Rows({ rows, onChange }: RowsProps): JSX.Element {
   const set = (id: number, change: Partial<Row>): void =>
     onChange(rows.map((row) => (row.id === id ? { ...row, ...change } : row)));
   return (

@@ -7,6 +7,7 @@ import { useQuery } from '../api/use-query.ts';
 import { ActionForm, SelectField, Dialog, TextField } from '../components/forms.tsx';
 import { CopyButton, MaskedValue } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
+import { buildMountLink } from './mounts/mount-list.tsx';
 
 export function IssueCertificateDialog({
   mount,
@@ -25,7 +26,7 @@ export function IssueCertificateDialog({
       {roles.kind === 'failed' ? <ApiErrorNotice error={roles.error} resource="the roles" /> : null}
       {roles.kind === 'loaded' && roles.value.length === 0 ? (
         <EmptyState title="This mount has no roles">
-          <pre>lockstep write {mount}/roles/web allowed_domains=example.com allow_subdomains=true</pre>
+          <a href={buildMountLink(mount, ['roles', ''])}>Create a role</a>
         </EmptyState>
       ) : null}
       {roles.kind === 'loaded' && roles.value.length > 0 ? (

@@ -1,7 +1,9 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { asString } from '../api/fields.ts';
+import { listMounts } from '../api/mounts.ts';
 import { listKeys } from '../api/pki.ts';
+import { encodePath, hasStatus } from '../api/request.ts';
 import { type Session, useSession } from '../api/session.ts';
 import { toApiError, useQuery } from '../api/use-query.ts';
 import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
@@ -25,8 +27,7 @@ interface LeaseListing {
 }
 
 async function listLeases(session: Session, prefix: string, signal: AbortSignal): Promise<LeaseListing> {
-  const path = `sys/leases/lookup/${prefix.split('/').map(encodeURIComponent).join('/')}`;
-  const names = await listKeys(session, path, signal);
+  const names = await (prefix === '' ? listTopFolders(session, signal) : listFolder(session, prefix, signal));
   // Descend automatically if the folder contains only one subfolder.
   const [only] = names;
   if (only?.endsWith('/') === true && names.length === 1) return listLeases(session, `${prefix}${only}`, signal);
@@ -37,6 +38,39 @@ async function listLeases(session: Session, prefix: string, signal: AbortSignal)
     leases: leases.filter((lease) => lease !== undefined),
     omittedCount: Math.max(0, ids.length - leaseLookupsMax),
   };
+}
+
+function listFolder(session: Session, prefix: string, signal: AbortSignal): Promise<readonly string[]> {
+  return listKeys(session, `sys/leases/lookup/${encodePath(prefix)}`, signal);
+}
+
+/** Maximum mounts that are listed one by one, and the types that never have leases. */
+const probedMountsMax = 50;
+const typesWithoutLeases = ['kv', 'kv-v2', 'totp', 'transit'];
+
+/**
+ * Lists the folders that contain leases. The `default` policy has an exact rule for `sys/leases/lookup`, which overrides
+ * an administrator's rule for `*` and denies this list. Deeper lists are unaffected, so fall back to one for each mount.
+ */
+async function listTopFolders(session: Session, signal: AbortSignal): Promise<readonly string[]> {
+  try {
+    return await listFolder(session, '', signal);
+  } catch (error) {
+    if (!hasStatus(error, 403)) throw error;
+    const mounts = (await listMounts(session.request, 'secret', signal)).filter(
+      ({ type }) => !typesWithoutLeases.includes(type),
+    );
+    const folders = ['auth/', ...mounts.map(({ path }) => `${path}/`)];
+    const lists = await Promise.allSettled(
+      folders.slice(0, probedMountsMax).map((folder) => listFolder(session, folder, signal)),
+    );
+    if (lists.every(({ status }) => status === 'rejected')) throw error;
+    return folders.filter((_, index) => {
+      const list = lists[index];
+      // Keep a folder whose content is unknown, so that the user can open it.
+      return list === undefined || (list.status === 'fulfilled' ? list.value.length > 0 : !hasStatus(list.reason, 403));
+    });
+  }
 }
 
 /** Returns the lease, or undefined if it no longer exists. */

@@ -74,8 +74,10 @@ function Mounts(): JSX.Element {
       {mounts.kind === 'loading' ? <LoadingIndicator resource="the mounts" /> : null}
       {mounts.kind === 'loaded' && mounts.value.length === 0 ? (
         <EmptyState title="No accessible KV mounts">
-          <p>Ask an operator to grant you access or to create a mount:</p>
-          <pre>lockstep secrets enable -path=team kv-v2</pre>
+          <p>
+            Ask an operator for access, or <a href={buildLink('engines', [], { enable: 'yes' })}>enable an engine</a> of
+            the type kv-v2.
+          </p>
         </EmptyState>
       ) : null}
       {mounts.kind === 'loaded' ? (

@@ -4,6 +4,7 @@ import { isListOperation } from '@lockstep/contract/operation';
 import type { FieldSpec, FieldType } from '@lockstep/contract/fields';
 import { isJsonObject, type JsonObject } from '@lockstep/contract/json';
 import { chargeWorkBudget, mapYielding } from '@lockstep/contract/work-budget';
+import { describeFieldDisplay, findFormHints } from './form-hints.ts';
 
 export interface DocumentedMount {
   /** Mount path with a trailing slash. */
@@ -26,7 +27,7 @@ const schemas: { readonly [type in FieldType]: JsonObject } = {
   boolean: { type: 'boolean' },
   duration: { type: 'string', format: 'duration' },
   list: { type: 'array', items: { type: 'string' } },
-  map: { type: 'object' },
+  map: { type: 'object', additionalProperties: { type: 'string' } },
   object: { type: 'object' },
   bytes: { type: 'string', format: 'byte' },
   body: { type: 'object' },
@@ -146,6 +147,7 @@ function buildOperation(mountPath: string, route: Route<unknown>, engine: Docume
   const takesBody = route.operation === 'write' || route.operation === 'patch';
   const words = `${mountPath}${route.operation}/${route.path}`.match(/[A-Za-z0-9]+/g) ?? [];
   const query = takesBody ? [] : fields.map(([name, field]) => ({ name, in: 'query', ...describeField(field) }));
+  const form = route.operation === 'write' ? findFormHints(engine.kind, route.path) : undefined;
   const listing = {
     name: route.operation,
     in: 'query',
@@ -159,7 +161,8 @@ function buildOperation(mountPath: string, route: Route<unknown>, engine: Docume
     tags: [engine.class === 'auth' ? 'auth' : mountPath === 'sys/' ? 'system' : 'secrets'],
     ...(isListOperation(route.operation) ? { 'x-vault-list': true, parameters: [...query, listing] } : {}),
     ...(!isListOperation(route.operation) && query.length > 0 ? { parameters: query } : {}),
-    ...(takesBody && fields.length > 0 ? { requestBody: buildRequestBody(fields) } : {}),
+    ...(takesBody && fields.length > 0 ? { requestBody: buildRequestBody(engine.kind, fields) } : {}),
+    ...(form === undefined ? {} : { 'x-lockstep-form': form }),
     responses:
       route.operation === 'delete' ? { '204': { description: 'empty body' } } : { '200': { description: 'OK' } },
   };
@@ -169,7 +172,7 @@ function describeField(field: FieldSpec<unknown>): JsonObject {
   return { description: field.description, required: field.isRequired, schema: schemas[field.type] };
 }
 
-function buildRequestBody(fields: readonly (readonly [string, FieldSpec<unknown>])[]): JsonObject {
+function buildRequestBody(kind: string, fields: readonly (readonly [string, FieldSpec<unknown>])[]): JsonObject {
   const required = fields.filter(([, field]) => field.isRequired).map(([name]) => name);
   const properties = Object.fromEntries(
     fields.map(([name, field]) => [
@@ -178,6 +181,8 @@ function buildRequestBody(fields: readonly (readonly [string, FieldSpec<unknown>
         ...schemas[field.type],
         description: field.description,
         ...describeDefault(field),
+        ...(field.oneOf === undefined ? {} : { enum: field.oneOf }),
+        ...describeFieldDisplay(kind, name, field),
         ...(field.aliasOf === undefined ? {} : { 'x-alias-of': field.aliasOf }),
       },
     ]),
@@ -187,7 +192,8 @@ function buildRequestBody(fields: readonly (readonly [string, FieldSpec<unknown>
   return { required: required.length > 0, content: { 'application/json': { schema } } };
 }
 
-function describeDefault({ initial }: FieldSpec<unknown>): JsonObject {
+function describeDefault({ initial, type }: FieldSpec<unknown>): JsonObject {
+  if (type === 'list' && Array.isArray(initial)) return { default: initial };
   const isPlain = typeof initial === 'string' || typeof initial === 'number' || typeof initial === 'boolean';
-  return isPlain && initial !== '' ? { default: initial } : {};
+  return isPlain ? { default: initial } : {};
 }

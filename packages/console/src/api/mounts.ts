@@ -1,0 +1,81 @@
+import { formatSeconds, isEmptyValue } from '../forms/draft.ts';
+import { type FormSchema, readRouteForm } from '../forms/schema.ts';
+import { asObject, asString, type JsonObject } from './fields.ts';
+import { type ApiResponse, encodePath, type Requester } from './request.ts';
+
+export type MountClass = 'secret' | 'auth';
+
+export interface Mount {
+  /** API path without a trailing slash, such as `pki` or `auth/userpass`. */
+  readonly path: string;
+  /** Type as in an enable request, such as `pki` or `kv-v2`. */
+  readonly type: string;
+  /** The description and the tunable settings, under the field names of a tune request. */
+  readonly settings: JsonObject;
+}
+
+/** Lists the mounts that the token can access, except `sys`, `identity` and `cubbyhole`. */
+export async function listMounts(
+  request: Requester,
+  mountClass: MountClass,
+  signal?: AbortSignal,
+): Promise<readonly Mount[]> {
+  const { data } = await request('sys/internal/ui/mounts', { signal });
+  return Object.entries(asObject(data[mountClass]))
+    .map(([path, info]) => parseMount(`${mountClass === 'auth' ? 'auth/' : ''}${path.slice(0, -1)}`, asObject(info)))
+    .filter(({ path }) => !['sys', 'identity', 'cubbyhole'].includes(path))
+    .sort((a, b) => a.path.localeCompare(b.path));
+}
+
+function parseMount(path: string, { type, options, description, config }: JsonObject): Mount {
+  const { user_lockout_config: lockout, ...settings } = asObject(config);
+  // Responses prefix the lockout settings with `user_`, and report a default as zero.
+  const lockoutSettings = Object.entries(asObject(lockout))
+    .filter(([, value]) => value !== 0)
+    .map(([name, value]) => [name.replace(/^user_/, ''), value]);
+  return {
+    path,
+    type: type === 'kv' && asString(asObject(options)['version']) === '2' ? 'kv-v2' : asString(type),
+    settings: { description, ...settings, user_lockout_config: Object.fromEntries(lockoutSettings) },
+  };
+}
+
+/** Returns the percent-encoded path under `sys/` that manages a mount. */
+export function getMountSystemPath(path: string): string {
+  return encodePath(path.startsWith('auth/') ? `sys/${path}` : `sys/mounts/${path}`);
+}
+
+const authOnlyFields = ['token_type', 'user_lockout_config'];
+
+/** Reads the form that enables a mount. Without its `type` field, it is the form that tunes one. */
+export async function readMountForm(
+  request: Requester,
+  mountClass: MountClass,
+  signal?: AbortSignal,
+): Promise<FormSchema> {
+  const form = await readRouteForm(request, mountClass === 'auth' ? 'sys/auth/path' : 'sys/mounts/path', signal);
+  const omitted = ['config', 'options', 'plugin_name', ...(mountClass === 'auth' ? [] : authOnlyFields)];
+  return { ...form, fields: form.fields.filter(({ name }) => !omitted.includes(name)) };
+}
+
+/** Builds the body of an enable request from the values of a mount form. */
+export function buildEnableBody({ type, description, ...settings }: JsonObject): JsonObject {
+  const config = Object.entries(settings)
+    .filter(([, value]) => !isEmptyValue(value) && value !== 'default-service')
+    .map(([name, value]) => [name, name.endsWith('_ttl') && typeof value === 'number' ? formatSeconds(value) : value]);
+  return {
+    type,
+    ...(isEmptyValue(description) ? {} : { description }),
+    ...(config.length === 0 ? {} : { config: Object.fromEntries(config) }),
+  };
+}
+
+export async function enableMount(request: Requester, path: string, values: JsonObject): Promise<ApiResponse> {
+  // A write to such a path would change the settings of another mount.
+  if (path.endsWith('/tune')) throw new Error('A mount path must not end with /tune.');
+  return await request(getMountSystemPath(path), { method: 'POST', body: buildEnableBody(values) });
+}
+
+export function trimSlashes(path: string): string {
+  return path.trim().replaceAll(/^\/+|\/+$/g, '');
+}

@@ -1,0 +1,16 @@
+import type { ComponentChildren, JSX } from 'preact';
+import type { QueryState } from '../api/use-query.ts';
+import { ApiErrorNotice, LoadingIndicator } from './notices.tsx';
+
+interface QueryResultProps<T> {
+  readonly query: QueryState<T>;
+  /** The subject of the loading and error messages, such as `the roles`. */
+  readonly resource: string;
+  readonly children: (value: T) => ComponentChildren;
+}
+
+/** Renders the value of a query, or its loading or error state. */
+export function QueryResult<T>({ query, resource, children }: QueryResultProps<T>): JSX.Element {
+  if (query.kind === 'failed') return <ApiErrorNotice error={query.error} resource={resource} />;
+  return query.kind === 'loading' ? <LoadingIndicator resource={resource} /> : <>{children(query.value)}</>;
+}

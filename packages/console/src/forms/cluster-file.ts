@@ -1,0 +1,100 @@
+// Builds the cluster-file YAML that is equivalent to a form (docs/operations/cluster-file.md).
+import { stringify } from 'yaml';
+import { asObject, asObjectArray, asString, type JsonObject } from '../api/fields.ts';
+import { formatSeconds, isEmptyValue, needsSecretAgain, pickReadableValues } from './draft.ts';
+import { getResourcePath, type ResourceRef } from './resources.ts';
+import type { Field } from './schema.ts';
+
+const sections = ['mounts', 'auth', 'pki', 'objects', 'identity'] as const;
+
+export interface ClusterFileEntry {
+  readonly section: (typeof sections)[number];
+  readonly name: string;
+  readonly fields: JsonObject;
+}
+
+/** Formats entries as a cluster file. Of two entries for one resource, the later one applies. */
+export function formatClusterFile(entries: readonly ClusterFileEntry[]): string {
+  const file = sections.flatMap((section) => {
+    const own = entries.filter((entry) => entry.section === section);
+    return own.length === 0 ? [] : [[section, Object.fromEntries(own.map(({ name, fields }) => [name, fields]))]];
+  });
+  // The round trip through JSON converts raw numbers, and leaves no shared objects that would become YAML aliases.
+  return stringify(JSON.parse(JSON.stringify(Object.fromEntries(file))), { lineWidth: 0 });
+}
+
+/**
+ * Declares a resource as it will be after `changes`. The declaration includes the stored fields, because `lockstep
+ * apply` resets those that it omits. Secrets become references to environment variables.
+ *
+ * @returns Undefined if a cluster file cannot declare the resource, because the server generates its name.
+ */
+export function declareResource(
+  resource: ResourceRef,
+  stored: JsonObject | undefined,
+  changes: JsonObject,
+): ClusterFileEntry | undefined {
+  const { type, name } = resource;
+  if (type.createPath !== undefined) return undefined;
+  const path = getResourcePath(resource);
+  const { createForm, editForm } = type;
+  const values = { ...pickReadableValues(createForm, stored ?? {}), ...changes };
+  const isDeclared = (field: Field): boolean =>
+    field.name in changes
+      ? !field.isSensitive || changes[field.name] !== ''
+      : needsSecretAgain(editForm, field, stored) || (field.name in values && !isDefault(field, values[field.name]));
+  const declared = createForm.fields.filter(isDeclared);
+  // A reference can replace only a whole string, so the file leaves other values that contain secrets unmanaged.
+  const withheld = declared.filter(({ name, type }) => type !== 'string' && containsSecret(name, values[name]));
+  const editOnly = editForm.fields.filter(
+    ({ name }) => !createForm.fields.some((field) => field.name === name) && (changes[name] ?? stored?.[name]) === true,
+  );
+  const ignored = [...withheld, ...editOnly].map((field) => field.name);
+  const fields = Object.fromEntries([
+    ...declared.filter((field) => !withheld.includes(field)).map((field) => declareField(path, field, values)),
+    ...(ignored.length === 0 ? [] : [['ignore_changes', ignored]]),
+  ]);
+  const [, kind] = /^identity\/(entity|group)\/name\//.exec(path) ?? [];
+  if (kind === undefined) return { section: 'objects', name: path, fields };
+  const folder = kind === 'group' ? 'groups' : 'entities';
+  return { section: 'identity', name: `${folder}/${name}`, fields: declareIdentity(fields, stored ?? {}) };
+}
+
+/** Reports whether a value is known to be the default. An empty value may not be: the handler can have its own default. */
+function isDefault({ name, initial }: Field, value: unknown): boolean {
+  if (initial !== undefined) return JSON.stringify(value) === JSON.stringify(initial);
+  return /^(token_|bound_|metadata$|policies$)|_(statements|policy|version)$/.test(name) && isEmptyValue(value);
+}
+
+function declareField(path: string, field: Field, values: JsonObject): readonly [string, unknown] {
+  const { name, type, isSensitive } = field;
+  const value = values[name];
+  if (isSensitive || (type === 'string' && secretText.test(asString(value))))
+    return [name, { env: `${path}_${name}`.toUpperCase().replaceAll(/[^A-Z0-9]+/g, '_') }];
+  return [name, type === 'duration' && typeof value === 'number' && value > 0 ? formatSeconds(value) : value];
+}
+
+/** Matches private keys, and `user:password@host`, `password=…` or `secret=…` unless the value is a template. */
+const secretText = /:(?!\{\{|\/\/)[^\s@]+@|(?:password|secret)\s*=\s*(?!['"]?\{\{)|PRIVATE KEY/i;
+const secretName = /(password|secret|private_key|token|credentials)$/i;
+
+function containsSecret(name: string, value: unknown): boolean {
+  if (typeof value === 'string') return value !== '' && (secretName.test(name) || secretText.test(value));
+  return typeof value === 'object' && Object.entries(value ?? {}).some(([key, item]) => containsSecret(key, item));
+}
+
+/** Adds the aliases, which `lockstep apply` would otherwise delete. Logins determine an external group's members. */
+function declareIdentity(fields: JsonObject, stored: JsonObject): JsonObject {
+  const aliases = [...asObjectArray(stored['aliases']), asObject(stored['alias'])]
+    .filter((alias) => asString(alias['mount_path']) !== '')
+    .map((alias) => [asString(alias['mount_path']).replace(/\/$/, ''), alias['name']]);
+  const isManaged = ([name, value]: readonly [string, unknown]): boolean =>
+    !isEmptyValue(value) && (fields['type'] !== 'external' || !name.startsWith('member_'));
+  return Object.fromEntries(Object.entries({ ...fields, aliases: Object.fromEntries(aliases) }).filter(isManaged));
+}
+
+/** Declares a mount at an API path such as `pki` or `auth/userpass`. `body` is the request that would enable it. */
+export function declareMount(path: string, body: JsonObject): ClusterFileEntry {
+  const isAuth = path.startsWith('auth/');
+  return { section: isAuth ? 'auth' : 'mounts', name: isAuth ? path.slice('auth/'.length) : path, fields: body };
+}

@@ -1,0 +1,51 @@
+import type { JSX } from 'preact';
+import type { JsonObject } from '../api/fields.ts';
+import type { ApiResponse } from '../api/request.ts';
+import { useSession } from '../api/session.ts';
+import { type ClusterFileEntry, declareResource } from './cluster-file.ts';
+import type { Draft } from './draft.ts';
+import { type FormValues, GeneratedForm } from './generated-form.tsx';
+import { createResource, editResource, type ResourceRef } from './resources.ts';
+
+export interface SavedResource extends FormValues {
+  readonly response: ApiResponse;
+  readonly entry: ClusterFileEntry | undefined;
+}
+
+interface ResourceFormProps {
+  /** For a new resource, the name is only a suggestion. */
+  readonly resource: ResourceRef;
+  /** The stored values, or undefined to create the resource. */
+  readonly stored: JsonObject | undefined;
+  readonly presets?: Draft | undefined;
+  readonly submitLabel?: string;
+  readonly onSaved: (saved: SavedResource) => void;
+  readonly onCancel?: () => void;
+}
+
+/** Creates or edits a role, user, configuration or other resource. */
+export function ResourceForm(props: ResourceFormProps): JSX.Element {
+  const { resource, stored, onSaved } = props;
+  const { type } = resource;
+  const { request } = useSession();
+  const asksForName = stored === undefined && type.isCollection && type.createPath === undefined;
+  const getName = (values: FormValues): string => (asksForName ? values.name : resource.name);
+  const declare = (values: FormValues): ClusterFileEntry | undefined =>
+    declareResource({ type, name: getName(values) || 'NAME' }, stored, values.changes);
+  return (
+    <GeneratedForm
+      form={stored === undefined ? type.createForm : type.editForm}
+      stored={stored}
+      presets={stored === undefined ? props.presets : undefined}
+      nameField={asksForName ? { label: 'Name', value: resource.name } : undefined}
+      submitLabel={props.submitLabel ?? (stored === undefined && type.isCollection ? 'Create' : 'Save')}
+      declare={declare}
+      onCancel={props.onCancel}
+      onSubmit={async (values) => {
+        const [name, { changes }] = [getName(values), values];
+        const response = await (stored === undefined ? createResource : editResource)(request, { type, name }, changes);
+        onSaved({ name, changes, response, entry: declare(values) });
+      }}
+    />
+  );
+}

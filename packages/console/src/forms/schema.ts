@@ -1,0 +1,220 @@
+// Derives forms and editable resources from the server's OpenAPI document.
+import { asObject, asObjectArray, asString, asStringArray, type JsonObject } from '../api/fields.ts';
+import { encodePath, type Requester } from '../api/request.ts';
+
+export type FieldType = 'string' | 'integer' | 'boolean' | 'duration' | 'list' | 'map' | 'object';
+
+export interface Field {
+  readonly name: string;
+  readonly type: FieldType;
+  readonly description: string;
+  readonly isRequired: boolean;
+  /** Common fields are shown first, and the others on request. */
+  readonly isCommon: boolean;
+  /** The field holds a secret. Its stored value is never shown, resent or written to a cluster file. */
+  readonly isSensitive: boolean;
+  readonly isMultiline: boolean;
+  /** The default value, or undefined if the document does not state one. */
+  readonly initial: unknown;
+  /** The allowed values, or an empty array. If `isOpen` is set, they are only suggestions. */
+  readonly allowed: readonly string[];
+  readonly isOpen: boolean;
+  /** API path that lists the possible values, or an empty string. */
+  readonly choicesPath: string;
+  /** Name of the field in a read response. */
+  readonly responseName: string;
+  /** For a sensitive field, the response field that tells whether it is set. */
+  readonly indicator: string;
+}
+
+export interface FormSchema {
+  readonly summary: string;
+  readonly fields: readonly Field[];
+  /** The effect of a write on an existing resource: `merge` keeps omitted fields, and `replace` may reset them. */
+  readonly update: 'merge' | 'replace' | 'none';
+}
+
+export interface ResourceAction {
+  readonly title: string;
+  readonly method: 'GET' | 'POST';
+  /** Path relative to the mount, in which `{name}` stands for the name of the resource. */
+  readonly path: string;
+}
+
+/** A collection of named resources, such as `roles`, or a single configuration, such as `config/urls`. */
+export interface ResourceType {
+  /** API path of the mount, without a trailing slash. */
+  readonly mount: string;
+  /** Path relative to the mount. */
+  readonly path: string;
+  readonly isCollection: boolean;
+  /** Singular noun, such as `static role`. */
+  readonly noun: string;
+  readonly createForm: FormSchema;
+  readonly editForm: FormSchema;
+  /** Suffix of the path to which edits are written, such as `/config` for a transit key. */
+  readonly editSuffix: string;
+  /** If the server generates the names, the path that creates a resource, relative to the mount. */
+  readonly createPath: string | undefined;
+  readonly isDeletable: boolean;
+  readonly actions: readonly ResourceAction[];
+}
+
+/** The path items of an OpenAPI document, keyed by path template relative to the mount, such as `roles/{name}`. */
+export interface MountDocument {
+  readonly mount: string;
+  readonly paths: JsonObject;
+}
+
+/** Reads the OpenAPI description of a mount, such as `pki` or `auth/userpass`. */
+export async function readMountDocument(
+  request: Requester,
+  mount: string,
+  signal?: AbortSignal,
+): Promise<MountDocument> {
+  const { data } = await request(`sys/internal/help/${encodePath(mount)}`, { signal });
+  const paths = Object.entries(asObject(asObject(data['openapi'])['paths']));
+  return { mount, paths: Object.fromEntries(paths.map(([path, item]) => [path.slice(mount.length + 2), item])) };
+}
+
+/** Reads the form of the write route that serves `path`. */
+export async function readRouteForm(request: Requester, path: string, signal?: AbortSignal): Promise<FormSchema> {
+  const { data } = await request(`sys/internal/help/${encodePath(path)}`, { signal });
+  const items = Object.values(asObject(asObject(data['openapi'])['paths'])).map(asObject);
+  return parseForm('', asObject(items.find((item) => 'post' in item)?.['post']));
+}
+
+/** Finds the resources that a mount can read and write. Resources with hints come first. */
+export function listResourceTypes(document: MountDocument): readonly ResourceType[] {
+  const hasHints = (template: string): number => Number('x-lockstep-form' in getWrite(document, template));
+  // Among equals, `roles` precedes `static-roles`, and `entity/name` precedes `entity-alias/id`.
+  const countWords = (template: string): number => template.replace(/\{.*/, '').split(/[/-]/).length;
+  return Object.keys(document.paths)
+    .toSorted((a, b) => hasHints(b) - hasHints(a) || countWords(a) - countWords(b))
+    .flatMap((template) => parseResourceType(document, template) ?? []);
+}
+
+const getWrite = ({ paths }: MountDocument, template: string): JsonObject =>
+  asObject(asObject(paths[template])['post']);
+const getHints = (operation: JsonObject): JsonObject => asObject(operation['x-lockstep-form']);
+
+function parseResourceType(document: MountDocument, template: string): ResourceType | undefined {
+  const { mount, paths } = document;
+  const item = asObject(paths[template]);
+  const write = getWrite(document, template);
+  const hints = getHints(write);
+  if (!('get' in item) || !('requestBody' in write) || hints['hidden'] === true) return undefined;
+  const [, folder, parameter = ''] = /^([^{}]+)\/\{(\w+)\}$/.exec(template) ?? [];
+  const isListed = folder !== undefined && 'x-vault-list' in asObject(asObject(paths[folder])['get']);
+  if (!isListed && !/(^|\/)config(\/[\w-]+)*$/.test(template)) return undefined;
+  const path = folder ?? template;
+  const editSuffix = `${template}/config` in paths ? '/config' : '';
+  const creators = /(^|_)id$/.test(parameter) ? [path, path.replace(/\/id$/, '')] : [];
+  return {
+    mount,
+    path,
+    isCollection: isListed,
+    noun: asString(hints['noun']) || toNoun(path, isListed),
+    createForm: parseForm(mount, write),
+    editForm: parseForm(mount, getWrite(document, `${template}${editSuffix}`)),
+    editSuffix,
+    createPath: creators.find((candidate) => 'post' in asObject(paths[candidate])),
+    isDeletable: 'delete' in item,
+    actions: asObjectArray(hints['actions']).map(({ title, method, path }) => ({
+      title: asString(title),
+      method: method === 'GET' ? 'GET' : 'POST',
+      path: asString(path),
+    })),
+  };
+}
+
+function toNoun(path: string, isCollection: boolean): string {
+  const words = toWords(path.replace(/(^|\/)config(\/|$)/, '$1'));
+  return isCollection ? words.replace(/s$/, '') : `${words} configuration`.trim();
+}
+
+/** A form with at most this many fields shows all of them, unless the document names the common ones. */
+const shortFormFieldsMax = 8;
+const usuallyCommon = /^(token_policies|token_ttl|bound_.*)$/;
+
+function parseForm(mount: string, operation: JsonObject): FormSchema {
+  const hints = getHints(operation);
+  const body = asObject(
+    asObject(asObject(asObject(operation['requestBody'])['content'])['application/json'])['schema'],
+  );
+  const [declared, extra] = [asObject(body['properties']), asObject(hints['properties'])];
+  const schemas = Object.keys({ ...declared, ...extra })
+    .map((name): readonly [string, JsonObject] => [name, { ...asObject(declared[name]), ...asObject(extra[name]) }])
+    .filter(([, schema]) => !('x-alias-of' in schema) && asObject(schema['x-vault-displayAttrs'])['hidden'] !== true)
+    // In an open body, this property stands for the undeclared fields.
+    .filter(([, schema]) => body['additionalProperties'] !== true || schema['type'] !== 'object');
+  const names = schemas.map(([name]) => name);
+  const required = asStringArray(body['required']);
+  const guessed = names.filter((name) => names.length <= shortFormFieldsMax || usuallyCommon.test(name));
+  const common = [...required, ...('common' in hints ? asStringArray(hints['common']) : guessed)];
+  const fields = schemas.map(([name, schema]) => ({
+    ...parseField(mount, name, schema),
+    isRequired: required.includes(name),
+    isCommon: common.length === 0 || common.includes(name),
+    indicator: asString(asObject(hints['indicators'])[name]) || `${name}_set`,
+  }));
+  const rank = ({ name }: Field): number => (common.includes(name) ? common.indexOf(name) : common.length);
+  const { update } = hints;
+  return {
+    summary: asString(operation['summary']),
+    fields: fields.toSorted((a, b) => rank(a) - rank(b)),
+    update: update === 'merge' || update === 'none' ? update : 'replace',
+  };
+}
+
+function parseField(
+  mount: string,
+  name: string,
+  schema: JsonObject,
+): Omit<Field, 'isRequired' | 'isCommon' | 'indicator'> {
+  const display = asObject(schema['x-vault-displayAttrs']);
+  const choices = asString(schema['x-lockstep-choices']);
+  return {
+    name,
+    type: parseFieldType(schema),
+    description: asString(schema['description']),
+    isSensitive: display['sensitive'] === true,
+    isMultiline: display['editType'] === 'textarea',
+    initial: schema['default'],
+    allowed: asStringArray(schema['enum']),
+    responseName: asString(schema['x-lockstep-response-name']) || name,
+    isOpen: schema['x-lockstep-open'] === true,
+    choicesPath: choices === '' || choices.startsWith('/') ? choices.slice(1) : `${mount}/${choices}`,
+  };
+}
+
+function parseFieldType(schema: JsonObject): FieldType {
+  const { type, format } = schema;
+  if (format === 'duration') return 'duration';
+  if (type === 'array') return 'list';
+  if (type === 'object') return 'additionalProperties' in schema ? 'map' : 'object';
+  return type === 'integer' || type === 'boolean' ? type : 'string';
+}
+
+const acronyms =
+  /\b(acme|aia|api|arn|aws|ca|cel|cidr|cn|crl|csr|dn|dns|eab|iam|id|ip|jwks|jwt|mfa|ocsp|oid|oidc|ou|pem|pss|qr|san|sts|tls|totp|ttl|uri|url)(s?)\b/g;
+
+/** Converts a field name or a path to words: `allowed_uri_sans` becomes `allowed URI SANs`. */
+function toWords(name: string): string {
+  return name
+    .replaceAll(/[_/-]+/g, ' ')
+    .trim()
+    .replaceAll(acronyms, (_, word: string, plural: string) => `${word.toUpperCase()}${plural}`);
+}
+
+export function capitalize(text: string): string {
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}`;
+}
+
+export function formatLabel(fieldName: string): string {
+  return capitalize(toWords(fieldName));
+}
+
+export function pluralize(noun: string): string {
+  return noun.endsWith('s') ? `${noun}es` : `${noun.replace(/(?<=[^e])y$/, 'ie')}s`;
+}

@@ -1,0 +1,165 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { asString, asStringArray, type JsonObject } from '../../api/fields.ts';
+import { listMounts } from '../../api/mounts.ts';
+import { encodePath, type Requester } from '../../api/request.ts';
+import { useSession } from '../../api/session.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { SelectField } from '../../components/forms.tsx';
+import { QueryResult } from '../../components/query-result.tsx';
+import type { ClusterFileEntry } from '../../forms/cluster-file.ts';
+import { GeneratedForm } from '../../forms/generated-form.tsx';
+import { listEntries } from '../../forms/resources.ts';
+import { type FormSchema, readRouteForm } from '../../forms/schema.ts';
+import { buildLink } from '../../router.ts';
+import { IssueCertificateDialog } from '../issue-certificate.tsx';
+import { advance, Guide, initialProgress, MountStep, type Progress, ResourceStep } from './steps.tsx';
+
+const [rootTtl, intermediateTtl] = ['87600h', '43800h'];
+const rolePresets = { allow_subdomains: 'true', max_ttl: '720h' };
+
+/** Guides the user from an empty mount to a CA with a role that issues certificates. */
+export function CaGuide({ path }: { readonly path: string }): JSX.Element {
+  const [progress, setProgress] = useState(initialProgress);
+  const [isIssuing, setIssuing] = useState(false);
+  const { step, mount } = progress;
+  return (
+    <Guide title="Set up a certificate authority" steps={['Mount', 'Authority', 'Role', 'Done']} progress={progress}>
+      {step === 0 ? (
+        <MountStep settings={{ type: 'pki', max_lease_ttl: rootTtl }} path={path} onDone={setProgress} />
+      ) : null}
+      {step === 1 ? <AuthorityStep progress={progress} onDone={setProgress} /> : null}
+      {step === 2 ? (
+        <>
+          <p>A role limits the names and lifetimes of the certificates that clients can request.</p>
+          <ResourceStep
+            mount={mount}
+            path="roles"
+            name="web"
+            isNew
+            presets={rolePresets}
+            onSaved={({ entry, response }) => setProgress(advance(progress, entry, response.warnings))}
+          />
+        </>
+      ) : null}
+      {step === 3 ? (
+        <>
+          <p class="verdict">
+            The CA is ready. Clients need <code>update</code> on <code>{mount}/issue/ROLE</code>, and can download its
+            certificate from <code>{mount}/ca/pem</code> without a token.
+          </p>
+          <p class="buttons spaced">
+            <button type="button" onClick={() => setIssuing(true)}>
+              Issue a certificate
+            </button>
+            <a href={buildLink('certificates', [mount])}>Show its certificates</a>
+          </p>
+        </>
+      ) : null}
+      {isIssuing ? <IssueCertificateDialog mount={mount} onClose={() => setIssuing(false)} /> : null}
+    </Guide>
+  );
+}
+
+/** Fields that control the response or select an existing key. The guide generates a key and shows no response. */
+const omittedFields = ['format', 'private_key_format', 'remove_roots_from_chain', 'key_ref'];
+
+async function readAuthorityOptions(
+  request: Requester,
+  mount: string,
+  signal: AbortSignal,
+): Promise<{ readonly hasCa: boolean; readonly signers: readonly string[]; readonly form: FormSchema }> {
+  const [issuers, mounts, form] = await Promise.all([
+    listEntries(request, `${mount}/issuers`, signal),
+    listMounts(request, 'secret', signal),
+    readRouteForm(request, `${mount}/root/generate/internal`, signal),
+  ]);
+  const fields = form.fields
+    .filter(({ name }) => !omittedFields.includes(name))
+    .map((field) => ({ ...field, isRequired: field.name === 'common_name' }));
+  const signers = mounts.filter(({ type, path }) => type === 'pki' && path !== mount).map(({ path }) => path);
+  return { hasCa: issuers.length > 0, signers, form: { ...form, fields } };
+}
+
+function AuthorityStep(props: {
+  readonly progress: Progress;
+  readonly onDone: (progress: Progress) => void;
+}): JSX.Element {
+  const { progress, onDone } = props;
+  const { mount } = progress;
+  const { request } = useSession();
+  const [options] = useQuery(mount, (signal) => readAuthorityOptions(request, mount, signal));
+  const [signer, setSigner] = useState('');
+  const withTtl = (changes: JsonObject): JsonObject => ({ ttl: signer === '' ? rootTtl : intermediateTtl, ...changes });
+  const declare = (changes: JsonObject): ClusterFileEntry => ({
+    section: 'pki',
+    name: mount,
+    fields: { common_name: '', ...withTtl(changes), ...(signer === '' ? {} : { issuer: signer }) },
+  });
+  return (
+    <QueryResult query={options} resource="the CA">
+      {({ hasCa, signers, form }) =>
+        hasCa ? (
+          <>
+            <p>This mount already has a CA.</p>
+            <button type="button" onClick={() => onDone(advance(progress))}>
+              Continue
+            </button>
+          </>
+        ) : (
+          <>
+            <p>
+              The private key never leaves the cluster. Without a TTL, a root lasts ten years and an intermediate five.
+            </p>
+            <GeneratedForm
+              form={form}
+              submitLabel="Continue"
+              declare={({ changes }) => declare(changes)}
+              onSubmit={async ({ changes }) => {
+                const warnings = await generateCa(request, { mount, signer }, withTtl(changes));
+                onDone(advance(progress, declare(changes), warnings));
+              }}
+            >
+              <SelectField
+                name="signer"
+                label="Signed by"
+                value={signer}
+                onChange={setSigner}
+                choices={[
+                  { value: '', label: 'Itself: a root CA' },
+                  ...signers.map((path) => ({ value: path, label: `${path}/: an intermediate CA` })),
+                ]}
+              />
+            </GeneratedForm>
+          </>
+        )
+      }
+    </QueryResult>
+  );
+}
+
+/** Generates a root CA, or an intermediate CA if `signer` names a mount. Returns the server's warnings. */
+async function generateCa(
+  request: Requester,
+  { mount, signer }: { readonly mount: string; readonly signer: string },
+  fields: JsonObject,
+): Promise<readonly string[]> {
+  const post = (path: string, body: JsonObject): ReturnType<Requester> =>
+    request(encodePath(path), { method: 'POST', body });
+  if (signer === '') return (await post(`${mount}/root/generate/internal`, fields)).warnings;
+  const { key_type, key_bits, key_name, issuer_name, ...subject } = fields;
+  const { data } = await post(`${mount}/intermediate/generate/internal`, {
+    common_name: fields['common_name'],
+    key_type,
+    key_bits,
+    key_name,
+  });
+  const signed = await post(`${signer}/root/sign-intermediate`, { ...subject, csr: data['csr'], format: 'pem_bundle' });
+  const imported = await post(`${mount}/intermediate/set-signed`, {
+    certificate: asString(signed.data['certificate']),
+  });
+  const [issuer = ''] = asStringArray(imported.data['imported_issuers']);
+  await post(`${mount}/config/issuers`, { default: issuer });
+  if (issuer_name !== undefined) await post(`${mount}/issuer/${issuer}`, { issuer_name });
+  return signed.warnings;
+}

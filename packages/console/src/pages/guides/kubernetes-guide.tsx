@@ -1,0 +1,56 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { shellQuote } from '../../api/kv.ts';
+import { buildMountLink } from '../mounts/mount-list.tsx';
+import { advance, Guide, initialProgress, MountStep, ResourceStep } from './steps.tsx';
+
+/** Guides the user to an auth method with which pods log in. */
+export function KubernetesGuide({ path }: { readonly path: string }): JSX.Element {
+  const [progress, setProgress] = useState(initialProgress);
+  const [role, setRole] = useState('');
+  const { step, mount } = progress;
+  return (
+    <Guide title="Set up Kubernetes login" steps={['Mount', 'API server', 'Role', 'Done']} progress={progress}>
+      {step === 0 ? <MountStep settings={{ type: 'kubernetes' }} isAuth path={path} onDone={setProgress} /> : null}
+      {step === 1 ? (
+        <>
+          <p>
+            The API server reviews each pod's token. The reviewer's service account needs the cluster role{' '}
+            <code>system:auth-delegator</code>.
+          </p>
+          <ResourceStep
+            mount={mount}
+            path="config"
+            name=""
+            isNew={false}
+            onSaved={({ entry, response }) => setProgress(advance(progress, entry, response.warnings))}
+          />
+        </>
+      ) : null}
+      {step === 2 ? (
+        <>
+          <p>A role grants policies to the pods of certain service accounts.</p>
+          <ResourceStep
+            mount={mount}
+            path="role"
+            name=""
+            isNew
+            presets={{ token_ttl: '1h' }}
+            onSaved={({ name, entry, response }) => (
+              setRole(name), setProgress(advance(progress, entry, response.warnings))
+            )}
+          />
+        </>
+      ) : null}
+      {step === 3 ? (
+        <>
+          <p class="verdict">The login is configured. To test it, run this in a pod:</p>
+          <pre>
+            lockstep login -method=kubernetes -path={shellQuote(mount.slice('auth/'.length))} role={shellQuote(role)}
+          </pre>
+          <a href={buildMountLink(mount)}>Show its roles</a>
+        </>
+      ) : null}
+    </Guide>
+  );
+}

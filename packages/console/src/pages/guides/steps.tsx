@@ -1,0 +1,137 @@
+// Building blocks of the guided setups. Each step writes at once, and a guide can continue with an existing mount.
+import type { ComponentChildren, JSX } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import type { JsonObject } from '../../api/fields.ts';
+import { buildEnableBody, enableMount, listMounts, trimSlashes } from '../../api/mounts.ts';
+import { useSession } from '../../api/session.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { Breadcrumbs } from '../../components/navigation.tsx';
+import { QueryResult } from '../../components/query-result.tsx';
+import { Warnings } from '../../components/response-fields.tsx';
+import { type ClusterFileEntry, declareMount } from '../../forms/cluster-file.ts';
+import type { Draft } from '../../forms/draft.ts';
+import { ClusterFile, Disclosure, GeneratedForm } from '../../forms/generated-form.tsx';
+import { ResourceForm, type SavedResource } from '../../forms/resource-form.tsx';
+import { readResource } from '../../forms/resources.ts';
+import { listResourceTypes, readMountDocument } from '../../forms/schema.ts';
+import { buildLink } from '../../router.ts';
+
+/** The state that every guide has. */
+export interface Progress {
+  readonly step: number;
+  /** API path of the mount, known after the first step. */
+  readonly mount: string;
+  /** Declarations of the resources that the guide has written. */
+  readonly entries: readonly ClusterFileEntry[];
+  /** The server's warnings about the previous step. */
+  readonly warnings: readonly string[];
+}
+
+export const initialProgress: Progress = { step: 0, mount: '', entries: [], warnings: [] };
+
+export function advance(progress: Progress, entry?: ClusterFileEntry, warnings: readonly string[] = []): Progress {
+  const entries = entry === undefined ? progress.entries : [...progress.entries, entry];
+  return { ...progress, step: progress.step + 1, entries, warnings };
+}
+
+interface GuideProps {
+  readonly title: string;
+  readonly steps: readonly string[];
+  readonly progress: Progress;
+  readonly children: ComponentChildren;
+}
+
+export function Guide({ title, steps, progress: { step, entries, warnings }, children }: GuideProps): JSX.Element {
+  const list = useRef<HTMLOListElement>(null);
+  // The focused button disappears with its step, so move the focus to the start of the next one.
+  useEffect(() => {
+    if (step > 0) list.current?.focus();
+  }, [step]);
+  return (
+    <>
+      <Breadcrumbs links={[{ name: 'Home', href: buildLink('home') }]} current={title} />
+      <h1>{title}</h1>
+      <ol class="steps" aria-label="Steps" ref={list} tabIndex={-1}>
+        {steps.map((name, index) => (
+          <li key={name} class={index < step ? 'done' : undefined} aria-current={index === step ? 'step' : undefined}>
+            {name}
+          </li>
+        ))}
+      </ol>
+      <Warnings warnings={warnings} />
+      {children}
+      {step === steps.length - 1 ? (
+        <div class="generated">
+          <Disclosure title="Cluster file" render={() => <ClusterFile entries={entries} />} />
+        </div>
+      ) : null}
+    </>
+  );
+}
+
+interface MountStepProps {
+  /** The type of the mount, and the settings for a new one. */
+  readonly settings: JsonObject;
+  readonly isAuth?: boolean;
+  readonly path: string;
+  readonly onDone: (progress: Progress) => void;
+}
+
+/** Enables a mount, unless one of the same type exists at the path. */
+export function MountStep({ settings, isAuth = false, path, onDone }: MountStepProps): JSX.Element {
+  const { request } = useSession();
+  const toPath = (name: string): string => `${isAuth ? 'auth/' : ''}${trimSlashes(name)}`;
+  return (
+    <GeneratedForm
+      form={{ summary: '', fields: [], update: 'none' }}
+      nameField={{ label: 'Mount path', value: path, hint: 'A new path, or an existing mount to continue with' }}
+      submitLabel="Continue"
+      declare={({ name }) => declareMount(toPath(name), buildEnableBody(settings))}
+      onSubmit={async ({ name }) => {
+        const mount = toPath(name);
+        const mounts = await listMounts(request, isAuth ? 'auth' : 'secret');
+        const existing = mounts.find((item) => item.path === mount && item.type === settings['type']);
+        if (existing === undefined) await enableMount(request, mount, settings);
+        const body = buildEnableBody({ ...settings, ...existing?.settings });
+        onDone(advance({ ...initialProgress, mount }, declareMount(mount, body)));
+      }}
+    />
+  );
+}
+
+interface ResourceStepProps {
+  readonly mount: string;
+  /** Path of the collection or configuration, relative to the mount. */
+  readonly path: string;
+  /** The resource is edited if it exists. Otherwise this is the suggested name. */
+  readonly name: string;
+  readonly presets?: Draft;
+  readonly onSaved: (saved: SavedResource) => void;
+  /** If true, an existing resource of this name is left alone, and the form creates another one. */
+  readonly isNew: boolean;
+}
+
+export function ResourceStep({ mount, path, name, presets, isNew, onSaved }: ResourceStepProps): JSX.Element {
+  const { request } = useSession();
+  const [query] = useQuery(`${mount} ${path} ${name} ${isNew}`, async (signal) => {
+    const type = listResourceTypes(await readMountDocument(request, mount, signal)).find((item) => item.path === path);
+    if (type === undefined) throw new Error(`${mount}/ has no ${path}`);
+    return {
+      resource: { type, name },
+      stored: isNew ? undefined : await readResource(request, { type, name }, signal),
+    };
+  });
+  return (
+    <QueryResult query={query} resource={`${mount}/${path}`}>
+      {(found) => (
+        <ResourceForm
+          key={JSON.stringify([path, presets])}
+          {...found}
+          presets={presets}
+          submitLabel="Continue"
+          onSaved={onSaved}
+        />
+      )}
+    </QueryResult>
+  );
+}

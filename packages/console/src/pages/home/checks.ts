@@ -1,0 +1,164 @@
+// The checks on the home page. Each needs its own permissions, so they succeed or fail independently.
+import { readNotAfterMs } from '../../api/certificate-validity.ts';
+import { asNumber, asObjectArray, asString } from '../../api/fields.ts';
+import { listMounts } from '../../api/mounts.ts';
+import { encodePath, type Requester } from '../../api/request.ts';
+import { formatDuration } from '../../components/time.tsx';
+import { listEntries } from '../../forms/resources.ts';
+import { buildLink } from '../../router.ts';
+
+export interface Finding {
+  readonly needsAttention: boolean;
+  readonly summary: string;
+  readonly details?: readonly string[];
+}
+
+export interface Check {
+  readonly title: string;
+  readonly isRootOnly: boolean;
+  readonly href: string;
+  readonly run: (request: Requester, nowMs: number) => Promise<Finding>;
+}
+
+const hourMs = 3_600_000;
+const caNoticeMs = 90 * 24 * hourMs;
+/** A daily backup is overdue after this time. */
+const snapshotAgeMsMax = 26 * hourMs;
+/** Limits on the requests that one page view sends. */
+const [pkiMountsMax, issuersPerMountMax] = [20, 10];
+const snapshotPath = 'sys/storage/raft/snapshot';
+
+export const checks: readonly Check[] = [
+  { title: 'Nodes', isRootOnly: true, href: buildLink('cluster'), run: checkNodes },
+  { title: 'Certificate authorities', isRootOnly: false, href: buildLink('certificates'), run: checkAuthorities },
+  { title: 'Leases', isRootOnly: false, href: buildLink('credentials'), run: checkLeases },
+  {
+    title: 'Failed logins',
+    isRootOnly: true,
+    href: buildLink('audit', [], { path: 'auth/*', since: '1h' }),
+    run: checkLogins,
+  },
+  { title: 'Locked users', isRootOnly: false, href: buildLink('access'), run: checkLockedUsers },
+  {
+    title: 'Last snapshot',
+    isRootOnly: true,
+    href: buildLink('audit', [], { path: snapshotPath }),
+    run: checkSnapshot,
+  },
+];
+
+const count = (number: number, noun: string): string => `${number.toLocaleString()} ${noun}${number === 1 ? '' : 's'}`;
+
+async function checkNodes(request: Requester): Promise<Finding> {
+  const members = asObjectArray((await request('sys/cluster/members')).data['members']);
+  const details = members.flatMap(({ name, is_reachable: isReachable, is_caught_up: isCaughtUp }) => {
+    if (isReachable !== true) return [`${asString(name)} is unreachable`];
+    return isCaughtUp === true ? [] : [`${asString(name)} has not caught up`];
+  });
+  const summary = `${members.length - details.length} of ${count(members.length, 'node')} healthy`;
+  return { needsAttention: details.length > 0, summary, details };
+}
+
+interface Authority {
+  readonly name: string;
+  readonly isDefault: boolean;
+  readonly leftMs: number;
+}
+
+async function checkAuthorities(request: Requester, nowMs: number): Promise<Finding> {
+  const mounts = (await listMounts(request, 'secret')).filter(({ type }) => type === 'pki');
+  const lists = await Promise.all(
+    mounts.slice(0, pkiMountsMax).map(({ path }) => listAuthorities(request, path, nowMs)),
+  );
+  const unchecked = lists.reduce((sum, { omitted }) => sum + omitted, Math.max(0, mounts.length - pkiMountsMax));
+  // An expired issuer that is not the default has been replaced.
+  const current = lists.flatMap(({ found }) => found).filter(({ leftMs, isDefault }) => leftMs > 0 || isDefault);
+  const [first] = current.sort((a, b) => a.leftMs - b.leftMs);
+  if (first === undefined) return { needsAttention: false, summary: 'No CA is set up' };
+  const expiring = current.filter(({ leftMs }) => leftMs < caNoticeMs);
+  const describe = ({ name, leftMs }: Authority): string =>
+    leftMs > 0 ? `${name} expires in ${formatDuration(leftMs)}` : `${name} expired ${formatDuration(leftMs)} ago`;
+  const summary =
+    expiring.length === 0
+      ? `The next CA expires in ${formatDuration(first.leftMs)}`
+      : `${count(expiring.length, 'CA')} with less than 90 days left`;
+  return {
+    needsAttention: expiring.length > 0,
+    summary: unchecked === 0 ? summary : `${summary}; ${unchecked} more not checked`,
+    details: expiring.map(describe),
+  };
+}
+
+async function listAuthorities(
+  request: Requester,
+  mount: string,
+  nowMs: number,
+): Promise<{ readonly found: readonly Authority[]; readonly omitted: number }> {
+  const issuers = (await listEntries(request, `${mount}/issuers`)).toSorted(
+    (a, b) => Number(b.info['is_default']) - Number(a.info['is_default']),
+  );
+  const found = issuers.slice(0, issuersPerMountMax).map(async ({ key, info }) => {
+    const { data } = await request(encodePath(`${mount}/issuer/${key}/json`));
+    const isDefault = info['is_default'] === true;
+    return {
+      name: `${mount}/ (${asString(info['issuer_name']) || (isDefault ? 'default issuer' : key)})`,
+      isDefault,
+      leftMs: readNotAfterMs(asString(data['certificate'])) - nowMs,
+    };
+  });
+  return { found: await Promise.all(found), omitted: issuers.length - found.length };
+}
+
+async function checkLeases(request: Requester): Promise<Finding> {
+  const { data } = await request('sys/leases', { query: { type: 'irrevocable' } });
+  const details = asObjectArray(data['leases']).map(
+    (lease) => `${asString(lease['lease_id'])}: ${asString(lease['error'])}`,
+  );
+  if (data['paused'] === true)
+    return {
+      needsAttention: true,
+      summary: 'Revocation is paused after a restore; run lockstep lease resume',
+      details,
+    };
+  const summary = details.length === 0 ? 'No lease is stuck' : `${count(details.length, 'lease')} could not be revoked`;
+  return { needsAttention: details.length > 0, summary, details };
+}
+
+async function checkLogins(request: Requester, nowMs: number): Promise<Finding> {
+  const { data } = await request('sys/login-failures');
+  const recent = asObjectArray(data['failures']).filter(({ time }) => nowMs - Date.parse(asString(time)) < hourMs);
+  return {
+    needsAttention: recent.length > 0,
+    summary: `${recent.length === 0 ? 'None' : recent.length} on ${asString(data['node'])} in the last hour`,
+    details: recent
+      .toReversed()
+      .map(
+        ({ mount, user, role, client, reason }) =>
+          `${asString(mount)}${asString(user) || asString(role)} from ${asString(client)}: ${asString(reason)}`,
+      ),
+  };
+}
+
+async function checkLockedUsers(request: Requester): Promise<Finding> {
+  const total = asNumber((await request('sys/locked-users')).data['total']);
+  return {
+    needsAttention: total > 0,
+    summary: total === 0 ? 'No user is locked out' : `${count(total, 'user')} locked out`,
+  };
+}
+
+/** Finds the last snapshot in the audit log, which is the only record of it. One search covers a limited amount. */
+async function checkSnapshot(request: Requester, nowMs: number): Promise<Finding> {
+  const { data } = await request('sys/audit-query', { query: { path: snapshotPath, operation: 'read', limit: 20 } });
+  const last = asObjectArray(data['requests']).find(({ outcome }) => outcome === 'succeeded');
+  if (last === undefined) {
+    const isComplete = asString(data['next']) === '' && asObjectArray(data['failed_nodes']).length === 0;
+    return {
+      needsAttention: true,
+      summary: isComplete ? 'None in the audit log' : 'None in the most recent audit entries',
+    };
+  }
+  const ageMs = nowMs - Date.parse(asString(last['time']));
+  const summary = `Saved ${formatDuration(ageMs)} ago by ${asString(last['display_name'])}`;
+  return { needsAttention: ageMs > snapshotAgeMsMax, summary };
+}

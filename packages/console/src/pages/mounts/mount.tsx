@@ -1,0 +1,166 @@
+import type { JSX } from 'preact';
+import { asString } from '../../api/fields.ts';
+import { listMounts, type Mount } from '../../api/mounts.ts';
+import { ApiError, type Requester } from '../../api/request.ts';
+import { useSession } from '../../api/session.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { Breadcrumbs, type Link, LinkList, Tabs } from '../../components/navigation.tsx';
+import { EmptyState } from '../../components/notices.tsx';
+import { QueryResult } from '../../components/query-result.tsx';
+import { listEntries } from '../../forms/resources.ts';
+import { capitalize, listResourceTypes, pluralize, readMountDocument, type ResourceType } from '../../forms/schema.ts';
+import { buildLink } from '../../router.ts';
+import { buildMountLink, getMountListLink } from './mount-list.tsx';
+import { MountSettings } from './mount-settings.tsx';
+import { ResourcePage } from './resource.tsx';
+
+interface MountContents {
+  /** Undefined for `identity`, which cannot be tuned or disabled. */
+  readonly mount: Mount | undefined;
+  readonly types: readonly ResourceType[];
+}
+
+async function readMountContents(request: Requester, path: string, signal: AbortSignal): Promise<MountContents> {
+  const [mounts, document] = await Promise.all([
+    listMounts(request, path.startsWith('auth/') ? 'auth' : 'secret', signal),
+    readMountDocument(request, path, signal).catch((error: unknown) => {
+      // The server describes only the mounts that the token can access, and `identity` always exists.
+      if (path !== 'identity' || !(error instanceof ApiError) || error.status !== 404) throw error;
+      throw new ApiError(403, 'your policies allow nothing under identity/');
+    }),
+  ]);
+  const mount = mounts.find((item) => item.path === path);
+  if (mount === undefined && path !== 'identity') throw new ApiError(404, `no accessible mount at "${path}/"`);
+  return { mount, types: listResourceTypes(document) };
+}
+
+const [configurationView, settingsView] = ['-configuration', '-settings'];
+
+/**
+ * Administers one mount. `parts` is `[VIEW]` for a tab, `[COLLECTION, NAME]` or `[CONFIGURATION]` for a resource, and
+ * `[COLLECTION, '']` for a new resource.
+ */
+export function MountPage({ path, parts }: { readonly path: string; readonly parts: readonly string[] }): JSX.Element {
+  const { request } = useSession();
+  const [contents, refresh] = useQuery(path, (signal) => readMountContents(request, path, signal));
+  const [view, name] = parts;
+  const parents = path === 'identity' ? [] : [getMountListLink(path.startsWith('auth/') ? 'auth' : 'secret')];
+  return (
+    <QueryResult query={contents} resource={`${path}/`}>
+      {({ mount, types }) => {
+        const type = types.find((item) => item.path === view);
+        if (type === undefined || (type.isCollection && name === undefined))
+          return <MountOverview {...{ path, mount, types, parents, view }} onChange={refresh} />;
+        const tab = buildMountLink(path, [type.isCollection ? type.path : configurationView]);
+        const links = [...parents, { name: mount === undefined ? 'Identity' : path, href: tab }];
+        return (
+          <ResourcePage key={parts.join('/')} resource={{ type, name: name ?? '' }} links={links} backLink={tab} />
+        );
+      }}
+    </QueryResult>
+  );
+}
+
+interface OverviewProps extends MountContents {
+  readonly path: string;
+  readonly parents: readonly Link[];
+  readonly view: string | undefined;
+  readonly onChange: () => void;
+}
+
+function MountOverview({ path, mount, types, parents, view, onChange }: OverviewProps): JSX.Element {
+  const collections = types.filter(({ isCollection }) => isCollection);
+  const configurations = types.filter(({ isCollection }) => !isCollection);
+  const tabs = [
+    ...collections.map((type) => ({ id: type.path, name: capitalize(pluralize(type.noun)) })),
+    ...(configurations.length === 0 ? [] : [{ id: configurationView, name: 'Configuration' }]),
+    ...(mount === undefined ? [] : [{ id: settingsView, name: 'Mount settings' }]),
+  ];
+  const current = (tabs.find(({ id }) => id === view) ?? tabs[0])?.id ?? '';
+  const collection = collections.find((type) => type.path === current);
+  return (
+    <>
+      {mount === undefined ? <h1>Identity</h1> : <MountHeader mount={mount} parents={parents} />}
+      <Tabs
+        label="Views"
+        links={tabs.map(({ id, name }) => ({ name, href: buildMountLink(path, [id]) }))}
+        current={buildMountLink(path, [current])}
+      />
+      {collection === undefined ? null : <Collection key={current} type={collection} />}
+      {current === configurationView ? (
+        <LinkList
+          rows={configurations.map((type) => ({
+            name: type.path,
+            href: buildMountLink(path, [type.path]),
+            notes: [type.createForm.summary],
+          }))}
+        />
+      ) : null}
+      {current === settingsView && mount !== undefined ? <MountSettings mount={mount} onChange={onChange} /> : null}
+    </>
+  );
+}
+
+function listUsageLinks({ path, type }: Mount): readonly Link[] {
+  if (type === 'kv' || type === 'kv-v2')
+    return [{ name: 'Browse the secrets', href: buildLink('secrets', [path, '']) }];
+  if (type === 'database') return [{ name: 'Get credentials', href: buildLink('credentials') }];
+  if (type === 'transit') return [{ name: 'Use a key', href: buildLink('tools') }];
+  if (type !== 'pki') return [];
+  return [
+    { name: 'Certificates', href: buildLink('certificates', [path]) },
+    { name: 'Set up the CA', href: buildLink('setup', ['ca'], { mount: path }) },
+  ];
+}
+
+function MountHeader({ mount, parents }: { readonly mount: Mount; readonly parents: readonly Link[] }): JSX.Element {
+  const description = asString(mount.settings['description']);
+  return (
+    <>
+      <Breadcrumbs links={parents} current={mount.path} />
+      <h1 class="mono">{mount.path}/</h1>
+      <p class="notes">
+        <span>
+          Type <b>{mount.type}</b>
+        </span>
+        {description === '' ? null : <span>{description}</span>}
+        {listUsageLinks(mount).map(({ name, href }) => (
+          <a key={href} href={href}>
+            {name}
+          </a>
+        ))}
+      </p>
+    </>
+  );
+}
+
+function Collection({ type }: { readonly type: ResourceType }): JSX.Element {
+  const { request } = useSession();
+  const [entries] = useQuery(type.path, (signal) => listEntries(request, `${type.mount}/${type.path}`, signal));
+  const plural = pluralize(type.noun);
+  return (
+    <>
+      <header class="title">
+        <h2>{capitalize(plural)}</h2>
+        <a class="button" href={buildMountLink(type.mount, [type.path, ''])}>
+          New {type.noun}
+        </a>
+      </header>
+      <QueryResult query={entries} resource={`the ${plural}`}>
+        {(found) =>
+          found.length === 0 ? (
+            <EmptyState title={`No ${plural}`} />
+          ) : (
+            <LinkList
+              rows={found.map(({ key, label, info }) => ({
+                name: label,
+                href: buildMountLink(type.mount, [type.path, key]),
+                notes: [asString(info['mount_path']) || asString(info['issuer'])],
+              }))}
+            />
+          )
+        }
+      </QueryResult>
+    </>
+  );
+}

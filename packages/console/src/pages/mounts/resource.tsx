@@ -1,0 +1,149 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { asObjectArray, asString, type JsonObject } from '../../api/fields.ts';
+import { ApiError, type ApiResponse, encodePath } from '../../api/request.ts';
+import { useSession } from '../../api/session.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { ConfirmButton } from '../../components/confirm-button.tsx';
+import { Dialog } from '../../components/forms.tsx';
+import { Breadcrumbs, type Link } from '../../components/navigation.tsx';
+import { QueryResult } from '../../components/query-result.tsx';
+import { ResponseFields, Warnings } from '../../components/response-fields.tsx';
+import { ResourceForm } from '../../forms/resource-form.tsx';
+import { getResourcePath, readResource, type ResourceRef } from '../../forms/resources.ts';
+import { capitalize } from '../../forms/schema.ts';
+import { navigate } from '../../router.ts';
+
+interface ResourcePageProps {
+  /** An empty name in a collection stands for a new resource. */
+  readonly resource: ResourceRef;
+  readonly links: readonly Link[];
+  readonly backLink: string;
+}
+
+/** Page that creates, edits or deletes one resource of a mount. */
+export function ResourcePage({ resource, links, backLink }: ResourcePageProps): JSX.Element {
+  const { request } = useSession();
+  const { type, name } = resource;
+  const isNew = type.isCollection && name === '';
+  const [stored] = useQuery(getResourcePath(resource), async (signal) => {
+    const found = isNew ? undefined : await readResource(request, resource, signal);
+    if (found === undefined && name !== '') throw new ApiError(404, `${getResourcePath(resource)} does not exist`);
+    return found;
+  });
+  const [saved, setSaved] = useState<ApiResponse>();
+  const values = stored.kind === 'loaded' ? stored.value : undefined;
+  const title = isNew ? `New ${type.noun}` : asString(values?.['name']) || name || capitalize(type.noun);
+  const goBack = (): void => navigate(backLink);
+  const onSaved = (response: ApiResponse): void => {
+    // The response to a creation can hold a secret that is returned only once, such as a TOTP key.
+    const hasSecret =
+      values === undefined && type.createForm.update === 'none' && Object.keys(response.data).length > 0;
+    if (hasSecret || response.warnings.length > 0) setSaved(hasSecret ? response : { ...response, data: {} });
+    else goBack();
+  };
+  return (
+    <>
+      <Breadcrumbs links={links} current={title} />
+      <header class="title">
+        <h1 class={name === '' ? undefined : 'mono'}>{title}</h1>
+        {values === undefined ? null : <Actions resource={resource} title={title} onDeleted={goBack} />}
+      </header>
+      {values === undefined ? null : <IdentityNotes stored={values} />}
+      <QueryResult query={stored} resource={`this ${type.noun}`}>
+        {(found) =>
+          found !== undefined && type.editForm.update === 'none' ? (
+            <ResponseFields data={found} isMasked={() => false} />
+          ) : (
+            <ResourceForm
+              resource={resource}
+              stored={found}
+              onSaved={({ response }) => onSaved(response)}
+              onCancel={goBack}
+            />
+          )
+        }
+      </QueryResult>
+      {saved === undefined ? null : <ResultDialog title="Saved" response={saved} onClose={goBack} />}
+    </>
+  );
+}
+
+/** Shows the ID and the aliases of a resource that has them. */
+function IdentityNotes({ stored }: { readonly stored: JsonObject }): JSX.Element | null {
+  if (typeof stored['id'] !== 'string') return null;
+  return (
+    <p class="notes">
+      <span>
+        ID <b class="mono">{stored['id']}</b>
+      </span>
+      {asObjectArray(stored['aliases']).map((alias) => (
+        <span key={asString(alias['id'])}>
+          {asString(alias['mount_path'])} <b>{asString(alias['name'])}</b>
+        </span>
+      ))}
+    </p>
+  );
+}
+
+interface ActionsProps {
+  readonly resource: ResourceRef;
+  readonly title: string;
+  readonly onDeleted: () => void;
+}
+
+function Actions({ resource, title, onDeleted }: ActionsProps): JSX.Element {
+  const { request } = useSession();
+  const { type, name } = resource;
+  const [result, setResult] = useState<{ readonly title: string; readonly response: ApiResponse }>();
+  return (
+    <span class="buttons">
+      {type.actions.map((action) => (
+        <ConfirmButton
+          key={action.path}
+          label={action.title}
+          question={`${action.title} for ${title}?`}
+          isDangerous={false}
+          onConfirm={async () => {
+            const path = encodePath(`${type.mount}/${action.path.replace('{name}', () => name)}`);
+            const response = await request(path, action.method === 'GET' ? {} : { method: 'POST', body: {} });
+            const isRotation = action.path.includes('rotate');
+            setResult(isRotation ? { title: 'Rotated', response: { ...response, data: {} } } : { title, response });
+          }}
+        />
+      ))}
+      {type.isDeletable ? (
+        <ConfirmButton
+          label="Delete"
+          question={`Delete ${title}?`}
+          onConfirm={async () => {
+            await request(encodePath(getResourcePath(resource)), { method: 'DELETE' });
+            onDeleted();
+          }}
+        >
+          This cannot be undone.
+        </ConfirmButton>
+      ) : null}
+      {result === undefined ? null : <ResultDialog {...result} onClose={() => setResult(undefined)} />}
+    </span>
+  );
+}
+
+function ResultDialog(props: {
+  readonly title: string;
+  readonly response: ApiResponse;
+  readonly onClose: () => void;
+}): JSX.Element {
+  const { data, warnings } = props.response;
+  const { barcode, ...fields } = data;
+  return (
+    <Dialog title={props.title} onClose={props.onClose}>
+      <Warnings warnings={warnings} />
+      {typeof barcode === 'string' ? <img alt="QR code of the key" src={`data:image/png;base64,${barcode}`} /> : null}
+      {Object.keys(fields).length === 0 ? null : <ResponseFields data={fields} />}
+      <button type="button" onClick={props.onClose}>
+        Done
+      </button>
+    </Dialog>
+  );
+}

@@ -1,0 +1,28 @@
+import type { JSX } from 'preact';
+import { Tabs } from '../../components/navigation.tsx';
+import { buildLink, type HashRoute } from '../../router.ts';
+import { TransitTool } from './transit.tsx';
+import { UnwrapTool, WrapTool } from './wrapping.tsx';
+
+const transit = { id: 'transit', name: 'Transit', Tool: TransitTool };
+const tools = [
+  transit,
+  { id: 'wrap', name: 'Wrap', Tool: WrapTool },
+  { id: 'unwrap', name: 'Unwrap', Tool: UnwrapTool },
+];
+
+/** Renders `#/tools/transit`, `#/tools/wrap` and `#/tools/unwrap`. */
+export function ToolsPage({ parts }: HashRoute): JSX.Element {
+  const active = tools.find(({ id }) => id === parts[0]) ?? transit;
+  return (
+    <>
+      <h1>Tools</h1>
+      <Tabs
+        label="Tools"
+        links={tools.map(({ id, name }) => ({ name, href: buildLink('tools', [id]) }))}
+        current={buildLink('tools', [active.id])}
+      />
+      <active.Tool />
+    </>
+  );
+}

@@ -1,0 +1,137 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { decodeBase64Text, encodeBase64 } from '../../api/base64.ts';
+import { asString, type JsonObject } from '../../api/fields.ts';
+import { listMounts } from '../../api/mounts.ts';
+import { encodePath, hasStatus, type Requester } from '../../api/request.ts';
+import { useSession } from '../../api/session.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { ActionForm, SelectField, TextAreaField, TextField } from '../../components/forms.tsx';
+import { EmptyState } from '../../components/notices.tsx';
+import { QueryResult } from '../../components/query-result.tsx';
+import { ResponseFields } from '../../components/response-fields.tsx';
+import { listEntries } from '../../forms/resources.ts';
+import { buildLink } from '../../router.ts';
+
+interface TransitOperation {
+  readonly label: string;
+  readonly path: string;
+  /** The request field that takes the user's text. All but `ciphertext` are base64-encoded. */
+  readonly input: 'plaintext' | 'ciphertext' | 'input';
+}
+
+const encrypt: TransitOperation = { label: 'Encrypt', path: 'encrypt', input: 'plaintext' };
+const operations: readonly TransitOperation[] = [
+  encrypt,
+  { label: 'Decrypt', path: 'decrypt', input: 'ciphertext' },
+  { label: 'Rewrap', path: 'rewrap', input: 'ciphertext' },
+  { label: 'Sign', path: 'sign', input: 'input' },
+  { label: 'Verify', path: 'verify', input: 'input' },
+  { label: 'Compute an HMAC', path: 'hmac', input: 'input' },
+];
+const inputLabels = { plaintext: 'Plaintext', ciphertext: 'Ciphertext', input: 'Input' };
+
+/** Lists `MOUNT/KEY` for every transit key. Returns undefined if the token may use a mount but not list its keys. */
+async function listTransitKeys(request: Requester, signal: AbortSignal): Promise<readonly string[] | undefined> {
+  const mounts = (await listMounts(request, 'secret', signal)).filter(({ type }) => type === 'transit');
+  try {
+    const lists = mounts.map(async ({ path }) =>
+      (await listEntries(request, `${path}/keys`, signal)).map(({ key }) => `${path}/${key}`),
+    );
+    return (await Promise.all(lists)).flat();
+  } catch (error) {
+    if (hasStatus(error, 403)) return undefined;
+    throw error;
+  }
+}
+
+/** Encrypts, decrypts, signs and verifies with a transit key. */
+export function TransitTool(): JSX.Element {
+  const { request } = useSession();
+  const [keys] = useQuery('transit keys', (signal) => listTransitKeys(request, signal));
+  return (
+    <QueryResult query={keys} resource="the transit keys">
+      {(found) =>
+        found?.length === 0 ? (
+          <EmptyState title="No accessible transit keys">
+            <p>
+              Create one in a transit mount under <a href={buildLink('engines')}>Engines</a>.
+            </p>
+          </EmptyState>
+        ) : (
+          <TransitForm keys={found} />
+        )
+      }
+    </QueryResult>
+  );
+}
+
+function TransitForm({ keys }: { readonly keys: readonly string[] | undefined }): JSX.Element {
+  const { request } = useSession();
+  const [operation, setOperation] = useState(encrypt);
+  const [result, setResult] = useState<JsonObject>();
+  const submit = async (field: (name: string) => string): Promise<void> => {
+    setResult(undefined);
+    const path = field('key')
+      .trim()
+      .replace(/[^/]*$/, (name) => `${operation.path}/${name}`);
+    setResult((await request(encodePath(path), { method: 'POST', body: buildBody(operation, field) })).data);
+  };
+  return (
+    <>
+      <div class="generated">
+        <ActionForm submitLabel={operation.label} onSubmit={submit}>
+          <div class="side-by-side">
+            {keys === undefined ? (
+              <TextField name="key" label="Key" hint="MOUNT/NAME" isMono required />
+            ) : (
+              <SelectField name="key" label="Key" choices={keys.map((key) => ({ value: key, label: key }))} />
+            )}
+            <SelectField
+              name="operation"
+              label="Operation"
+              choices={operations.map(({ path, label }) => ({ value: path, label }))}
+              onChange={(value) => (
+                setResult(undefined), setOperation(operations.find(({ path }) => path === value) ?? encrypt)
+              )}
+            />
+          </div>
+          <TextAreaField key={operation.input} name="text" label={inputLabels[operation.input]} />
+          {operation.input === 'ciphertext' ? null : (
+            <label class="option">
+              <input type="checkbox" name="base64" />
+              Already encoded in base64
+            </label>
+          )}
+          {operation.path === 'verify' ? <TextField name="signature" label="Signature" isMono required /> : null}
+          {operation.path === 'hmac' ? null : (
+            <TextField name="context" label="Context" hint="As text; only for derived keys" isMono />
+          )}
+        </ActionForm>
+      </div>
+      {result === undefined ? null : <TransitResult data={result} />}
+    </>
+  );
+}
+
+function buildBody({ input, path }: TransitOperation, field: (name: string) => string): JsonObject {
+  const isEncoded = input === 'ciphertext' || field('base64') !== '';
+  return {
+    [input]: isEncoded ? field('text').trim() : encodeBase64(field('text')),
+    ...(field('context') === '' ? {} : { context: encodeBase64(field('context')) }),
+    ...(path === 'verify' ? { signature: field('signature').trim() } : {}),
+  };
+}
+
+function TransitResult({ data }: { readonly data: JsonObject }): JSX.Element {
+  if ('valid' in data)
+    return (
+      <p class={data['valid'] === true ? 'verdict' : 'verdict no'} role="status">
+        The signature is {data['valid'] === true ? 'valid' : 'not valid'}.
+      </p>
+    );
+  const { plaintext } = data;
+  const text = plaintext === undefined ? undefined : decodeBase64Text(asString(plaintext));
+  const decoded = text === undefined ? { plaintext_in_base64: plaintext } : { plaintext: text };
+  return <ResponseFields data={plaintext === undefined ? data : decoded} isMasked={() => plaintext !== undefined} />;
+}
