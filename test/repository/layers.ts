@@ -20,7 +20,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   net: ['contract/cidr', 'contract/outbound-network', 'contract/until-aborted', 'contract/work-budget'],
 
   // Consensus is independent of secrets management.
-  core: ['contract/ids', 'contract/errors', 'net/bounded-connections'],
+  core: ['contract/ids', 'contract/errors', 'contract/compact-bytes', 'net/bounded-connections'],
 
   // Certificate encoding and parsing.
   x509: ['contract', 'net/ip-address'],
@@ -145,7 +145,7 @@ export interface FolderImportRule {
 export const folderImportRules: readonly FolderImportRule[] = [
   {
     folder: 'packages/core/src/raft/',
-    mayImport: [/^packages\/core\/src\/raft\//, /^packages\/contract\/src\/(ids|errors)\.ts$/],
+    mayImport: [/^packages\/core\/src\/raft\//, /^packages\/contract\/src\/(ids|errors|compact-bytes)\.ts$/],
     isForTests: false,
     because: 'the Raft core is pure and must not depend on Node, libraries or the driver',
   },

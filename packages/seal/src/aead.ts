@@ -58,7 +58,7 @@ export type RecordLocation = string | Uint8Array;
 
 interface DerivedKey {
   readonly key: KeyObject;
-  readonly commit: Buffer;
+  readonly commit: Uint8Array;
 }
 
 /** Encrypts a batch of records under one derived key. Do not reuse an instance for another batch. */
@@ -189,7 +189,8 @@ export class RecordDecryptor {
 function deriveKey(purposeKey: KeyObject, salt: Uint8Array): DerivedKey {
   const d = createHmac('sha512', purposeKey).update(derivationLabel).update(salt).digest();
   const key = createSecretKey(d.subarray(0, 32));
-  const commit = Buffer.from(d.subarray(32, 48));
+  // The key is cached, so its commitment must not be a view into Node's buffer pool.
+  const commit = new Uint8Array(d.subarray(32, 48));
   d.fill(0);
   return { key, commit };
 }

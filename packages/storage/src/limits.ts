@@ -94,8 +94,3 @@ export const scrubIntervalMs: number = 6 * 3_600_000;
 export const scrubInitialDelayMs = 600_000;
 /** Interval at which the node checks whether to start an integrity scan. */
 export const scrubPollIntervalMs = 2_000;
-/**
- * Maximum unused bytes in the buffer behind a cached value. A value that wastes more is copied to a buffer of its exact
- * size.
- */
-export const wastedBytesPerCachedValueMax = 32;

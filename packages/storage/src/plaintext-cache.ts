@@ -1,5 +1,6 @@
+import { compactBytes } from '@lockstep/contract/compact-bytes';
 import { emptyValue } from '@lockstep/contract/state';
-import { cacheEntryOverheadBytes, wastedBytesPerCachedValueMax } from './limits.ts';
+import { cacheEntryOverheadBytes } from './limits.ts';
 import type { VersionedValue } from './stored-value.ts';
 
 /** Cache marker for a key that is known to be absent. No stored value has version 0. */
@@ -84,8 +85,6 @@ function estimateBytes(fullKey: string, cell: VersionedValue): number {
 
 /** Copies a value out of a larger backing buffer. Otherwise the cache would retain more memory than it accounts for. */
 function compact(cell: VersionedValue): VersionedValue {
-  const { value, version } = cell;
-  if (value.buffer.byteLength - value.length <= wastedBytesPerCachedValueMax) return cell;
-  // Copy with `new Uint8Array`, because `Buffer.slice` returns a view and `Buffer.from` allocates from a shared pool.
-  return { value: new Uint8Array(value), version };
+  const value = compactBytes(cell.value);
+  return value === cell.value ? cell : { value, version: cell.version };
 }

@@ -1,3 +1,4 @@
+import { compactBytes } from '@lockstep/contract/compact-bytes';
 import { LogIndex } from '@lockstep/contract/ids';
 import { entryOverheadBytes } from './limits.ts';
 import type { Entry } from './types.ts';
@@ -40,7 +41,8 @@ export class InMemoryLogTail {
     if (entry.index !== this.nextIndex) {
       throw new Error(`entry ${entry.index} does not follow the log's last index ${this.nextIndex - 1}`);
     }
-    this.#entries.push(entry);
+    const data = compactBytes(entry.data);
+    this.#entries.push(data === entry.data ? entry : { ...entry, data });
     this.#bytes += getEntrySize(entry);
   }
 
