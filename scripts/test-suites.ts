@@ -66,6 +66,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
     'test/integration/node/acme-clients.test.ts',
     'test/integration/request/database-passwords.test.ts',
     'test/integration/request/hung-databases.test.ts',
+    'test/integration/request/login-mfa-interop.test.ts',
     'test/integration/request/withdrawn-access.test.ts',
     'test/integration/seals/cloud-seals.test.ts',
     'test/integration/seals/pgp-shares.test.ts',

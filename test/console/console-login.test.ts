@@ -2,6 +2,7 @@ import { testClient, startProvider, type TestProvider } from '@lockstep/auth/jwt
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { computePasscode, getAt } from '../support/login-mfa.fixture.ts';
 import { RealNode } from '../support/real-node.fixture.ts';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +11,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { findChromium, logIn, openBrowser, type ConsolePage, openConsolePage } from './browser.ts';
 
-// Tests the console's initialization, unseal and OIDC login screens.
+// Tests the console's initialization, unseal, OIDC login and MFA screens.
 const executable = findChromium();
 const timeoutMs = 120_000;
 let node: RealNode;
@@ -103,6 +104,41 @@ browserTest('logs in with OIDC in a popup window', async (page) => {
   await page.getByText('oidc-ann').or(page.getByRole('alert')).waitFor();
   expect(await page.getByRole('alert').allTextContents()).toEqual([]);
   await other.close();
+});
+
+browserTest('enrolls a user in login MFA, and asks for the code at the next login', async (page) => {
+  const write = async (path: string, body: { readonly [name: string]: unknown }): Promise<unknown> =>
+    (await node.call('POST', path, { body })).body;
+  await write('sys/auth/userpass', { type: 'userpass' });
+  await write('sys/policies/acl/enroll', {
+    policy: `path "identity/mfa/method/totp" { capabilities = ["list"] }
+      path "identity/mfa/method/totp/generate" { capabilities = ["update"] }`,
+  });
+  await write('auth/userpass/users/mia', { password: 'pw', token_policies: 'enroll' });
+  const methodId = getAt(await write('identity/mfa/method/totp', { issuer: 'Acme' }), 'data.method_id');
+  const submitPassword = async (): Promise<void> => {
+    await page.reload();
+    await page.getByRole('tab', { name: 'User name' }).click();
+    await page.getByLabel('User name').fill('mia');
+    await page.getByLabel('Password').fill('pw');
+    await page.getByRole('button', { name: 'Log in', exact: true }).click();
+  };
+  await submitPassword();
+  await page.getByRole('link', { name: 'Two-factor login' }).click();
+  await page.getByRole('button', { name: 'Show QR code' }).click();
+  await page.getByRole('button', { name: 'Show setup URL' }).click();
+  const url = await page.getByText('otpauth://').innerText();
+  await page.waitForFunction("document.querySelector('img[alt^=QR]').naturalWidth > 100");
+
+  await write('identity/mfa/login-enforcement/all', { mfa_method_ids: [methodId], auth_method_types: 'userpass' });
+  await submitPassword();
+  await page.getByLabel('One-time code').fill('0');
+  await page.getByRole('button', { name: 'Verify' }).click();
+  await page.getByRole('alert').getByText('failed to validate TOTP passcode').waitFor();
+  await page.getByLabel('One-time code').fill(computePasscode(url).replace(/.../, '$& '));
+  await page.getByRole('button', { name: 'Verify' }).click();
+  await page.getByRole('button', { name: 'Show QR code' }).click();
+  await page.getByRole('alert').getByText('You are already enrolled').waitFor();
 });
 
 browserTest('pages and filters a folder of 10,000 secrets', async (page) => {

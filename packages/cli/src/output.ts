@@ -1,4 +1,5 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
+import { parsePendingMfaLogin } from '@lockstep/client/login-mfa';
 import type { NodeResponse } from './api.ts';
 import { formatDuration } from './declarative/duration.ts';
 import { createLocalError } from './failure.ts';
@@ -132,6 +133,14 @@ function wrapFields(info: JsonObject): JsonObject {
 
 /** Maps `auth` to the field names that Vault's CLI prints. */
 function tokenFields(auth: JsonObject): JsonObject {
+  const pending = parsePendingMfaLogin(auth);
+  if (pending !== undefined) {
+    const constraints = pending.constraints.map((challenges) => [
+      `mfa_constraint_${challenges[0]?.enforcement ?? ''}`,
+      challenges.map(({ methodId }) => methodId),
+    ]);
+    return { mfa_request_id: pending.requestId, ...Object.fromEntries(constraints) };
+  }
   return {
     token: auth['client_token'],
     token_accessor: auth['accessor'],

@@ -14,6 +14,7 @@ import { EnginesPage, IdentityPage } from './pages/mounts/engines.tsx';
 import { ToolsPage } from './pages/tools/tools.tsx';
 import { SearchPage } from './pages/search.tsx';
 import { SecretsPage } from './pages/secrets.tsx';
+import { TwoFactorPage } from './pages/two-factor.tsx';
 import { ClusterLogo, type ClusterLogoMember } from './components/cluster-logo.tsx';
 import { ExpiryBar, useNow } from './components/time.tsx';
 import { navigate, buildLink, type HashRoute, useHashRoute } from './router.ts';
@@ -39,6 +40,7 @@ const sections: readonly Section[] = [
   { section: 'cluster', name: 'Cluster', Page: ClusterPage },
   { section: 'find', Page: SearchPage },
   { section: 'setup', Page: SetupPage },
+  { section: 'two-factor', Page: TwoFactorPage },
 ];
 const pollIntervalMs = 3_000;
 
@@ -176,6 +178,7 @@ function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (self: Json
           Stay logged in
         </button>
       ) : null}
+      {asString(self['entity_id']) === '' ? null : <a href={buildLink('two-factor')}>Two-factor login</a>}
       <button type="button" class="quiet" onClick={() => void logOut()}>
         Log out
       </button>

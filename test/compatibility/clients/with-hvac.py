@@ -99,6 +99,23 @@ def userpass():
     assert login["auth"]["metadata"]["username"] == "mia"
 
 
+def login_mfa():
+    client.sys.enable_auth_method("userpass", path="hvac-mfa")
+    client.auth.userpass.create_or_update_user("mia", "change-me", mount_point="hvac-mfa")
+    log_in = lambda: client.auth.userpass.login("mia", "change-me", mount_point="hvac-mfa", use_token=False)["auth"]
+    entity = log_in()["entity_id"]
+    write = lambda path, **data: client.write_data(path, data=data)
+    method = write("identity/mfa/method/totp", issuer="hvac")["data"]["method_id"]
+    url = write("identity/mfa/method/totp/admin-generate", method_id=method, entity_id=entity)["data"]["url"]
+    write("identity/mfa/login-enforcement/hvac", mfa_method_ids=[method], identity_entity_ids=[entity])
+    client.sys.enable_secrets_engine("totp", path="hvac-authenticator")
+    write("hvac-authenticator/keys/mia", url=url)
+    request = log_in()["mfa_requirement"]["mfa_request_id"]
+    validate = lambda code: write("sys/mfa/validate", mfa_request_id=request, mfa_payload={method: [code]})
+    raises(hvac.exceptions.Forbidden, validate, "wrong!")
+    assert validate(client.read("hvac-authenticator/code/mia")["data"]["code"])["auth"]["entity_id"] == entity
+
+
 def tokens():
     made = client.auth.token.create(policies=["hvac"], ttl="1h", num_uses=3)["auth"]
     assert client.auth.token.lookup_accessor(made["accessor"])["data"]["num_uses"] == 3
@@ -336,7 +353,7 @@ def operations():
 
 checks = [kv_2, check_and_set, kv_2_settings_and_deletion, kv_1, cubbyhole, transit, transit_signatures, transit_keys]
 checks += [pki, pki_intermediate, ssh, totp, database_leases, database_static_role, policies, identity]
-checks += [approle, userpass, ldap, kubernetes, jwt, oidc, cert, tokens, token_roles, wrapping, system, tuning, operations]
+checks += [approle, userpass, login_mfa, ldap, kubernetes, jwt, oidc, cert, tokens, token_roles, wrapping, system, tuning, operations]
 needs = {ldap: "LDAP_URL", database_leases: "POSTGRES_URL", database_static_role: "POSTGRES_URL"}
 
 print("version", version("hvac"))

@@ -6,13 +6,16 @@ import { command, type SessionFactory, type CommandSession } from '../command.ts
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { formatDuration } from '../declarative/duration.ts';
+import { collectRepeatedOption } from '../option-values.ts';
 import { formatJson, printResponse, printField, formatTable } from '../output.ts';
 import { getTokenFilePath } from '../settings.ts';
 import { loginMethods } from './login-methods.ts';
+import { completeLogin, parseMfaOptions } from './login-mfa.ts';
 
 interface LoginOptions {
   readonly method: string;
   readonly path?: string;
+  readonly mfa?: readonly string[];
   readonly store: boolean;
   readonly print: boolean;
   readonly tokenOnly?: boolean;
@@ -26,6 +29,7 @@ export function buildLoginCommand(connect: SessionFactory): Command {
     'lockstep login - < token.txt',
     'lockstep login -method=oidc role=people',
     'lockstep login -method=userpass username=ann',
+    'lockstep login -method=userpass -mfa=app:123456 username=ann',
     'lockstep login -method=approle role_id=… secret_id=@secret-id.txt',
     'lockstep login -method=kubernetes role=web',
     'lockstep login -method=aws role=web header_value=lockstep.example.com',
@@ -34,6 +38,11 @@ export function buildLoginCommand(connect: SessionFactory): Command {
     .argument('[input...]', 'a token (- reads stdin; omit it to be prompted), or key=value fields for another method')
     .option('--method <name>', `token, ${Object.keys(loginMethods).join(', ')}`, 'token')
     .option('--path <mount>', "the auth method's mount path (default: its name)")
+    .option(
+      '--mfa <method:code>',
+      'a one-time code, by MFA method ID or name (repeatable; default: prompt)',
+      collectRepeatedOption,
+    )
     .option('--no-store', 'do not store the token')
     .option('--no-print', 'print nothing')
     .option('--token-only', 'print only the token, and do not store it')
@@ -60,14 +69,15 @@ interface LoginResult {
 async function logIn(
   session: CommandSession,
   input: readonly string[],
-  { method, path }: LoginOptions,
+  { method, path, mfa = [] }: LoginOptions,
 ): Promise<LoginResult> {
   const handler = Object.hasOwn(loginMethods, method) ? loginMethods[method] : undefined;
   if (handler === undefined)
     throw createLocalError(`method must be one of token, ${Object.keys(loginMethods).join(', ')}, not "${method}"`);
   const mount = (path ?? method).replace(/^\/*(auth\/)?|\/+$/g, '');
   const fields = await parseKeyValues(input, session.terminal.readStdin);
-  const response = await handler({ session, mount, fields });
+  const codes = parseMfaOptions(mfa);
+  const response = await completeLogin(session, await handler({ session, mount, fields }), codes);
   const token = response.auth?.['client_token'];
   if (typeof token !== 'string' || token === '')
     throw new CliError(remoteErrorExitCode, 'the login response contains no token');

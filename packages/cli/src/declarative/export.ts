@@ -9,6 +9,7 @@ import { formatValue } from '../output.ts';
 import { pickChangedFields } from './compare.ts';
 import { getDefaultsForOmittedFields } from './defaults.ts';
 import { identityResourceHandler, isIdentityId } from './kinds/identity.ts';
+import { exportMfa } from './kinds/mfa.ts';
 import { toTuneRequestConfig } from './kinds/mounts.ts';
 import { readIfExists } from './kinds/resource-handler.ts';
 import { genericResourceHandler } from './kinds/objects.ts';
@@ -47,6 +48,7 @@ async function exportSections(api: ApiClient, { isRecursive, ancestorCas }: Expo
   const cas = new Map([...ownCas, ...ancestorCas]);
   const inheritedCas = new Map([...cas].map(([name, certificate]) => [`../${name}`, certificate]));
   const isRoot = api.namespace === '';
+  const mfa = await exportMfa(api);
   return omitEmpty({
     mounts: mapMounts(mounts, mountFields),
     auth: mapMounts(await listNonBuiltInMounts(api, 'sys/auth'), mountFields),
@@ -56,7 +58,13 @@ async function exportSections(api: ApiClient, { isRecursive, ancestorCas }: Expo
       ...(await exportObjects(api)),
       ...(isRoot ? omitEmpty({ [accessFolder]: await exportAccess(api, accessFolder) }) : {}),
     },
-    identity: await exportGroups(api),
+    identity: await exportIdentities(
+      api,
+      Object.values(mfa)
+        .filter(isObject)
+        .flatMap(({ entities = [] }) => entities),
+    ),
+    mfa,
     audit: mapMounts(isRoot ? await listNonBuiltInMounts(api, 'sys/audit') : {}, ({ type, description, options }) =>
       omitEmpty({ type, description, options: withoutCredentials(options) }),
     ),
@@ -220,12 +228,20 @@ function getWritableFields(current: JsonObject, { fields }: WritablePath): JsonO
 }
 
 /**
- * Exports groups and their member entities. Entities outside any group are omitted, because logging in recreates them.
+ * Exports groups, their member entities, and the `referenced` entities. Other entities are omitted, because logging in
+ * recreates them.
  */
-async function exportGroups(api: ApiClient): Promise<JsonObject> {
+async function exportIdentities(api: ApiClient, referenced: readonly Json[]): Promise<JsonObject> {
   const all: { [name: string]: JsonObject } = {};
   const read = async (path: string): Promise<JsonObject> =>
     (await identityResourceHandler.read(api, { ...emptyResource(path), data: { member_groups: [] } })) ?? {};
+  const addEntities = async (names: readonly Json[]): Promise<void> => {
+    for (const name of names.map(formatValue)) {
+      if (name.startsWith('../') || isIdentityId(name)) continue;
+      const { policies, metadata, aliases, disabled } = await read(`identity/entity/name/${name}`);
+      all[`entities/${name}`] ??= omitEmpty({ policies, metadata, aliases, disabled }, [false]);
+    }
+  };
   for (const name of await listResourceNames(api, 'identity/group/name')) {
     const {
       type,
@@ -243,12 +259,8 @@ async function exportGroups(api: ApiClient): Promise<JsonObject> {
       members,
       member_groups: subgroups,
     });
-    for (const member of Array.isArray(members) ? members.map(formatValue) : []) {
-      if (member.startsWith('../') || isIdentityId(member)) continue;
-      const entity = await read(`identity/entity/name/${member}`);
-      const { policies: own, metadata: info, aliases: known, disabled } = entity;
-      all[`entities/${member}`] ??= omitEmpty({ policies: own, metadata: info, aliases: known, disabled }, [false]);
-    }
+    await addEntities(Array.isArray(members) ? members : []);
   }
+  await addEntities(referenced);
   return all;
 }

@@ -10,6 +10,7 @@ import {
 import { caResourceHandler } from './kinds/certificate-authorities.ts';
 import { identityResourceHandler } from './kinds/identity.ts';
 import type { ResourceHandler } from './kinds/resource-handler.ts';
+import { mfaEnforcementHandler, mfaMethodHandler } from './kinds/mfa.ts';
 import { auditDeviceHandler, mountResourceHandler } from './kinds/mounts.ts';
 import { namespaceAccessHandler, namespaceHandler, namespaceQuotaHandler } from './kinds/namespaces.ts';
 import { genericResourceHandler, kvSecretResourceHandler } from './kinds/objects.ts';
@@ -33,6 +34,8 @@ const handlers: { readonly [K in DeclaredResource['kind']]: ResourceHandler } = 
   object: genericResourceHandler,
   authority: caResourceHandler,
   identity: identityResourceHandler,
+  'mfa-method': mfaMethodHandler,
+  'mfa-enforcement': mfaEnforcementHandler,
   secret: kvSecretResourceHandler,
   namespace: namespaceHandler,
   quotas: namespaceQuotaHandler,

@@ -6,6 +6,7 @@ import { isObject } from '../api.ts';
 import { type CliError, createLocalError } from '../failure.ts';
 import { namespaceAccessFields, namespaceQuotaFields } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
+import { mfaEnforcementDefaults, mfaEnforcementFolder, mfaMethodDefaults, mfaMethodFolder } from './kinds/mfa.ts';
 import { type ParsedYamlFile, parseStrictYaml } from './strict-yaml.ts';
 import { type EnvAndFileReferenceSources, resolveFieldValues } from './values.ts';
 
@@ -22,6 +23,8 @@ export interface DeclaredResource {
     | 'object'
     | 'authority'
     | 'identity'
+    | 'mfa-method'
+    | 'mfa-enforcement'
     | 'audit'
     | 'secret'
     | 'namespace'
@@ -47,6 +50,7 @@ export const clusterFileSections = {
   pki: 'CAs by mount path: `pki: { common_name: Example CA, issuer: pki-root }`',
   objects: 'anything else that is written and read at one path: roles, configurations, quotas',
   identity: 'entities and groups by their names: `groups/ops: { policies: [ops] }`',
+  mfa: 'login MFA methods and enforcements by their names: `methods/app: { issuer: Example }`',
   audit: 'audit devices by their paths: `file: { type: file, options: { file_path: … } }`',
   secrets: 'secrets by their paths; a value may be { env: NAME }, { file: PATH } or { generate: LENGTH }',
   namespaces: 'child namespaces by their names: `shop: { quotas: { max_leases: 1000 }, mounts: … }`',
@@ -197,6 +201,7 @@ function sortByDependency(
     ...sortTopologically(bySection.pki ?? [], ({ issuer }) => [issuer], 'issuer chain'),
     ...objects.filter((item) => !isConfiguration(item)),
     ...sortTopologically(identities, listMemberGroupPaths, 'membership'),
+    ...['mfa-method', 'mfa-enforcement'].flatMap((kind) => (bySection.mfa ?? []).filter((item) => item.kind === kind)),
     ...(bySection.audit ?? []),
     ...(bySection.secrets ?? []),
   ];
@@ -264,8 +269,22 @@ function parseResourceFields(
     const path = `identity/${kind === 'groups' ? 'group' : 'entity'}/name/${rest}`;
     return { kind: 'identity', path, data: input, hidden, place };
   }
+  if (section === 'mfa') return parseMfaResource(name, input, place);
   if (typeof input['type'] !== 'string') throw createLocalError(`${place}: ${name} must have a type`);
   return { kind: section === 'audit' ? 'audit' : 'mount', path: `sys/${section}/${name}`, data: input, hidden, place };
+}
+
+function parseMfaResource(name: string, data: JsonObject, place: string): DeclaredResource {
+  const [, folder, rest] = /^(methods|enforcements)\/([^/]+)$/.exec(name) ?? [];
+  if (folder === undefined) throw createLocalError(`${place}: ${name} must be methods/NAME or enforcements/NAME`);
+  const fields = Object.keys(folder === 'methods' ? mfaMethodDefaults : mfaEnforcementDefaults);
+  const unknown = Object.keys(data).find((field) => !fields.includes(field));
+  if (unknown !== undefined)
+    throw createLocalError(`${place}: ${name} has no field ${unknown}; it has ${fields.join(', ')}`);
+  const common = { data, hidden: new Set<string>(), place };
+  return folder === 'methods'
+    ? { kind: 'mfa-method', path: `${mfaMethodFolder}/${rest}`, ...common }
+    : { kind: 'mfa-enforcement', path: `${mfaEnforcementFolder}/${rest}`, ...common };
 }
 
 export function readTextFile(file: string): string {

@@ -2,6 +2,7 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { type ApiClient, isObject } from '../api.ts';
 import { namespaceAccessFields, namespaceQuotaFields } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
+import { mfaEnforcementDefaults, mfaMethodDefaults } from './kinds/mfa.ts';
 import { getNestedObject, type WritablePath, listWritablePaths } from './writable-paths.ts';
 
 const text = { type: 'string' };
@@ -47,6 +48,22 @@ const fixedSections = {
       },
     },
   },
+  mfa: {
+    type: 'object',
+    additionalProperties: false,
+    patternProperties: {
+      '^methods/[^/]+$': {
+        type: 'object',
+        required: ['issuer'],
+        properties: mapFields(mfaMethodDefaults, { type: ['string', 'integer'] }),
+      },
+      '^enforcements/[^/]+$': {
+        type: 'object',
+        required: ['methods'],
+        properties: mapFields(mfaEnforcementDefaults, texts),
+      },
+    },
+  },
   secrets: mapOfObjects,
   namespaces: { type: 'object', additionalProperties: { $ref: '#/definitions/namespace' } },
 };
@@ -57,6 +74,10 @@ const namespaceSettings = {
   access: buildClosedSchema(namespaceAccessFields, texts),
   prune: { type: 'boolean', description: 'Whether --prune deletes undeclared resources in this namespace' },
 };
+
+function mapFields(fields: JsonObject, schema: JsonObject): JsonObject {
+  return Object.fromEntries(Object.keys(fields).map((name) => [name, schema]));
+}
 
 function buildClosedSchema(fields: readonly string[], schema: JsonObject): JsonObject {
   const properties = Object.fromEntries(fields.map((name) => [name, schema]));

@@ -66,6 +66,8 @@ function isInUse(entry: string, declared: readonly DeclaredResource[]): boolean 
 
 function getPrunableFolder({ kind, path }: DeclaredResource): readonly string[] {
   if (kind === 'secret' || kind === 'authority' || path.startsWith('identity/entity/')) return [];
+  // Deleting an MFA method would invalidate the secrets of its users.
+  if (path.startsWith('identity/mfa/method/')) return [];
   // Match by path, because the `objects` section can name these too.
   if (/^sys\/(?:namespaces|quotas\/namespace|config\/namespace-access)(?:\/|$)/i.test(path)) return [];
   if (kind === 'mount' || kind === 'audit') return [path.split('/').slice(0, 2).join('/')];

@@ -1,6 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField } from '../api.ts';
 import { getStringArrayField, importIdentity } from './identity.ts';
+import { importLoginMfa } from './login-mfa.ts';
 import { type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
 import { type MigrationClient, ResponseError } from './migration-client.ts';
 import { importMounts } from './mounts.ts';
@@ -8,7 +9,7 @@ import { importObjects, writeObjectToTarget } from './objects.ts';
 import { importPolicies } from './policies.ts';
 import { reportSkippedSettings } from './skipped-settings.ts';
 
-/** Imports the policies, mounts, token roles and identities of one namespace, without its child namespaces. */
+/** Imports the policies, mounts, token roles, identities and login MFA of one namespace, without its child namespaces. */
 export async function importAll(migration: MigrationContext): Promise<void> {
   await importPolicies(migration);
   await importMounts(migration, undefined);
@@ -16,6 +17,7 @@ export async function importAll(migration: MigrationContext): Promise<void> {
     importObjects(migration, 'auth/token/', { path: 'roles', is: 'many' }),
   );
   await importIdentity(migration);
+  await importLoginMfa(migration);
   await reportSkippedSettings(migration);
 }
 

@@ -5,6 +5,7 @@ import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/sup
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { importIdentity } from './identity.ts';
+import { importLoginMfa } from './login-mfa.ts';
 import { importMounts } from './mounts.ts';
 import type { MigrationContext } from './migration.ts';
 import { importPolicies } from './policies.ts';
@@ -61,7 +62,7 @@ async function create(path: string, body: JsonObject): Promise<string> {
 }
 
 test.each(['auth_method_types', 'auth_method_accessors', 'identity_entity_ids', 'identity_group_ids'] as const)(
-  'login MFA by %s blocks the switch',
+  'login MFA by %s blocks the switch until it is imported and the loss of the secrets is accepted',
   async (selector) => {
     const mount = `auth/${selector}`;
     await forwardMount(mount, 'userpass');
@@ -76,8 +77,24 @@ test.each(['auth_method_types', 'auth_method_accessors', 'identity_entity_ids', 
       'method_id',
     );
     await create('identity/mfa/login-enforcement/a', { mfa_method_ids: [method], [selector]: [targets[selector]] });
-    await expect(trySwitch(mount)).rejects.toThrow(/login-enforcement\/a .*MFA/);
+    await expect(trySwitch(mount)).rejects.toThrow(/login-enforcement\/a .*not been imported/);
     expect((await target.request('GET', 'sys/forwarding'))?.['mounts']).toHaveProperty([`${mount}/`]);
+    await importIdentity(createMigration());
+    await importLoginMfa(createMigration());
+    await expect(trySwitch(mount)).rejects.toThrow(
+      new RegExp(`^(?!.*login-enforcement).*${method} .*MFA secrets`, 's'),
+    );
+    await trySwitch(mount, { accepted: new Set([`identity/mfa/method/totp/${method}`]) });
+    const localTargets = {
+      auth_method_types: 'userpass',
+      auth_method_accessors: getStringField(await target.request('GET', `sys/${mount}`), 'accessor'),
+      identity_entity_ids: getStringField(await target.request('GET', 'identity/entity/name/mfa'), 'id'),
+      identity_group_ids: getStringField(await target.request('GET', 'identity/group/name/mfa'), 'id'),
+    };
+    expect(await target.request('GET', 'identity/mfa/login-enforcement/a')).toMatchObject({
+      mfa_method_ids: [method],
+      [selector]: [localTargets[selector]],
+    });
   },
 );
 

@@ -3,6 +3,7 @@ import { diffFields } from '../declarative/compare.ts';
 import { reportIdentityDifferences } from './compare-identity.ts';
 import { getObjectArrayField, getStringArrayField } from './identity.ts';
 import { importReportFindingsMax } from './limits.ts';
+import { importMfaEnforcement, importMfaMethod, mfaEnforcementsPath } from './login-mfa.ts';
 import { normalizeAuthType, type Mount } from './mounts.ts';
 import { type MigrationContext, listNames, reportUnenforcedRestriction } from './migration.ts';
 import { isEmpty, importObjects } from './objects.ts';
@@ -28,7 +29,7 @@ const exemptFields = {
  * taking it over. Also reports restrictions that cannot be read. Changes nothing.
  */
 export async function checkMountRestrictionsPreserved(migration: MigrationContext, mount: Mount): Promise<void> {
-  await reportUnsupportedSecurityFeatures(migration, mount);
+  await reportSentinelPolicies(migration);
   await checkQuotas(migration, mount);
   await compareAt(migration, `sys/mounts/${mount.path}tune`, exemptFields.tuning);
   if (mount.info['seal_wrap'] === true)
@@ -36,6 +37,7 @@ export async function checkMountRestrictionsPreserved(migration: MigrationContex
   await compareEngineSettings(migration, mount);
   await checkImported(migration, 'sys/policies', importPolicies);
   if (!mount.path.startsWith('auth/')) return;
+  await checkLoginMfa(migration, mount);
   await reportIneffectiveDenyRules(migration, mount);
   await checkImported(migration, 'auth/token/roles', (dry) =>
     importObjects(dry, 'auth/token/', { path: 'roles', is: 'many' }),
@@ -44,19 +46,22 @@ export async function checkMountRestrictionsPreserved(migration: MigrationContex
   await failClosed(migration, 'identity', () => reportIdentityDifferences(migration, mount));
 }
 
-/**
- * Reports the source Vault's login MFA and Sentinel policies, which Lockstep does not support. If `mount` is given,
- * ignores MFA rules that apply only to other mounts.
- */
-export async function reportUnsupportedSecurityFeatures(migration: MigrationContext, mount?: Mount): Promise<void> {
+/** Reports the source Vault's Sentinel policies, which Lockstep does not support. */
+export async function reportSentinelPolicies(migration: MigrationContext): Promise<void> {
   for (const list of ['sys/policies/egp', 'sys/policies/rgp'])
     await eachObject(migration, list, (path) =>
       reportUnenforcedRestriction(migration, path, 'Lockstep has no Sentinel policies'),
     );
-  if (mount?.path.startsWith('auth/') === false) return;
-  await eachObject(migration, 'identity/mfa/login-enforcement', (path, enforcement) => {
-    if (mount === undefined || mayApply(enforcement, mount))
-      reportUnenforcedRestriction(migration, path, 'Lockstep has no login MFA: leave the auth method forwarded');
+}
+
+/** Reports the login enforcements that may apply to an auth mount, unless they and their methods were imported. */
+async function checkLoginMfa(migration: MigrationContext, mount: Mount): Promise<void> {
+  await eachObject(migration, mfaEnforcementsPath, async (path, enforcement) => {
+    if (!mayApply(enforcement, mount)) return;
+    await checkImported(migration, path, async (dry) => {
+      await importMfaEnforcement(dry, path, enforcement);
+      for (const id of getStringArrayField(enforcement, 'mfa_method_ids')) await importMfaMethod(dry, id);
+    });
   });
 }
 

@@ -1,7 +1,7 @@
 import { isObject } from '../api.ts';
 import { listSourceMounts } from './mounts.ts';
 import { type MigrationContext, listNames } from './migration.ts';
-import { reportUnsupportedSecurityFeatures } from './restrictions.ts';
+import { reportSentinelPolicies } from './restrictions.ts';
 import { ResponseError, type MigrationClient } from './migration-client.ts';
 
 /** Mount tuning fields that are imported or have no effect in Lockstep. */
@@ -20,7 +20,7 @@ const defaults: ReadonlySet<string> = new Set(['"default-service"', '"hidden"', 
  */
 export async function reportSkippedSettings(migration: MigrationContext): Promise<void> {
   const { from, report, sourceNamespace = '' } = migration;
-  await reportUnsupportedSecurityFeatures(migration);
+  await reportSentinelPolicies(migration);
   for (const path of ['sys/quotas/rate-limit', 'sys/quotas/lease-count', 'sys/audit']) {
     try {
       for (const name of await listResourceNames(from, path))

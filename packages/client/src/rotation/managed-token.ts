@@ -1,4 +1,5 @@
 import type { Client, JsonObject, Outcome } from '../client.ts';
+import { completeMfaLogin, parsePendingMfaLogin, type PasscodeProvider } from '../login-mfa.ts';
 import { RequestError } from '../request-error.ts';
 import {
   type BackgroundOptions,
@@ -16,6 +17,8 @@ import { isTransientFailure } from './responses.ts';
 export interface LoginConfig extends BackgroundOptions {
   readonly path: string;
   readonly data: () => JsonObject | Promise<JsonObject>;
+  /** Supplies the one-time codes if login MFA applies. It is called for every such login. */
+  readonly getPasscode?: PasscodeProvider;
 }
 
 export type FailedOutcome = Exclude<Outcome, { readonly kind: 'applied' }>;
@@ -105,10 +108,10 @@ export class ManagedToken {
     } catch (error) {
       return { kind: 'refused', code: 'unavailable', message: `cannot read the login credentials: ${String(error)}` };
     }
-    const outcome = await this.#client.request('write', path, data);
+    const outcome = await this.#completeMfa(await this.#client.request('write', path, data));
     if (outcome.kind !== 'applied') return outcome;
     const { client_token: id, lease_duration: ttl = 0, renewable } = outcome.auth ?? {};
-    if (typeof id !== 'string')
+    if (typeof id !== 'string' || id === '')
       return { kind: 'refused', code: 'invalid-input', message: `${path} returned no token; use a login path` };
     if (this.#current !== undefined) {
       const expiresMs = performance.now() + this.#current.ttlSeconds * 1_000;
@@ -116,6 +119,18 @@ export class ManagedToken {
     }
     this.#setCurrent({ id, ttlSeconds: Number(ttl), isRenewable: renewable === true });
     return id;
+  }
+
+  async #completeMfa(outcome: Outcome): Promise<Outcome> {
+    if (outcome.kind !== 'applied' || parsePendingMfaLogin(outcome.auth) === undefined) return outcome;
+    const { path, getPasscode } = this.#login;
+    if (getPasscode === undefined)
+      return { kind: 'refused', code: 'denied', message: `${path} needs a one-time code; set getPasscode` };
+    try {
+      return await completeMfaLogin(this.#client, outcome, getPasscode);
+    } catch (error) {
+      return { kind: 'refused', code: 'unavailable', message: `cannot get the one-time code: ${String(error)}` };
+    }
   }
 
   #setCurrent(token: Token | undefined): void {

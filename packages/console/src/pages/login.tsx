@@ -1,13 +1,14 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { callApi } from '../api/request.ts';
-import { type JsonObject, asObject, asString } from '../api/fields.ts';
+import { type JsonObject, asObject, asString, isJsonObject } from '../api/fields.ts';
 import { loginWithOidc } from '../api/oidc.ts';
 import { lookUpOwnToken } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
 import { TextField } from '../components/forms.tsx';
 import { ClusterLogo } from '../components/cluster-logo.tsx';
 import { ErrorMessage } from '../components/notices.tsx';
+import { LoginCodeForm } from './login-code.tsx';
 
 type LoginMethod = 'token' | 'userpass' | 'oidc';
 const loginMethods: readonly (readonly [LoginMethod, string])[] = [
@@ -24,6 +25,35 @@ interface LoginProps {
 }
 
 export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): JSX.Element {
+  const [mfaRequirement, setMfaRequirement] = useState<JsonObject>();
+
+  const handleAuth = async (auth: JsonObject): Promise<void> => {
+    if (isJsonObject(auth['mfa_requirement'])) return setMfaRequirement(auth['mfa_requirement']);
+    const token = asString(auth['client_token']);
+    if (token === '') throw new Error('the login response contains no token');
+    const self = await lookUpOwnToken(token);
+    if (self === undefined) throw new Error('This token has expired, was revoked, or belongs to another cluster.');
+    onLogin({ token, self });
+  };
+  const validate = async (body: JsonObject): Promise<void> =>
+    await handleAuth((await callApi('sys/mfa/validate', { method: 'POST', body })).auth ?? {});
+
+  return (
+    <main class="auth-page">
+      <ClusterLogo members={[]} />
+      <h1>Log in to {clusterName === '' ? 'Lockstep' : clusterName}</h1>
+      {logoutReason === '' ? null : <p role="status">{logoutReason}</p>}
+      {mfaRequirement === undefined ? (
+        <CredentialsForm onAuth={handleAuth} />
+      ) : (
+        <LoginCodeForm requirement={mfaRequirement} onSubmit={validate} onCancel={() => setMfaRequirement(undefined)} />
+      )}
+    </main>
+  );
+}
+
+/** The first step of a login. `onAuth` receives the `auth` object of the response. */
+function CredentialsForm({ onAuth }: { readonly onAuth: (auth: JsonObject) => Promise<void> }): JSX.Element {
   const [method, setMethod] = useState<LoginMethod>('token');
   const [errorMessage, setErrorMessage] = useState('');
   const [isBusy, setBusy] = useState(false);
@@ -36,13 +66,11 @@ export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): J
     setBusy(true);
     setErrorMessage('');
     try {
-      const token = await obtainToken(method, (name) => {
+      const auth = await authenticate(method, (name) => {
         const value = asString(form.get(name));
         return name === 'password' ? value : value.trim();
       });
-      const self = await lookUpOwnToken(token);
-      if (self === undefined) throw new Error('This token has expired, was revoked, or belongs to another cluster.');
-      onLogin({ token, self });
+      await onAuth(auth);
     } catch (error) {
       setErrorMessage(toApiError(error).message);
       setBusy(false);
@@ -55,10 +83,7 @@ export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): J
   };
 
   return (
-    <main class="auth-page">
-      <ClusterLogo members={[]} />
-      <h1>Log in to {clusterName === '' ? 'Lockstep' : clusterName}</h1>
-      {logoutReason === '' ? null : <p role="status">{logoutReason}</p>}
+    <>
       <MethodTabs method={method} onChoose={choose} />
       <form onSubmit={(event) => void submit(event)} autocomplete="off">
         <MethodFields method={method} mounts={mounts} />
@@ -67,7 +92,7 @@ export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): J
           {isBusy ? 'Logging in …' : 'Log in'}
         </button>
       </form>
-    </main>
+    </>
   );
 }
 
@@ -138,12 +163,9 @@ function MethodFields({ method, mounts }: { readonly method: LoginMethod; readon
   );
 }
 
-async function obtainToken(method: LoginMethod, field: (name: string) => string): Promise<string> {
-  if (method === 'token') return field('token');
-  const auth = method === 'oidc' ? await loginWithOidc(field('mount'), field('role')) : await loginByPassword(field);
-  const token = asString(auth['client_token']);
-  if (token === '') throw new Error('the login response contains no token');
-  return token;
+async function authenticate(method: LoginMethod, field: (name: string) => string): Promise<JsonObject> {
+  if (method === 'token') return { client_token: field('token') };
+  return method === 'oidc' ? await loginWithOidc(field('mount'), field('role')) : await loginByPassword(field);
 }
 
 async function loginByPassword(field: (name: string) => string): Promise<JsonObject> {

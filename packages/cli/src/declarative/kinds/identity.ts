@@ -92,7 +92,7 @@ async function resolveNames(
 }
 
 /** Finds a member's name in the client's namespace, or as `../NAME` in the ancestors that the caller may read. */
-async function findName(api: ApiClient, kind: MemberKind, id: string): Promise<string | undefined> {
+export async function findName(api: ApiClient, kind: MemberKind, id: string): Promise<string | undefined> {
   const name = (await readIfExists(api, `identity/${kind}/id/${id}`))?.['name'];
   if (typeof name === 'string') return name;
   if (api.namespace === '') return undefined;
@@ -103,7 +103,7 @@ async function findName(api: ApiClient, kind: MemberKind, id: string): Promise<s
   return inherited === undefined ? undefined : `../${inherited}`;
 }
 
-async function resolveIds(api: ApiClient, kind: MemberKind, references: Json): Promise<readonly string[]> {
+export async function resolveIds(api: ApiClient, kind: MemberKind, references: Json): Promise<readonly string[]> {
   const ids: string[] = [];
   for (const reference of [references].flat().map(formatValue)) {
     const { owner, name } = resolveAncestorReference(api, reference);

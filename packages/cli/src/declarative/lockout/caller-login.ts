@@ -2,6 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField, isObject } from '../../api.ts';
 import { formatValue } from '../../output.ts';
 import type { FieldDifference } from '../compare.ts';
+import { mfaEnforcementFolder } from '../kinds/mfa.ts';
 import type { PlanStep } from '../plan.ts';
 import { getWrittenFields, isSameResource } from './planned-state.ts';
 
@@ -60,6 +61,8 @@ function isHarmless({ field, wanted }: FieldDifference): boolean {
 /** Describes how a plan step may prevent the caller from logging in, or returns undefined if it cannot. */
 export function findLoginLockoutReason(step: PlanStep, { mount, resources }: CallerAuthMethod): string | undefined {
   if (step.kind === 'delete' && step.path === `sys/${mount}`) return 'removes the auth method that you log in with';
+  if (step.kind !== 'delete' && step.path.startsWith(`${mfaEnforcementFolder}/`) && mount !== 'auth/token')
+    return 'may prevent your next login, unless you have a secret for one of its MFA methods';
   // Also match paths below a resource, because AppRole has an endpoint for each field of a role.
   const isSubpath = resources.some((path) => step.path.startsWith(`${path}/`));
   if (!isSubpath && !resources.some((path) => isSameResource(step.path, path))) return undefined;
